@@ -7,6 +7,7 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
 
@@ -93,7 +94,7 @@ public sealed record ReadModels(HostViewStore View)
     public Latest<ImmutableDictionary<Ip, HostId>> OtherHosts { get; } = new([]);
 
     /// <summary>What the registry last said to this host about itself.</summary>
-    public Latest<RegistrationReadModel> Registration { get; } = new(new RegistrationReadModel(null, 0));
+    public Latest<RegistrationReadModel> Registration { get; } = new(RegistrationReadModel.Initial);
 
     /// <summary>The registry's database, as the host sees it on which the registry runs.</summary>
     public Latest<DatabaseReadModel> Database { get; } = new(DatabaseReadModel.Fine);
@@ -113,10 +114,8 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>Against the clock of the registry's host, as of this host's last registration.</summary>
     public Latest<RegistryClock> Clock { get; } = new(RegistryClock.Unknown);
 
-    /// <summary>
-    /// What this start of the node could not open though it was configured, and what the kernel lacks.
-    /// </summary>
-    public Latest<ImmutableList<string>> Troubles { get; } = new([]);
+    /// <summary>Conditions found by the daemon's own checks. <see cref="NodeHealth"/> has the full list.</summary>
+    public ReportedConditions Reported { get; } = new();
 
     /// <summary>
     /// Why this host may give out no new address and tell of no route; null: it may. What it gave out before stays.
@@ -233,6 +232,11 @@ public sealed record ClusterMember(
 /// </param>
 public sealed record RegistrationReadModel(Refusal? Refusal, long Later)
 {
+    public static RegistrationReadModel Initial { get; } = new(null, 0);
+
+    /// <summary>The first registration since the node started has neither completed nor timed out.</summary>
+    public bool IsPending => ReferenceEquals(this, Initial);
+
     /// <summary>
     /// Whether the registry could do anything for this host when it was last asked; hosts ask every few seconds.
     /// </summary>

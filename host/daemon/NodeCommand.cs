@@ -62,6 +62,7 @@ public static class NodeCommand
             reloads.Begin(facts.Reload);
             using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
             _ = KernelWatch.Run(facts, Doctor.Abilities, stopping.Token);
+            var monitor = Task.Run(() => HealthMonitor.Run(facts, stopping.Token), CancellationToken.None);
             await Stopped(cancelled);
             Systemd.Stopping();
             await stopping.CancelAsync();
@@ -71,6 +72,7 @@ public static class NodeCommand
                 await tcp.DisposeAsync();
             if (docker is not null)
                 await docker.DisposeAsync();
+            await monitor;
             await node.Stop();
             return 0;
         }

@@ -23,6 +23,9 @@ public sealed class SqliteDatabase : IDisposable
 
     public SqliteCounters Counters => _file.Counters;
 
+    /// <summary>The last storage error, such as a full disk, or null if a test write has succeeded since.</summary>
+    public string? WriteFailure => _file.WriteFailure;
+
     /// <summary>
     /// Raised whenever somebody in this process has written, once it is durable and may be read. On the writer's
     /// thread: a handler must be quick and must not throw.
@@ -64,6 +67,9 @@ public sealed class SqliteDatabase : IDisposable
     /// opening.
     /// </summary>
     public Task Ready() => _file.Flush();
+
+    /// <summary>If <see cref="WriteFailure"/> is set, runs a test write that either clears it or throws.</summary>
+    public Task ProbeAfterFailure() => _file.ProbeAfterFailure();
 
     /// <summary>
     /// Events of all ids with a higher ordering than this, in that order; at most so many. Orderings are given under

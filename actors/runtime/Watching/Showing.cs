@@ -5,6 +5,7 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.Watching;
 
@@ -16,13 +17,17 @@ public static class Showing
 
     public static NodeShown Node(NodeContext node)
     {
-        var models = node.ReadModels;
-        ImmutableArray<string> problems = [.. NodeProblems.Of(models).Take(MaxProblems)];
-        var state =
-            models.Fence is not null ? "fenced"
-            : problems.IsEmpty ? "ready"
-            : "degraded";
-        return new(node.HostName, node.Host, node.View.Current.Host.Incarnation, state, problems);
+        ImmutableArray<HealthCondition> conditions = [.. NodeHealth.Of(node.ReadModels).Take(MaxProblems)];
+        return new(
+            node.HostName,
+            node.Host,
+            node.View.Current.Host.Incarnation,
+            NodeHealth.StateOf(conditions),
+            [.. NodeProblems.Of(conditions)]
+        )
+        {
+            Conditions = conditions,
+        };
     }
 
     public static IEnumerable<NetworkShown> Networks(ReadModels models)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.Watching;
 
@@ -39,10 +40,13 @@ public abstract record Shown
 public sealed record NodeShown(string Name, HostId Id, long Incarnation, string State, ImmutableArray<string> Problems)
     : Shown(ShownKind.Node, "")
 {
+    public ImmutableArray<HealthCondition> Conditions { get; init; } = [];
+
     public bool Equals(NodeShown? other) =>
         other is not null
         && (Name, Id, Incarnation, State) == (other.Name, other.Id, other.Incarnation, other.State)
-        && Problems.SequenceEqual(other.Problems);
+        && Problems.SequenceEqual(other.Problems)
+        && Conditions.SequenceEqual(other.Conditions);
 
     public override int GetHashCode() => State.GetHashCode(StringComparison.Ordinal);
 }

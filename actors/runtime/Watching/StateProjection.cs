@@ -8,6 +8,7 @@ internal sealed class StateProjection
 {
     private readonly StateTable _table;
     private readonly Part[] _parts;
+    private object _second = 0L;
 
     public StateProjection(NodeContext node)
     {
@@ -72,7 +73,7 @@ internal sealed class StateProjection
                         models.Routes.Current.Peers,
                         models.Peers.Current,
                         models.Catalogue.Current,
-                        models.Troubles.Current,
+                        CurrentSecond(),
                     ]
             ),
         ];
@@ -96,6 +97,16 @@ internal sealed class StateProjection
     }
 
     public StateNews Since(StateMark? since, int limit, Func<Shown, bool> wanted) => _table.Since(since, limit, wanted);
+
+    /// <summary>
+    /// Returns an input that changes once a second. A health condition may depend on any read model, so the list is
+    /// also recomputed periodically.
+    /// </summary>
+    private object CurrentSecond()
+    {
+        var now = Environment.TickCount64 / 1000;
+        return (long)_second == now ? _second : _second = now;
+    }
 
     /// <summary>Inputs are compared by reference, so this returns one of two constants.</summary>
     private static string StateOfFence(ReadModels models) => models.IsFenced ? "fenced" : "not fenced";

@@ -71,6 +71,7 @@ internal static class NodeCommands
             .Add("Host", $"{node.Host} ({node.HostId}, incarnation {node.Incarnation})")
             .Add("State", node.State)
             .Add("Problems", node.Problems)
+            .Add("Warnings", Warnings(node.Conditions))
             .Add("Networks", $"{node.Networks}")
             .Add("Endpoints", $"{node.Endpoints}")
             .Add("Routes", $"{node.Routes}{ByPath(node.Paths)}")
@@ -79,6 +80,10 @@ internal static class NodeCommands
             .Add("Started", node.Started)
             .Add("Ready", FormattableString.Invariant($"after {node.ReadySeconds:0.###} s"))
             .Write(page);
+
+    /// <param name="conditions">Null if the node is too old to report them.</param>
+    private static string[] Warnings(IReadOnlyList<ConditionDetail>? conditions) =>
+        [.. (conditions ?? []).Where(c => c.Severity == "warning").Select(c => c.Text)];
 
     /// <param name="paths">Null: the node is of a version that does not say.</param>
     private static string ByPath(IReadOnlyDictionary<string, int>? paths)

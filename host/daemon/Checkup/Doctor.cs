@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Runtime.Health;
 using Microsoft.Data.Sqlite;
 
 namespace IpvlanActors.Daemon.Checkup;
@@ -17,21 +17,30 @@ namespace IpvlanActors.Daemon.Checkup;
 /// </summary>
 internal static class Doctor
 {
+    private static readonly DoctorFinding KernelWorks = Finding.Fine(
+        "kernel",
+        "ipvlan, 802.1q and dummy links can be made"
+    );
+
+    /// <summary>Refreshes and lists the health conditions, and tests the paths to other hosts.</summary>
     public static async Task<DoctorReport> Examine(NodeFacts facts)
     {
         var models = facts.Node.Context.ReadModels;
         var paths = PathChecks.Try(PathChecks.Ends(models));
         var tunnels = TunnelChecks.Try(facts.Settings.Fabric, models);
-        var host = (await Host(facts.Settings, models.View.Current, models.Kernel.Current.Observed)).ToList();
-        return Report([
-            .. host,
-            .. ClusterChecks.Members(models),
-            .. ClusterChecks.Roles(models),
-            .. ClusterChecks.Clock(models),
+        var (seeds, database) = (ClusterChecks.Seeds(facts.Settings.Seeds), HealthChecks.RefreshDatabase(facts));
+        List<DoctorFinding> findings =
+        [
+            .. await KernelWatch.Refresh(facts, Abilities) ? [KernelWorks] : Array.Empty<DoctorFinding>(),
+            .. HealthChecks.RefreshDisk(facts),
+            .. HealthChecks.RefreshMachine(facts),
+            .. LinkChecks.Of(models.View.Current, models.Kernel.Current.Observed, new("/")),
+            .. await seeds,
+            .. await database,
             .. await paths,
             .. await tunnels,
-            .. Node(models).Where(n => !host.Exists(h => h.Advice == n.Text)), // what the kernel lacks, both say
-        ]);
+        ];
+        return Report([.. findings.Union(Node(models))]);
     }
 
     /// <summary>What a node would find, where there is none.</summary>
@@ -57,25 +66,13 @@ internal static class Doctor
         ObservedKernel observed
     )
     {
-        var machine = new MachineFiles("/");
         var (seeds, database) = (ClusterChecks.Seeds(settings.Seeds), ClusterChecks.Database(settings));
         return
         [
             .. Kernel(await Task.Run(Abilities)),
-            .. MachineChecks.Kernel(machine),
-            .. Directory.Exists(settings.Data)
-                ? MachineChecks.Disk(settings.Data, new DriveInfo(settings.Data).AvailableFreeSpace)
-                : [],
-            .. MachineChecks.FileSystem(machine, settings.Data),
-            .. MachineChecks.NetworkManagers(machine),
-            .. MachineChecks.Clock(machine),
-            .. MachineChecks.Cloud(machine, view),
-            .. MachineChecks.ReversePathFilter(machine, view),
-            .. LinkChecks.Of(view, observed, machine),
-            .. PodmanChecks.Of(machine, view, Environment.MachineName),
-            .. DockerChecks.Ports(view),
-            .. KubernetesChecks.Of(machine, view),
-            .. ClusterChecks.Listeners(settings, DateTime.Now),
+            .. Directory.Exists(settings.Data) ? HealthChecks.Disk(settings) : [],
+            .. HealthChecks.Machine(settings, view),
+            .. LinkChecks.Of(view, observed, new("/")),
             .. await seeds,
             .. await database,
         ];
@@ -108,7 +105,7 @@ internal static class Doctor
 
     public static IReadOnlyList<DoctorFinding> Kernel(KernelAbilities abilities) =>
         abilities.Problems.IsEmpty
-            ? [Finding.Fine("kernel", "ipvlan, 802.1q and dummy links can be made")]
+            ? [KernelWorks]
             :
             [
                 .. abilities.Problems.Select(p =>
@@ -116,11 +113,7 @@ internal static class Doctor
                 ),
             ];
 
-    /// <summary>
-    /// What the node found by itself, a copy of its journal elsewhere among it; each says the way out.
-    /// </summary>
-    public static IEnumerable<DoctorFinding> Node(ReadModels models) =>
-        NodeProblems.Of(models).Select(problem => Finding.Error("node", problem, ""));
+    public static IEnumerable<DoctorFinding> Node(ReadModels models) => NodeHealth.Of(models).Select(Finding.Of);
 
     internal static KernelAbilities Abilities()
     {
@@ -135,11 +128,20 @@ internal static class Finding
     private const string WarningLevel = "warning";
     public const string ErrorLevel = "error";
 
-    public static DoctorFinding Fine(string check, string text) => new(check, Ok, text, "");
+    public static DoctorFinding Of(HealthCondition c) => new(c.Check, c.Level, c.Text, c.Advice) { Code = c.Code };
+
+    public static HealthCondition ToCondition(DoctorFinding f) =>
+        new(f.Code, f.Level == ErrorLevel ? HealthSeverity.Error : HealthSeverity.Warning, f.Text, f.Advice)
+        {
+            Check = f.Check,
+        };
+
+    public static DoctorFinding Fine(string check, string text) => new(check, Ok, text, "") { Code = check };
 
     /// <summary>It may become trouble.</summary>
     public static DoctorFinding Warning(string check, string text, string advice) =>
-        new(check, WarningLevel, text, advice);
+        new(check, WarningLevel, text, advice) { Code = check };
 
-    public static DoctorFinding Error(string check, string text, string advice) => new(check, ErrorLevel, text, advice);
+    public static DoctorFinding Error(string check, string text, string advice) =>
+        new(check, ErrorLevel, text, advice) { Code = check };
 }

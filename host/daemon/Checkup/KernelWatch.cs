@@ -1,18 +1,19 @@
 using System.Collections.Immutable;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Checkup;
 
 /// <summary>
-/// Says what this kernel lacks as soon as the node runs, and not at the first join. Beside the start, which does not
-/// wait for it; and again and again while something is missing, since a module may still be installed.
+/// Reports missing kernel features at startup instead of at the first join. The probe is repeated while something is
+/// missing, because a module may be installed later.
 /// </summary>
 internal static class KernelWatch
 {
     private static readonly TimeSpan Every = TimeSpan.FromMinutes(1);
 
-    /// <summary>Ends when nothing is missing, or when told to.</summary>
+    /// <summary>Runs until nothing is missing or it is cancelled.</summary>
     public static async Task Run(
         NodeFacts facts,
         Func<KernelAbilities> probe,
@@ -20,18 +21,30 @@ internal static class KernelWatch
         TimeSpan? every = null
     )
     {
-        ImmutableArray<string> told = [];
-        while (!stopped.IsCancellationRequested)
-        {
-            var missing = (await Task.Run(probe, CancellationToken.None)).Problems;
-            foreach (var text in told.Except(missing))
-                facts.Mended(text);
-            foreach (var text in missing.Except(told))
-                facts.Trouble(text);
-            if (missing.IsEmpty)
-                return;
-            told = missing;
+        while (!stopped.IsCancellationRequested && !await Refresh(facts, probe))
             await Task.Delay(every ?? Every, stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Probes the kernel, records the conditions, and returns true if there are none.</summary>
+    public static async Task<bool> Refresh(NodeFacts facts, Func<KernelAbilities> probe)
+    {
+        ImmutableArray<HealthCondition> conditions;
+        try
+        {
+            conditions = [.. ConditionsOf(await Task.Run(probe)).Select(c => c with { Check = HealthCodes.Kernel })];
         }
+        catch (Exception e)
+        {
+            conditions = [HealthChecks.Failed(HealthCodes.Kernel, e)];
+        }
+
+        facts.Report(HealthCodes.Kernel, conditions);
+        return conditions.IsEmpty;
+    }
+
+    private static IEnumerable<HealthCondition> ConditionsOf(KernelAbilities abilities)
+    {
+        foreach (var problem in abilities.Problems)
+            yield return HealthCondition.Error(HealthCodes.Kernel, problem);
     }
 }

@@ -10,11 +10,18 @@ namespace IpvlanActors.Daemon.Checkup;
 /// <summary>The parent links of this host's networks, and who else uses them.</summary>
 internal static class LinkChecks
 {
-    public static IEnumerable<DoctorFinding> Of(HostView view, ObservedKernel kernel, MachineFiles machine)
+    public static IEnumerable<DoctorFinding> Of(HostView view, ObservedKernel kernel, MachineFiles machine) =>
+        Of(view.Networks.Values, kernel, machine);
+
+    public static IEnumerable<DoctorFinding> Of(
+        IEnumerable<HostNetworkState> attached,
+        ObservedKernel kernel,
+        MachineFiles machine
+    )
     {
         foreach (
-            var parent in view
-                .Networks.Values.Where(n => n.Parent is { Made: not ParentKind.Container })
+            var parent in attached
+                .Where(n => n.Parent is { Made: not ParentKind.Container })
                 .GroupBy(n => n.Parent!.Name)
         )
         {

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
@@ -60,7 +61,10 @@ internal static class ContractForm
             h.Why
         );
 
-    public static NodeState Of(NodeShown n) => new(n.Name, n.Id.ToString(), n.Incarnation, n.State, n.Problems);
+    public static NodeState Of(NodeShown n) =>
+        new(n.Name, n.Id.ToString(), n.Incarnation, n.State, n.Problems) { Conditions = [.. n.Conditions.Select(Of)] };
+
+    public static ConditionDetail Of(HealthCondition c) => new(c.Code, c.Level, c.Text, c.Advice);
 
     public static JournalMessage Of(JournalChange c)
     {

@@ -121,6 +121,7 @@ internal static class NodeApi
     {
         var models = facts.Node.Context.ReadModels;
         var view = models.View.Current;
+        HealthChecks.RefreshDisk(facts);
         var shown = Showing.Node(facts.Node.Context);
         var routes = ShownRoutes.Of(facts.Node.Context).ToList();
         return new(
@@ -138,6 +139,7 @@ internal static class NodeApi
             facts.ReadySeconds
         )
         {
+            Conditions = [.. shown.Conditions.Select(ContractForm.Of)],
             Rejected = models.Routes.Current.Rejected,
             Paths = routes.Where(r => r.Path != "-").CountBy(r => r.Path).ToDictionary(),
             HostsWithoutRole = ClusterChecks.WithoutRole(models),

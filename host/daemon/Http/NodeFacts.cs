@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
 using Akka.Event;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Http;
 
@@ -10,9 +12,6 @@ namespace IpvlanActors.Daemon.Http;
 /// <param name="ready">When the APIs opened.</param>
 internal sealed class NodeFacts(Node node, DaemonSettings settings, long startedTicks, DateTimeOffset ready)
 {
-    /// <summary>Several watches tell of what they find, each at its own time.</summary>
-    private readonly Lock _telling = new();
-
     public Node Node => node;
 
     /// <summary>As they are now: a reload changes some.</summary>
@@ -30,21 +29,15 @@ internal sealed class NodeFacts(Node node, DaemonSettings settings, long started
 
     public double ReadySeconds { get; } = Stopwatch.GetElapsedTime(startedTicks).TotalSeconds;
 
-    /// <summary>
-    /// Something could not be opened though it was configured, or the kernel lacks it: told in the log, and as a
-    /// problem.
-    /// </summary>
-    public void Trouble(string text)
+    /// <summary>Replaces the health conditions of one source, and logs the changes.</summary>
+    public void Report(string source, ImmutableArray<HealthCondition> conditions)
     {
-        lock (_telling)
-            node.Context.ReadModels.Troubles.Current = node.Context.ReadModels.Troubles.Current.Add(text);
-        node.System.Log.Error(text);
-    }
-
-    public void Mended(string text)
-    {
-        lock (_telling)
-            node.Context.ReadModels.Troubles.Current = node.Context.ReadModels.Troubles.Current.Remove(text);
-        node.System.Log.Info("no more: {Text}", text);
+        var reported = node.Context.ReadModels.Reported;
+        var previous = reported.Of(source);
+        reported.Set(source, conditions);
+        foreach (var resolved in previous.Except(conditions))
+            node.System.Log.Info("resolved: {Text}", resolved.Text);
+        foreach (var added in conditions.Except(previous))
+            node.System.Log.Error("{Text}", added.Message);
     }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Http;
 
@@ -54,13 +55,13 @@ internal sealed class TcpApi : IAsyncDisposable
         var trouble =
             $"ipvland.api.tcp at {Address} cannot open ({why}): until it can, the API is to be had on its socket "
             + "alone. Free the port, or bind to an address of this host.";
-        _facts.Trouble(trouble);
+        _facts.Report(nameof(TcpApi), [HealthCondition.Error(HealthCodes.ListenerFailed, trouble)]);
         try
         {
             using var timer = new PeriodicTimer(pause);
             do await timer.WaitForNextTickAsync(_stop.Token);
             while (await Try() is not null);
-            _facts.Mended(trouble);
+            _facts.Report(nameof(TcpApi), []);
         }
         catch (OperationCanceledException)
         {

@@ -5,6 +5,7 @@ using IpvlanActors.Daemon.Security;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
@@ -19,7 +20,10 @@ internal sealed class NodeGauges : IDisposable
     private const string PathTag = "ipvland.path";
     private const string ReasonTag = "ipvland.reason";
     private const string HostTag = "ipvland.host";
+    private const string CodeTag = "ipvland.code";
+    private const string SeverityTag = "ipvland.severity";
 
+    private readonly HashSet<(string Code, string Level)> _seenConditions = [(HealthCodes.Fenced, "error")];
     private readonly Meter _meter = new(Instruments.MeterName);
     private readonly SqliteDatabase _journal;
     private readonly NodeFacts _facts;
@@ -102,6 +106,12 @@ internal sealed class NodeGauges : IDisposable
 
     private void OfHealth()
     {
+        _meter.CreateObservableGauge(
+            "ipvland.health.conditions",
+            Conditions,
+            "{condition}",
+            "Current health conditions, by code and severity."
+        );
         _meter.CreateObservableGauge(
             "ipvland.problems",
             () => NodeProblems.Of(ReadModels).Count(),
@@ -196,6 +206,20 @@ internal sealed class NodeGauges : IDisposable
             "By",
             "Left where the journal lies."
         );
+    }
+
+    /// <summary>Includes resolved conditions with a count of 0, so that no series keeps a stale value.</summary>
+    private List<Measurement<long>> Conditions()
+    {
+        var counts = NodeHealth.Of(ReadModels).CountBy(c => (c.Code, c.Level)).ToDictionary();
+        lock (_seenConditions)
+        {
+            _seenConditions.UnionWith(counts.Keys);
+            return
+            [
+                .. _seenConditions.Select(c => Of(counts.GetValueOrDefault(c), CodeTag, c.Code, SeverityTag, c.Level)),
+            ];
+        }
     }
 
     private IEnumerable<Measurement<double>> Clock()

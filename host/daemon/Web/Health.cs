@@ -1,5 +1,6 @@
 using Akka.Actor;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Web;
@@ -52,11 +53,18 @@ internal static class Health
     /// </summary>
     private static string? WhyNotReady(ReadModels models)
     {
-        if (models.Fence is { } fence)
-            return fence.Text;
+        if (NodeHealth.Of(models).FirstOrDefault(PreventsJoins) is { } condition)
+            return condition.Message;
         if (models.View.Current.Host.Cluster is not null)
             return null;
         var why = NodeProblems.OfCluster(models);
         return why.Length > 0 ? why : "This host looks for its cluster, and has never been in one.";
     }
+
+    private static bool PreventsJoins(HealthCondition condition) =>
+        condition.Code
+            is HealthCodes.Fenced
+                or HealthCodes.Disk
+                or HealthCodes.JournalUnwritable
+                or HealthCodes.SurveyFailed;
 }

@@ -6,6 +6,7 @@ using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Health;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
@@ -36,10 +37,12 @@ internal static class WebServer
         catch (Exception e) when (e is IOException or SocketException or CredentialsException)
         {
             await app.DisposeAsync();
-            facts.Trouble(
-                $"ipvland.web at {facts.Settings.Web} could not open ({e.Message}): there are no page and no "
-                    + "metrics; free the port or take another, and restart ipvland."
+            var failed = HealthCondition.Error(
+                HealthCodes.ListenerFailed,
+                $"ipvland.web at {facts.Settings.Web} could not open ({e.Message}): there is no page and no metrics",
+                "Free the port or choose another, and restart ipvland."
             );
+            facts.Report(nameof(WebServer), [failed]);
             return null;
         }
     }

@@ -42,6 +42,10 @@ internal sealed class DatabaseFile
 
     public SqliteCounters Counters => _writer.Counters;
 
+    public string? WriteFailure => _writer.WriteFailure;
+
+    public Task ProbeAfterFailure() => _writer.ProbeAfterFailure();
+
     public void Close() => _writer.Close();
 
     public Task Write(WriteJob job) => _writer.Enqueue(job);

@@ -175,6 +175,15 @@ internal sealed class WriteConnection : IDisposable
             .Value.With(range.PersistenceId, range.FromNr, range.ToNr, range.FromAt, range.ToAt)
             .ExecuteNonQuery();
 
+    /// <summary>Writes more pages than a typical command does, to a table of its own.</summary>
+    public void WriteProbe()
+    {
+        RemoveProbe();
+        _connection.Execute("CREATE TABLE write_probe AS SELECT zeroblob(65536) AS filler");
+    }
+
+    public void RemoveProbe() => _connection.Execute("DROP TABLE IF EXISTS write_probe");
+
     /// <summary>Any statement, for tests that make the file fail or ask how it is set.</summary>
     public object? Scalar(string sql) => _connection.Scalar(sql);
 

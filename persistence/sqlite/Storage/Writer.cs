@@ -20,6 +20,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
     private LockFile? _lock;
     private bool _closing;
     private volatile bool _hasOpened;
+    private volatile string? _writeFailure;
     private long _commits;
     private long _rows;
     private long _failures;
@@ -31,6 +32,9 @@ internal sealed class Writer(string path, SqliteSettings settings)
 
     /// <summary>Once true the file exists with its tables, and may be read.</summary>
     public bool HasOpened => _hasOpened;
+
+    /// <inheritdoc cref="SqliteDatabase.WriteFailure"/>
+    public string? WriteFailure => _writeFailure;
 
     public SqliteCounters Counters =>
         new(Interlocked.Read(ref _commits), Interlocked.Read(ref _rows), Interlocked.Read(ref _failures));
@@ -47,6 +51,19 @@ internal sealed class Writer(string path, SqliteSettings settings)
         }
 
         return job.Done;
+    }
+
+    /// <summary>
+    /// Only a test write clears the failure. Other jobs prove nothing, because a transaction that changes no row
+    /// succeeds even on a full disk.
+    /// </summary>
+    public async Task ProbeAfterFailure()
+    {
+        if (_writeFailure is null)
+            return;
+        await Enqueue(new(null, rows: 1, bytes: 0, static c => c.WriteProbe(), CancellationToken.None));
+        await Enqueue(new(null, rows: 1, bytes: 0, static c => c.RemoveProbe(), CancellationToken.None));
+        _writeFailure = null;
     }
 
     /// <summary>The last write of this id that is not settled yet, whichever actor system asked for it.</summary>
@@ -253,7 +270,12 @@ internal sealed class Writer(string path, SqliteSettings settings)
         foreach (var job in _group)
         {
             if (job.Failure is { } failure)
+            {
                 Faults.Mark(failure);
+                if (!Faults.IsOfStatement(failure))
+                    _writeFailure = failure.Message;
+            }
+
             _ = job.Failure is null ? Interlocked.Add(ref _rows, job.Rows) : Interlocked.Increment(ref _failures);
             job.Settle(job.Failure);
         }

@@ -48,6 +48,6 @@ public class KernelWatchTests
         Volatile.Write(ref abilities, new(true, true, true, []));
         await watch.WaitAsync(TimeSpan.FromSeconds(30));
 
-        Assert.Empty(models.Troubles.Current);
+        Assert.Empty(models.Reported.All);
     }
 }

@@ -189,12 +189,15 @@ public sealed class TcpTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.OK, (await node.Http.GetAsync("v1/status")).StatusCode);
         Assert.Contains(
             $"ipvland.api.tcp at 127.0.0.1:{tcp.Port} cannot open",
-            Assert.Single(node.Node.Context.ReadModels.Troubles.Current),
+            Assert.Single(node.Node.Context.ReadModels.Reported.Of("TcpApi")).Message,
             StringComparison.Ordinal
         );
 
         taken.Stop();
-        await Eventually.True(() => node.HasTls && node.Node.Context.ReadModels.Troubles.Current.IsEmpty, "it is open");
+        await Eventually.True(
+            () => node.HasTls && node.Node.Context.ReadModels.Reported.Of("TcpApi").IsEmpty,
+            "it is open"
+        );
     }
 
     [Fact]

@@ -89,7 +89,11 @@ public sealed record NodeState(
     long Incarnation,
     string State,
     IReadOnlyList<string> Problems
-);
+)
+{
+    /// <summary>Errors, then warnings; the first hundred. The errors are also listed as problems.</summary>
+    public IReadOnlyList<ConditionDetail> Conditions { get; init; } = [];
+}
 
 /// <param name="Cursor">To go on from; none if no events were asked for.</param>
 /// <param name="Events">

@@ -95,7 +95,16 @@ public sealed record NodeStatus(
 
     /// <summary>How many routes lead to other hosts, by how packets get there (path in GET /v1/routes).</summary>
     public IReadOnlyDictionary<string, int> Paths { get; init; } = new Dictionary<string, int>();
+
+    /// <summary>Errors, then warnings; the first hundred. The errors are also listed as problems.</summary>
+    public IReadOnlyList<ConditionDetail> Conditions { get; init; } = [];
 }
+
+/// <summary>A health condition of the node.</summary>
+/// <param name="Code">A stable identifier, listed in the manual's page on monitoring.</param>
+/// <param name="Severity"><c>error</c>, or <c>warning</c>, which leaves the node ready.</param>
+/// <param name="Advice">How to fix it, or empty if the text already includes the fix.</param>
+public sealed record ConditionDetail(string Code, string Severity, string Text, string Advice);
 
 /// <summary>POST /v1/reload.</summary>
 /// <param name="Taken">What counts from now on, a sentence or a setting with its value each.</param>
@@ -112,6 +121,10 @@ public sealed record DoctorReport(bool Healthy, IReadOnlyList<DoctorFinding> Fin
 
 /// <param name="Level"><c>ok</c>, <c>warning</c> or <c>error</c>.</param>
 /// <param name="Advice">What to do; empty for <c>ok</c>.</param>
-public sealed record DoctorFinding(string Check, string Level, string Text, string Advice);
+public sealed record DoctorFinding(string Check, string Level, string Text, string Advice)
+{
+    /// <summary>The code of the health condition, or the name of the check if the finding is not a condition.</summary>
+    public string Code { get; init; } = "";
+}
 
 public sealed record VersionReply(string Version, string Kernel, string Runtime);

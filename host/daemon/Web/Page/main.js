@@ -60,9 +60,13 @@ function drawNode() {
   setText(byId('node'), node?.host ?? '');
   byId('node-state').className = `badge is-${node?.state ?? 'unknown'}`;
   setText(byId('node-state'), node?.state ?? '');
-  const problems = node?.problems ?? [];
+  const errors = node?.problems ?? [];
+  const warnings = (node?.conditions ?? []).filter((c) => c.severity === 'warning').map((c) => `Warning: ${c.text}; ${c.advice}`);
+  const problems = [...errors, ...warnings];
+  const count = (n, noun) => (n === 0 ? [] : [`${n}${n === 100 ? ' or more' : ''} ${noun}${n === 1 ? '' : 's'}`]);
   byId('problems').hidden = problems.length === 0;
-  setText(byId('problems-count'), `${problems.length}${problems.length === 100 ? ' or more' : ''} ${problems.length === 1 ? 'problem' : 'problems'}`);
+  byId('problems').classList.toggle('only-warnings', errors.length === 0);
+  setText(byId('problems-count'), [...count(errors.length, 'problem'), ...count(warnings.length, 'warning')].join(', '));
   setText(byId('problems-first'), problems[0] ?? '');
   const list = byId('problems-list');
   if (list.children.length !== problems.length || problems.some((p, i) => list.children[i].textContent !== printable(p))) list.replaceChildren(...problems.map((p) => el('li', {}, p)));

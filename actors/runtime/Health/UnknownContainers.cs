@@ -1,27 +1,35 @@
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 
-namespace IpvlanActors.Runtime.Watching;
+namespace IpvlanActors.Runtime.Health;
 
 /// <summary>Containers that run on although the journal does not know them, and what becomes of them.</summary>
-internal static class StrayProblems
+internal static class UnknownContainers
 {
     private const int Shown = 10;
 
-    public static IEnumerable<string> Of(ReadModels models)
+    public static IEnumerable<HealthCondition> Of(ReadModels models)
     {
         var strays = models.Kernel.Current.Strays.All;
         foreach (var stray in strays.Take(Shown))
         {
             var link = $"link {stray.Slave.Link.Name} with {string.Join(", ", stray.Slave.Addresses)}";
-            yield return $"the container at {stray.Sandbox.Path} has {link}, which this node's journal does not know: "
-                + "its data directory was lost, or restored from an older backup. The container runs on, and "
-                + "nobody here is "
-                + $"given its address. {WayOut(stray, models)}";
+            yield return HealthCondition.Error(
+                HealthCodes.ContainerUnknown,
+                $"the container at {stray.Sandbox.Path} has {link}, which this node's journal does not know: "
+                    + "its data directory was lost, or restored from an older backup. The container keeps running, "
+                    + "and this host does not allocate its address",
+                WayOut(stray, models)
+            );
         }
 
         if (strays.Length > Shown)
-            yield return $"{strays.Length - Shown} more containers run on that this node's journal does not know.";
+        {
+            yield return HealthCondition.Error(
+                HealthCodes.ContainerUnknown,
+                $"{strays.Length - Shown} more containers are running that this node's journal does not know."
+            );
+        }
     }
 
     private static string WayOut(StrayLink stray, ReadModels models)

@@ -1,0 +1,107 @@
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Watching;
+using static IpvlanActors.Runtime.Health.HealthCondition;
+
+namespace IpvlanActors.Runtime.Health;
+
+/// <summary>Conditions of the registry, its database and the cluster's members.</summary>
+internal static class ClusterConditions
+{
+    public static IEnumerable<HealthCondition> Of(ReadModels models) =>
+        OfRegistration(models).Concat(OfDatabase(models)).Concat(OfMembers(models));
+
+    private static IEnumerable<HealthCondition> OfRegistration(ReadModels models)
+    {
+        var registration = models.Registration.Current;
+        if (registration.IsPending || registration.Refusal is { Code: RefusalCodes.RegistryUnreachable })
+        {
+            if (models.Cluster.Current.Registry is not { } registry)
+                yield break; // OfMembers reports the cause.
+            yield return Error(
+                HealthCodes.RegistryUnavailable,
+                $"the registry at {registry} {(registration.IsPending ? "has not responded yet" : "does not respond")}"
+                    + ", so networks cannot be changed and blocks cannot be allocated",
+                "If this persists, run 'ipvlanctl doctor' on that host."
+            );
+        }
+        else if (registration.Refusal is { } refusal && !models.IsFenced)
+        {
+            yield return Error(
+                registration.IsServed ? HealthCodes.RegistrationRefused : HealthCodes.RegistryUnavailable,
+                refusal.Text
+            );
+        }
+    }
+
+    /// <summary>Applies to the registry's host. Other hosts learn of an outage when they next register.</summary>
+    private static IEnumerable<HealthCondition> OfDatabase(ReadModels models)
+    {
+        var database = models.Database.Current;
+        if (database.Trouble.Length > 0)
+        {
+            yield return Error(
+                HealthCodes.Database,
+                $"the registry's {database.Trouble}",
+                "Bring the database back. Until then, containers keep running and hosts allocate from their own blocks."
+            );
+        }
+
+        if (database.Advice.Length > 0)
+            yield return Error(HealthCodes.DatabaseSetup, database.Advice);
+        if (models.LostCommits.Current is { Length: > 0 } lost)
+        {
+            yield return Error(
+                HealthCodes.DatabaseLostCommits,
+                $"the registry's database has lost commits ({lost})",
+                "Keep all hosts running: the registry collects their reports before it writes again."
+            );
+        }
+    }
+
+    private static IEnumerable<HealthCondition> OfMembers(ReadModels models)
+    {
+        if (models.View.Current.Host.IsReplaced)
+        {
+            yield return Error(
+                HealthCodes.RegistryReplaced,
+                "ipvland.cluster.registry = true is set on this host, but another host has taken the registry over",
+                "Set it to false and restart ipvland. To run the registry here again after losing the other host, "
+                    + "then set it to true and restart once more."
+            );
+        }
+
+        var cluster = models.Cluster.Current;
+        if (cluster.Trouble is { } trouble)
+        {
+            yield return Error(HealthCodes.Cluster, trouble);
+        }
+        else if (cluster.Registry is null)
+        {
+            yield return Error(
+                HealthCodes.RegistryMissing,
+                "no member of the cluster runs the registry: networks cannot be created",
+                "Start the host that has ipvland.cluster.registry = true."
+            );
+        }
+
+        foreach (var member in cluster.Members.Where(m => m is { Elder: not null, IsSelf: false }))
+        {
+            yield return Error(
+                HealthCodes.HostDuplicated,
+                $"the member at {member.Address} has the id of host {NodeProblems.Name(member, models)} at "
+                    + $"{member.Elder}, so its data directory is a copy of that host's, and it is ignored",
+                $"Stop ipvland at {member.Address}."
+            );
+        }
+
+        foreach (var member in cluster.Members.Where(m => !m.Reachable))
+        {
+            var name = NodeProblems.Name(member, models);
+            yield return Error(
+                HealthCodes.HostUnreachable,
+                $"host {name} at {member.Address} is unreachable; its routes stay while its next hops respond",
+                $"Check that host. If it is permanently gone, run 'ipvlanctl cluster forget {name}'."
+            );
+        }
+    }
+}

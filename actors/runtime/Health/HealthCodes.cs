@@ -1,0 +1,49 @@
+namespace IpvlanActors.Runtime.Health;
+
+/// <summary>
+/// Codes of health conditions. They are stable, and host/manual/monitoring.md lists them. A condition found by one of
+/// the daemon's machine checks uses the name of that check as its code.
+/// </summary>
+public static class HealthCodes
+{
+    // This host
+    public const string Fenced = "fenced";
+    public const string Disk = "disk";
+    public const string JournalUnwritable = "journal-unwritable";
+    public const string Kernel = "kernel";
+    public const string ListenerFailed = "listener-failed";
+
+    // Checks that cannot run
+    public const string AddressProbeFailed = "address-probe-failed";
+    public const string SurveyFailed = "survey-failed";
+    public const string CheckFailed = "check-failed";
+
+    // Cluster and registry
+    public const string Cluster = "cluster";
+    public const string RegistryMissing = "registry-missing";
+    public const string RegistryUnavailable = "registry-unavailable";
+    public const string RegistryReplaced = "registry-replaced";
+    public const string RegistrationRefused = "registration-refused";
+    public const string Database = "database";
+    public const string DatabaseSetup = "database-setup";
+    public const string DatabaseLostCommits = "database-lost-commits";
+    public const string HostDuplicated = "host-duplicated";
+    public const string HostUnreachable = "host-unreachable";
+
+    // Networks and containers
+    public const string ReconcileFailed = "reconcile-failed";
+    public const string Link = "link";
+    public const string KernelRefused = "kernel-refused";
+    public const string NetworkUnnamed = "network-unnamed";
+    public const string NetworkWaiting = "network-waiting";
+    public const string BlockLost = "block-lost";
+    public const string AddressInUse = "address-in-use";
+    public const string ContainerUnknown = "container-unknown";
+
+    // Routes
+    public const string RouteShadowed = "route-shadowed";
+    public const string RouteRejected = "route-rejected";
+    public const string RouteMissing = "route-missing";
+    public const string NextHopDead = "next-hop-dead";
+    public const string PeerProbeFailed = "peer-probe-failed";
+}

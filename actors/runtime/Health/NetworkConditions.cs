@@ -1,0 +1,57 @@
+using static IpvlanActors.Runtime.Health.HealthCondition;
+
+namespace IpvlanActors.Runtime.Health;
+
+/// <summary>Conditions of this host's networks, links and addresses.</summary>
+internal static class NetworkConditions
+{
+    public static IEnumerable<HealthCondition> Of(ReadModels models) =>
+        OfKernel(models).Concat(OfAddresses(models)).Concat(UnknownContainers.Of(models)).Concat(OfNetworks(models));
+
+    private static IEnumerable<HealthCondition> OfKernel(ReadModels models)
+    {
+        var report = models.Kernel.Current;
+        foreach (var problem in report.Problems)
+            yield return Error(HealthCodes.Link, problem.Text);
+        foreach (var (_, fault) in report.Failed)
+            yield return Error(HealthCodes.KernelRefused, $"the kernel refused: {fault.Text}");
+    }
+
+    private static IEnumerable<HealthCondition> OfAddresses(ReadModels models)
+    {
+        foreach (var (id, network) in models.View.Current.Networks)
+        {
+            foreach (var block in network.Lost.Keys)
+            {
+                yield return Error(
+                    HealthCodes.BlockLost,
+                    $"fenced: {block} of network {network.Spec!.Name} was taken from this host: endpoints "
+                        + $"{string.Join(", ", network.HoldersIn(block))} have lost their links",
+                    "Remove them and join again."
+                );
+            }
+
+            foreach (var (address, lent) in network.Blocks.SelectMany(b => b.Value.Lent).Where(l => l.Value.IsInUse))
+            {
+                var by = models.Answering.Current.TryGetValue((id, address), out var mac) ? $" ({mac})" : "";
+                yield return Error(
+                    HealthCodes.AddressInUse,
+                    $"another machine{by} answers for {address} of network {network.Spec!.Name}, so it stays "
+                        + $"reserved. Its block previously belonged to {models.Catalogue.Current.HostName(lent.To)}",
+                    "Remove the container that still runs there, or let it join again."
+                );
+            }
+        }
+    }
+
+    private static IEnumerable<HealthCondition> OfNetworks(ReadModels models)
+    {
+        foreach (var (_, why) in models.Unnamed.Current)
+            yield return Error(HealthCodes.NetworkUnnamed, why.Text);
+        foreach (var (network, why) in models.Waiting.Current)
+        {
+            var name = models.Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec.Name ?? network.Short;
+            yield return Error(HealthCodes.NetworkWaiting, $"network {name} waits: {why.Text}");
+        }
+    }
+}

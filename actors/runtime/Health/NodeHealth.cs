@@ -1,0 +1,26 @@
+namespace IpvlanActors.Runtime.Health;
+
+/// <summary>The list of health conditions that status, doctor, metrics, /readyz and the page all report.</summary>
+public static class NodeHealth
+{
+    /// <summary>Returns the current conditions, errors first.</summary>
+    public static IEnumerable<HealthCondition> Of(ReadModels models) =>
+        OfFence(models)
+            .Concat(models.Reported.All)
+            .Concat(ClusterConditions.Of(models))
+            .Concat(NetworkConditions.Of(models))
+            .Concat(RouteConditions.Of(models))
+            .OrderByDescending(c => c.Severity);
+
+    /// <summary>Returns <c>fenced</c>, <c>degraded</c> or <c>ready</c>.</summary>
+    public static string StateOf(IReadOnlyCollection<HealthCondition> conditions) =>
+        conditions.Any(c => c.Code == HealthCodes.Fenced) ? "fenced"
+        : conditions.Any(c => c.IsError) ? "degraded"
+        : "ready";
+
+    private static IEnumerable<HealthCondition> OfFence(ReadModels models)
+    {
+        if (models.Fence is { } fence)
+            yield return HealthCondition.Error(HealthCodes.Fenced, fence.Text);
+    }
+}

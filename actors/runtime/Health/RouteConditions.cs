@@ -1,0 +1,62 @@
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Routes;
+using IpvlanActors.Runtime.Watching;
+using static IpvlanActors.Runtime.Health.HealthCondition;
+
+namespace IpvlanActors.Runtime.Health;
+
+/// <summary>Conditions of the routes between this host and its peers.</summary>
+internal static class RouteConditions
+{
+    public static IEnumerable<HealthCondition> Of(ReadModels models) => OfNextHops(models).Concat(OfRoutes(models));
+
+    private static IEnumerable<HealthCondition> OfNextHops(ReadModels models)
+    {
+        var withdrawn = models
+            .Routes.Current.Told.Where(t => t.Verdict.IsAccepted && NodeProblems.IsWithdrawn(t.Verdict.Route, models))
+            .CountBy(t => (t.Owner, Hop: Hop.Of(t.Verdict.Route)!.Value));
+        foreach (var ((owner, hop), count) in withdrawn)
+        {
+            yield return Error(
+                HealthCodes.NextHopDead,
+                $"next hop {hop.Address} of host {models.Catalogue.Current.HostName(owner)} "
+                    + $"{(hop.IsBeyond ? "by tunnel" : $"on {hop.Link}")} is dead "
+                    + $"(neither its daemon nor its kernel responds), so {count} routes are withdrawn",
+                $"Check that host, its link, and {(hop.IsBeyond ? "the routers" : "the switch")} in between."
+            );
+        }
+
+        if (models.Peers.Current.Problem is { Length: > 0 } problem)
+            yield return Error(HealthCodes.PeerProbeFailed, problem);
+        if (models.Cluster.Current.Members.Length > 1)
+        {
+            foreach (var gap in RouteGaps.Of(models.View.Current, models.Kernel.Current.Observed))
+                yield return Error(HealthCodes.RouteMissing, gap);
+        }
+    }
+
+    private static IEnumerable<HealthCondition> OfRoutes(ReadModels models)
+    {
+        foreach (var (block, other) in models.Kernel.Current.Overruled)
+        {
+            if (other.Ours.Kind == RouteKind.Unreachable && !models.IsFenced)
+            {
+                yield return Error(
+                    HealthCodes.RouteShadowed,
+                    $"block {block} is this host's, but {other}",
+                    "If BIRD or FRR learnt it from a router, another host still announces the block: stop BIRD or "
+                        + "FRR there, or start ipvland there. Otherwise delete that route."
+                );
+            }
+        }
+
+        var rejected = models.Routes.Current.Told.Where(t => t.Verdict is { IsAccepted: false, IsRouters: false });
+        foreach (var (owner, block, verdict) in rejected)
+        {
+            yield return Error(
+                HealthCodes.RouteRejected,
+                $"route {block} to host {models.Catalogue.Current.HostName(owner)} was rejected: {verdict.Why!.Reason}"
+            );
+        }
+    }
+}

@@ -1,0 +1,76 @@
+using IpvlanActors.Daemon.Http;
+using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Health;
+using IpvlanActors.Sqlite;
+
+namespace IpvlanActors.Daemon.Checkup;
+
+/// <summary>Keeps the conditions of the disk, the journal, the database and the machine up to date.</summary>
+internal static class HealthMonitor
+{
+    private static readonly TimeSpan DefaultInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>While nothing is wrong and nothing changes, the more expensive checks run once a minute.</summary>
+    private const int IntervalsPerFullCheck = 12;
+
+    public static async Task Run(NodeFacts facts, CancellationToken stopped, TimeSpan? interval = null)
+    {
+        var models = facts.Node.Context.ReadModels;
+        using var journal = SqliteDatabase.Open(facts.Settings.JournalPath);
+        journal.Written += OnWritten;
+        object[] previous = [];
+        for (var tick = 0L; !stopped.IsCancellationRequested; tick++)
+        {
+            var isFull = tick % IntervalsPerFullCheck == 0;
+            object[] inputs = [facts.Settings, models.Kernel.Current, models.View.Current.Networks];
+            HealthChecks.RefreshDisk(facts);
+            if (isFull || !inputs.SequenceEqual(previous, ReferenceEqualityComparer.Instance))
+                HealthChecks.RefreshMachine(facts);
+            previous = inputs;
+            await journal.ProbeAfterFailure().WaitAsync(stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            ReportJournal(models, journal);
+            if (isFull || IsDatabaseSuspect(models))
+                await CheckDatabase(facts, stopped);
+            await Task.Delay(interval ?? DefaultInterval, stopped)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        journal.Written -= OnWritten;
+
+        void OnWritten()
+        {
+            if (journal.WriteFailure is not null)
+                ReportJournal(models, journal);
+        }
+    }
+
+    private static bool IsDatabaseSuspect(ReadModels models) =>
+        models.Registration.Current is { IsPending: true } or { IsServed: false }
+        || !models.Reported.Of(HealthCodes.Database).IsEmpty;
+
+    private static async Task CheckDatabase(NodeFacts facts, CancellationToken stopped)
+    {
+        try
+        {
+            await HealthChecks.RefreshDatabase(facts).WaitAsync(stopped);
+        }
+        catch (Exception e)
+        {
+            if (!stopped.IsCancellationRequested)
+                facts.Report(HealthCodes.Database, [HealthChecks.Failed(HealthCodes.Database, e)]);
+        }
+    }
+
+    private static void ReportJournal(ReadModels models, SqliteDatabase journal) =>
+        models.Reported.Set(
+            HealthCodes.JournalUnwritable,
+            journal.WriteFailure is { } cause ? [Unwritable(journal.Path, cause)] : []
+        );
+
+    private static HealthCondition Unwritable(string path, string cause) =>
+        HealthCondition.Error(
+            HealthCodes.JournalUnwritable,
+            $"the journal {path} cannot be written ({cause}), so changes on this host are refused",
+            "Free space on its file system or repair the disk. No restart is needed."
+        );
+}
