@@ -27,22 +27,37 @@ public sealed record Asker(string Name)
 
     public string Name { get; } = Name.Length > LongestName ? Name[..LongestName] : Name;
 
-    /// <summary>Otherwise they may look, and nothing else.</summary>
-    public bool MayChange { get; init; } = true;
+    public CallerRole Role { get; init; } = CallerRole.Admin;
 
     /// <summary>
-    /// Patterns of the names of networks that they may change, as <c>team-a-*</c>. None: of all, and the cluster too.
+    /// Name patterns of the networks that the caller may change, such as <c>team-a-*</c>, or empty for all networks.
+    /// A caller with patterns is never an administrator.
     /// </summary>
     public ImmutableArray<string> Networks { get; init; } = [];
+
+    /// <summary>Returns why the caller lacks the required role, or null if the caller has it.</summary>
+    public Refusal? Require(CallerRole required)
+    {
+        var role = Role == CallerRole.Admin && !Networks.IsEmpty ? CallerRole.Client : Role;
+        if (role >= required)
+            return null;
+        var rights =
+            role == CallerRole.Reader ? "has read-only access"
+            : Networks.IsEmpty ? "may only manage networks and endpoints"
+            : $"may only manage networks named {string.Join(" or ", Networks)}";
+        var name = required.ToString().ToLowerInvariant();
+        return new(
+            RefusalCodes.Forbidden,
+            $"{Name} {rights}, and this request requires the {name} role. Use a credential from "
+                + $"'ipvland token --role {name}' or 'ipvland certs --role {name}'."
+        );
+    }
 
     public bool MayChangeNetwork(string name) =>
         Networks.IsEmpty || Networks.Any(p => FileSystemName.MatchesSimpleExpression(p, name, ignoreCase: false));
 
     public bool Equals(Asker? other) =>
-        other is not null
-        && Name == other.Name
-        && MayChange == other.MayChange
-        && Networks.SequenceEqual(other.Networks);
+        other is not null && Name == other.Name && Role == other.Role && Networks.SequenceEqual(other.Networks);
 
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
 }

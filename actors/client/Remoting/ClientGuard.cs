@@ -22,9 +22,6 @@ internal sealed class ClientGuard(PeerCertificate peer)
 
     private static readonly MessageParser<Wire.Request> Requests = Wire.Request.Parser.WithDiscardUnknownFields(true);
 
-    /// <summary>A host's certificate, or one without a role, serves a client as well, and may send anything.</summary>
-    private bool MayAll => peer.Role is CertificateRole.None or CertificateRole.Host;
-
     /// <returns>What is passed on; null: it may not send this.</returns>
     /// <exception cref="InvalidProtocolBufferException">These are no bytes of Akka.Remote.</exception>
     public ByteString? Pass(ByteString bytes)
@@ -43,7 +40,7 @@ internal sealed class ClientGuard(PeerCertificate peer)
             return frame.ToByteString();
         }
 
-        return MayAll || IsContact(envelope) ? bytes : null;
+        return peer.MayBeHost || IsContact(envelope) ? bytes : null;
     }
 
     /// <summary>Whoever has signed in with this certificate, in the words of a request.</summary>
@@ -51,7 +48,7 @@ internal sealed class ClientGuard(PeerCertificate peer)
         new()
         {
             Name = $"certificate {peer.Name}",
-            MayChange = peer.Role != CertificateRole.Reader,
+            MayChange = peer.MayBeHost || peer.Role is CertificateRole.Client or CertificateRole.Admin,
             Networks = { peer.Networks },
         };
 

@@ -103,7 +103,7 @@ internal sealed class GuardedConnection : AssociationHandle
                 return bytes;
             }
 
-            if (peer.Role is CertificateRole.Client or CertificateRole.Reader)
+            if (!peer.MayBeHost)
             {
                 return Refuse(
                     $"calls as a host, with the certificate of the {peer.Role.ToString().ToLowerInvariant()} "

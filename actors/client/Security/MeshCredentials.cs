@@ -122,7 +122,7 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
             return null;
         }
 
-        if (shown.Role is CertificateRole.Client or CertificateRole.Reader)
+        if (!shown.MayBeHost)
             return $"{shown.Name} is a {shown.Role.ToString().ToLowerInvariant()}, and only hosts are called.";
         peers.KnowHost(Address.Parse(peer), shown);
         return null;

@@ -16,11 +16,14 @@ public enum CertificateRole : byte
     /// <summary>Be the host that the certificate names.</summary>
     Host,
 
-    /// <summary>Use the API, and nothing else of the cluster.</summary>
+    /// <summary>Manage networks and endpoints through the API.</summary>
     Client,
 
     /// <summary>Look by the API, and change nothing.</summary>
     Reader,
+
+    /// <summary>Use the whole API, including cluster administration. Cannot join the cluster as a host.</summary>
+    Admin,
 }
 
 /// <summary>
@@ -39,6 +42,9 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     /// <summary>SHA-256 of the certificate, in hex: by it a single one is revoked.</summary>
     public string Fingerprint { get; init; } = "";
 
+    /// <summary>Whether the role allows the holder to be a cluster member, and not only an API caller.</summary>
+    public bool MayBeHost => Role is CertificateRole.None or CertificateRole.Host;
+
     /// <exception cref="CredentialsException">It names a role that there is not.</exception>
     public static PeerCertificate Of(X509Certificate2 certificate)
     {
@@ -49,7 +55,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         {
             throw new CredentialsException(
                 $"the certificate of {name} has the role '{words[0]}', which this version does not know: a role is "
-                    + "host, client or reader."
+                    + "host, admin, client or reader."
             );
         }
 

@@ -136,7 +136,8 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         {
             Asker = new(request.Asker.Name)
             {
-                MayChange = request.Asker.MayChange,
+                // The client protocol has no administrative requests, so it never grants the admin role.
+                Role = request.Asker.MayChange ? CallerRole.Client : CallerRole.Reader,
                 Networks = [.. request.Asker.Networks],
             },
         };

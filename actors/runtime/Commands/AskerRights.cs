@@ -3,25 +3,28 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>
-/// Checks that whoever asks may have a command carried out, through whichever API it comes. Everybody who may ask may
-/// look at everything.
-/// </summary>
+/// <summary>Authorizes the commands of every API by the caller's role and network patterns.</summary>
 internal sealed class AskerRights(ReadModels models)
 {
+    /// <summary>Returns why the caller may not run the command, or null if the command is allowed.</summary>
     public Refusal? Check(INodeCommand command, Asker asker)
     {
-        if (command is CheckEndpointCommand or CheckNetworkCommand or WatchCommand)
-            return null;
-        if (!asker.MayChange)
-        {
-            return new(
-                RefusalCodes.Forbidden,
-                $"{asker.Name} may look, and change nothing: ask with a token or certificate that may "
-                    + "(ipvland token --role admin, ipvland certs --role client)."
-            );
-        }
+        var required = RequiredRole(command);
+        return asker.Require(required) ?? (required == CallerRole.Client ? CheckNetwork(command, asker) : null);
+    }
 
+    /// <summary>Returns the lowest role that may run a command. Unlisted commands require the admin role.</summary>
+    private static CallerRole RequiredRole(INodeCommand command) =>
+        command switch
+        {
+            CheckEndpointCommand or CheckNetworkCommand or WatchCommand => CallerRole.Reader,
+            CreateNetworkCommand or RemoveNetworkCommand => CallerRole.Client,
+            JoinEndpointCommand or LeaveEndpointCommand or RemoveEndpointCommand => CallerRole.Client,
+            _ => CallerRole.Admin,
+        };
+
+    private Refusal? CheckNetwork(INodeCommand command, Asker asker)
+    {
         if (asker.Networks.IsEmpty)
             return null;
         var (network, unknown) = NetworkOf(command);

@@ -26,19 +26,9 @@ internal sealed class ApiAuthentication(RequestDelegate next, NodeFacts facts)
             return;
         }
 
-        if (
-            !asker.MayChange
-            && !HttpMethods.IsGet(context.Request.Method)
-            && !HttpMethods.IsHead(context.Request.Method)
-        )
+        if (asker.Require(RouteRights.RequiredRole(context)) is { } forbidden)
         {
-            await Problems
-                .From(
-                    RefusalCodes.Forbidden,
-                    $"the {asker.Name} is for looking only: {context.Request.Method} takes a token of role admin, or "
-                        + "a certificate of role client."
-                )
-                .ExecuteAsync(context);
+            await Problems.From(new Refused(forbidden)).ExecuteAsync(context);
             return;
         }
 
@@ -99,20 +89,30 @@ internal sealed class ApiAuthentication(RequestDelegate next, NodeFacts facts)
     private (Asker? Asker, string Refusal) Find(PeerCertificate peer) =>
         facts.Node.Context.ReadModels.IsRevoked(peer.Name, peer.Fingerprint)
             ? (null, Revoked("certificate", peer.Name))
-            : (
-                new($"certificate {peer.Name}")
-                {
-                    MayChange = peer.Role != CertificateRole.Reader,
-                    Networks = peer.Networks,
-                },
-                ""
-            );
+            : (new($"certificate {peer.Name}") { Role = RoleOf(peer.Role), Networks = peer.Networks }, "");
 
     private (Asker? Asker, string Refusal) Find(Token token) =>
         token.HasExpired(DateTimeOffset.UtcNow)
             ? (null, $"the token of {token.Name} has expired: make a new one (ipvland token).")
         : facts.Node.Context.ReadModels.IsRevoked(token.Name, token.Hash) ? (null, Revoked("token", token.Name))
-        : (new($"token {token.Name}") { MayChange = token.Role == TokenRole.Admin, Networks = token.Networks }, "");
+        : (new($"token {token.Name}") { Role = RoleOf(token.Role), Networks = token.Networks }, "");
+
+    private CallerRole RoleOf(CertificateRole role) =>
+        role switch
+        {
+            CertificateRole.None when facts.Settings.Tls is { RequiresRole: true } => CallerRole.Client,
+            CertificateRole.None or CertificateRole.Host or CertificateRole.Admin => CallerRole.Admin,
+            CertificateRole.Client => CallerRole.Client,
+            _ => CallerRole.Reader,
+        };
+
+    private static CallerRole RoleOf(TokenRole role) =>
+        role switch
+        {
+            TokenRole.Admin => CallerRole.Admin,
+            TokenRole.Client => CallerRole.Client,
+            _ => CallerRole.Reader,
+        };
 
     private static string Revoked(string what, string name) =>
         $"the {what} of {name} was revoked: ipvlanctl access ls says by whom.";

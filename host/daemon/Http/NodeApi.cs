@@ -74,14 +74,6 @@ internal static class NodeApi
     {
         if (facts.Reload is not { } reload)
             return Problems.From(RefusalCodes.NotReady, "this node is still starting: ask again.");
-        if (Asker.Current is { Networks.IsEmpty: false } asker)
-        {
-            return Problems.From(
-                RefusalCodes.Forbidden,
-                $"{asker.Name} may change networks called {string.Join(" or ", asker.Networks)}, and nothing else."
-            );
-        }
-
         var result = reload.Run();
         return result.Problems.Count > 0
             ? Problems.From(

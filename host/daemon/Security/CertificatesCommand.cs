@@ -44,12 +44,12 @@ public static class CertificatesCommand
         var role = new Option<string>("--role")
         {
             Description =
-                "host: be the host of that name; client: use the API, and nothing else of the cluster; or reader: "
-                + "look, and change nothing",
+                "host: join the cluster under that name; admin: use the whole API; client: manage networks and "
+                + "endpoints; reader: read only",
             HelpName = "ROLE",
             DefaultValueFactory = _ => "host",
         };
-        role.AcceptOnlyFromAmong("host", "client", "reader");
+        role.AcceptOnlyFromAmong("host", "admin", "client", "reader");
         var networks = NetworkPatterns.Option();
         var hosts = new Argument<string[]>("NAME")
         {
@@ -136,6 +136,8 @@ public static class CertificatesCommand
             throw new ArgumentException("--days must be 1 or more.");
         if (wanted is { Networks: not null, Role: null or CertificateRole.Host })
             throw new ArgumentException("--networks is for clients: a host has all networks. Add --role client.");
+        if (wanted is { Networks: not null, Role: CertificateRole.Admin })
+            throw new ArgumentException("--networks cannot restrict --role admin. Use '--role client' instead.");
 
         var now = DateTimeOffset.UtcNow;
         Directory.CreateDirectory(folder);
@@ -159,14 +161,12 @@ public static class CertificatesCommand
             using var key = certificate.GetECDsaPrivateKey()!;
             Write(folder, host, certificate, key);
             output.WriteLine(
-                $"{Certificate(folder, host)} is for a {role.ToString().ToLowerInvariant()}, and counts until "
+                $"{Certificate(folder, host)} has the role {role.ToString().ToLowerInvariant()} and is valid until "
                     + $"{certificate.NotAfter.ToUniversalTime().ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)}"
             );
         }
 
-        output.WriteLine(
-            wanted.Role is CertificateRole.Client or CertificateRole.Reader ? ForHolder(hosts[0]) : ForHost(hosts[0])
-        );
+        output.WriteLine(wanted.Role is null or CertificateRole.Host ? ForHost(hosts[0]) : ForHolder(hosts[0]));
         output.WriteLine($"\nKeep {AuthorityName}.key where no host can read it: whoever has it can join the cluster.");
         return 0;
     }

@@ -22,7 +22,7 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
     {
         var read = MeshCredentials.Load(files.Authorities, files.Certificate, files.Key);
         var own = PeerCertificate.Of(read.Certificate);
-        if (own.Role is CertificateRole.Client or CertificateRole.Reader)
+        if (!own.MayBeHost)
         {
             throw new CredentialsException(
                 $"{files.Certificate} is for the {own.Role.ToString().ToLowerInvariant()} {own.Name}, and this is a "

@@ -24,11 +24,11 @@ public static class TokenCommand
         });
         var role = new Option<string>("--role")
         {
-            Description = "read: look and nothing else; or admin: everything",
+            Description = "read: read only; client: manage networks and endpoints; admin: use the whole API",
             HelpName = "ROLE",
             DefaultValueFactory = _ => "read",
         };
-        role.AcceptOnlyFromAmong("read", "admin");
+        role.AcceptOnlyFromAmong("read", "client", "admin");
         var file = new Option<string?>("--file")
         {
             Description = "Add the line to this file, as in ipvland.api.tcp.tokens; else it is printed too",

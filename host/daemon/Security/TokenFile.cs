@@ -11,7 +11,11 @@ public enum TokenRole : byte
     /// <summary>Look, and nothing else.</summary>
     Read,
 
+    /// <summary>Use the whole API. A token restricted to some networks has the rights of a client.</summary>
     Admin,
+
+    /// <summary>Manage networks and endpoints.</summary>
+    Client,
 }
 
 /// <param name="Name">For people.</param>
@@ -110,8 +114,9 @@ public sealed class TokenFile
                 return new(
                     version,
                     [],
-                    $"{path}, line {number} is not NAME, read or admin, and a SHA-256 in hex, with until=2027-01-31 or "
-                        + "networks=team-a-*,lab behind them or not: ipvland token makes such lines."
+                    $"{path}, line {number} is not NAME, a role (read, client or admin) and a SHA-256 in hex, "
+                        + "optionally followed by until=2027-01-31 or networks=team-a-*,lab. Generate the line with "
+                        + "'ipvland token'."
                 );
             }
 

@@ -84,6 +84,7 @@ public sealed class TlsTests : IAsyncLifetime
     [Theory]
     [InlineData(CertificateRole.Client)]
     [InlineData(CertificateRole.Reader)]
+    [InlineData(CertificateRole.Admin)]
     public async Task Whoever_has_no_hosts_certificate_is_no_host(CertificateRole role)
     {
         var good = Host(0, seed: 0, () => Ours.Of(CertificateRole.Host, "h1"));

@@ -62,7 +62,7 @@ public sealed class ClientTlsTests
 
         await using var reader = Client(port, Of(Ours.Of(CertificateRole.Reader, "eve")), 60);
         Assert.Equal("web", Assert.Single(await reader.Networks()).Name);
-        await Forbidden(() => reader.RemoveNetwork("web"), "certificate eve may look");
+        await Forbidden(() => reader.RemoveNetwork("web"), "certificate eve has read-only access");
 
         await using var limited = Client(port, Of(Ours.Of(CertificateRole.Client, "lab", "lab-*")), 60);
         await Forbidden(() => limited.RemoveNetwork("web"), "lab-*");
