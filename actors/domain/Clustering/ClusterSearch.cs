@@ -19,6 +19,12 @@ public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Ot
     /// missing has not been tried yet.
     /// </summary>
     public ImmutableDictionary<string, TimeSpan?> TakesConnections { get; init; } = [];
+
+    /// <summary>Addresses that refused the last TCP probe: the machine is reachable and runs no daemon.</summary>
+    public ImmutableHashSet<string> Refusing { get; init; } = [];
+
+    /// <summary>This host has never shared a cluster with another host. Standalone use does not count.</summary>
+    public bool IsNew { get; init; }
 }
 
 /// <summary>What to do now: join the member at this address, form the membership here, or go on looking.</summary>
@@ -51,6 +57,12 @@ public sealed record ClusterSearch(TimeSpan Since)
     /// again (retry-gate-closed-for).
     /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// How long a new host waits for silent seeds before it founds a cluster. A switch port that runs spanning tree can
+    /// take 50 s to start forwarding.
+    /// </summary>
+    public static readonly TimeSpan FoundingDelay = TimeSpan.FromSeconds(60);
 
     /// <summary>An answer counts for so long.</summary>
     public static readonly TimeSpan Fresh = TimeSpan.FromSeconds(2);
@@ -143,6 +155,9 @@ public sealed record ClusterSearch(TimeSpan Since)
         if (there is not null)
             return new(Join: null, Forms: false) { Silent = there };
         if (!facts.MayForm || Promised != facts.Own.Host || now >= Until)
+            return SearchStep.Look;
+        var mayClusterExist = Member(now) is not null || !silent.TrueForAll(facts.Refusing.Contains);
+        if (facts.IsNew && mayClusterExist && now - Since < FoundingDelay)
             return SearchStep.Look;
 
         var agreed = fresh

@@ -23,6 +23,9 @@ public sealed record HostState(
     /// <summary>None: it was never a member, or not since it remembers.</summary>
     public ClusterMemory? Cluster { get; init; }
 
+    /// <summary>This host has shared a cluster with another host at some time.</summary>
+    public bool HasHadPeers { get; init; }
+
     /// <summary>
     /// Another host has taken over the registry whose journal is here: it does not run here again before an operator
     /// has taken it from this host's configuration, and given it back.
@@ -99,7 +102,7 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
                 Incarnation = Math.Max(state.Incarnation, e.Incarnation),
                 MustConfirm = false,
             },
-            ClusterRemembered e => state with { Cluster = e.Cluster },
+            ClusterRemembered e => state with { Cluster = e.Cluster, HasHadPeers = state.HasHadPeers || e.Cluster.Members.Length > 1 },
             RegistryAllowed e => state with
             {
                 IsReplaced = !e.IsAllowed,

@@ -136,6 +136,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         _reports.Facts(_search.PromisedAt(Now)) with
         {
             TakesConnections = _silentHosts.TakesConnections,
+            Refusing = _silentHosts.Refusing,
         };
 
     private void Search()
@@ -165,7 +166,8 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         _silentHosts.Probe(facts.Others.Where(o => !_search.HasAnswered(o, now)), now);
         Ask(facts.Others);
         var doubted = step.Join is null ? null : _registry.Doubted;
-        var isWaiting = doubted is not null || (step.Join is null && _search.IsAnswered(now));
+        var isFounding = facts is { IsNew: true, MayForm: true }; // reconnecting would restart the founding delay
+        var isWaiting = doubted is not null || (step.Join is null && (isFounding || _search.IsAnswered(now)));
         var text = doubted is { } registry
             ? SearchText.OfRegistry(registry, node)
             : SearchText.Of(facts, _search, now, node, WhyRefused);

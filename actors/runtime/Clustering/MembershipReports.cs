@@ -11,6 +11,9 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
 {
     public bool IsMember => cluster.State.Members.Any(m => m.UniqueAddress == cluster.SelfUniqueAddress);
 
+    private bool IsNew =>
+        !node.View.Current.Host.HasHadPeers && KnownMembers.Of(node.ReadModels).All(m => m.Host == node.Host);
+
     /// <summary>Addresses where hosts of this cluster may be.</summary>
     public IEnumerable<string> Others() =>
         KnownMembers
@@ -28,6 +31,7 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
         var isAnywhere = settings.HasResolver; // the registry's journal is in a database
         return new(own, settings.IsSingle ? [] : [.. Others()], MayForm: own.Known.Length > 0)
         {
+            IsNew = IsNew,
             TieBreaker =
                 settings.OwnsRegistry ? node.Host
                 : isAnywhere ? own.Known.Order().FirstOrDefault()
@@ -44,9 +48,12 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
         var (memory, catalogue) = (models.View.Current.Host.Cluster, models.Catalogue.Current);
         var members = IsMember ? state.Members.Where(m => MemberRoles.HostOf(m) is not null).ToList() : [];
         var remembered = KnownMembers.Of(models);
-        var mayForm = !remembered.IsEmpty || (memory is null && settings.IsFounder(cluster.SelfAddress));
+        var isFounder = settings.IsFounder(cluster.SelfAddress);
+        var mayForm = remembered.IsEmpty ? memory is null && isFounder : !IsNew || isFounder || settings.OwnsRegistry;
+        // Counters from standalone use must not outrank those of hosts that are re-forming their cluster.
+        var (term, version) = IsNew && !IsMember ? (0, 0) : (memory?.Term ?? 0, catalogue.Version);
         ImmutableArray<HostId> known = [.. remembered.Select(m => m.Host).Append(node.Host).Distinct()];
-        return new(node.Host, memory?.Id ?? default, memory?.Term ?? 0, catalogue.Version)
+        return new(node.Host, memory?.Id ?? default, term, version)
         {
             Known = mayForm ? known : [],
             Reached = members.Count(m => !state.Unreachable.Contains(m)),

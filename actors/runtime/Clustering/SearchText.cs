@@ -45,10 +45,18 @@ internal static class SearchText
                 );
         }
 
-        if (node.View.Current.Host.Cluster is null && facts.Own.Known.Length == 1)
+        if (facts.IsNew && search.Promised != default && search.Promised != facts.Own.Host)
         {
-            return "this host founds the cluster, unless another one answers within "
-                + $"{ClusterSearch.Patience.TotalSeconds:0} s.{heard}";
+            return $"this host is waiting for the other hosts to re-form their cluster.{heard} If most of that "
+                + "cluster's hosts are gone for good, run 'ipvlanctl cluster form' on one that remains.";
+        }
+
+        if (facts.IsNew)
+        {
+            return "this host has no cluster history. It founds a cluster once every other seed refuses the "
+                + $"connection or responds as a non-member, or after {ClusterSearch.FoundingDelay.TotalSeconds:0} s "
+                + $"(waiting since {since:yyyy-MM-dd HH:mm:ss}Z).{heard} If no cluster exists yet, run "
+                + "'ipvlanctl cluster form' to found it now.";
         }
 
         return $"this host looks for its cluster since {since:yyyy-MM-dd HH:mm:ss}Z.{heard} Its containers run on, "

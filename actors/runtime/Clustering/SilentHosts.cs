@@ -9,7 +9,7 @@ namespace IpvlanActors.Runtime.Clustering;
 /// </summary>
 internal sealed record SilentHost(Address Host) : INoSerializationVerificationNeeded;
 
-internal sealed record HostProbed(Address Host, bool TakesConnections) : INoSerializationVerificationNeeded;
+internal sealed record HostProbed(Address Host, ProbeResult Result) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Asks hosts that do not answer in another way than by remoting, which may still speak to a former instance on one
@@ -25,10 +25,14 @@ internal sealed class SilentHosts(IActorRef membership)
     /// <summary>See <see cref="Domain.Clustering.SearchFacts.TakesConnections"/>.</summary>
     public ImmutableDictionary<string, TimeSpan?> TakesConnections { get; private set; } = [];
 
+    /// <summary>See <see cref="Domain.Clustering.SearchFacts.Refusing"/>.</summary>
+    public ImmutableHashSet<string> Refusing { get; private set; } = [];
+
     public void Hear(HostProbed probed, TimeSpan now)
     {
         var address = probed.Host.ToString();
-        var isThere = probed.TakesConnections && !_givenUp.Contains(address);
+        Refusing = probed.Result == ProbeResult.Refused ? Refusing.Add(address) : Refusing.Remove(address);
+        var isThere = probed.Result == ProbeResult.Accepted && !_givenUp.Contains(address);
         TakesConnections = TakesConnections.SetItem(
             address,
             isThere ? TakesConnections.GetValueOrDefault(address) ?? now : null
@@ -49,6 +53,6 @@ internal sealed class SilentHosts(IActorRef membership)
             return;
         _probed = now;
         foreach (var host in silent.Select(Address.Parse))
-            SeedProbe.At([host]).PipeTo(membership, success: open => new HostProbed(host, open is not null));
+            SeedProbe.Connect(host).PipeTo(membership, success: result => new HostProbed(host, result));
     }
 }

@@ -92,6 +92,27 @@ public sealed class ClusterSearchTests
     }
 
     [Fact]
+    public void New_first_seed_founds_promptly_only_if_every_seed_refuses_or_is_a_non_member()
+    {
+        var facts = new SearchFacts(Says(One, One), ["two", "three"], MayForm: true)
+        {
+            IsNew = true,
+            Refusing = ["two"],
+            TakesConnections = ImmutableDictionary<string, TimeSpan?>.Empty.Add("two", null),
+        };
+        var soon = ClusterSearch.Patience;
+        Assert.Equal(SearchStep.Look, After(TimeSpan.FromSeconds(59), facts));
+        Assert.Equal(SearchStep.Form, After(TimeSpan.FromSeconds(60), facts));
+        Assert.Equal(SearchStep.Form, After(soon, facts with { Refusing = ["two", "three"] }));
+        Assert.Equal(SearchStep.Form, After(soon, facts with { IsNew = false }));
+        Assert.Equal(SearchStep.Form, WithReply(new(Three, default, 0, 0)));
+        Assert.False(WithReply(new(Three, Id(8).Value, 1, 1) { Reached = 2 }).Forms);
+
+        SearchStep WithReply(MembershipReport reply) =>
+            new ClusterSearch(default).Hear("three", reply, soon, soon).Promise(facts, soon).Next(facts, soon);
+    }
+
+    [Fact]
     public void A_host_joins_its_own_cluster_and_no_other()
     {
         var facts = new SearchFacts(Says(One, One, Two), ["two", "three"], MayForm: true);

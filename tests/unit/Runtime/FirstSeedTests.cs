@@ -1,0 +1,60 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Runtime;
+
+/// <summary>Founding a cluster on hosts whose only history is standalone use.</summary>
+public sealed class FirstSeedTests
+{
+    private readonly int[] _ports = FreePort.Take(2);
+
+    [Fact]
+    public async Task First_seed_waits_for_a_silent_seed_and_founds_once_it_refuses()
+    {
+        // Linux drops connection attempts while the accept queue is full.
+        using var silent = new TcpListener(IPAddress.Loopback, _ports[1]);
+        silent.Start(backlog: 0);
+        using var queued = new TcpClient();
+        await queued.ConnectAsync(IPAddress.Loopback, _ports[1]);
+
+        await using var host = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports[0]);
+        await RestartWithSeeds(host);
+        await AssertWaits(host, "'ipvlanctl cluster form' to found it now");
+
+        silent.Stop();
+        await Eventually.True(() => host.ReadModels.Cluster.Current.Registry is not null, "it founds the cluster");
+    }
+
+    [Fact]
+    public async Task Second_seed_founds_nothing_until_an_operator_forms_the_cluster()
+    {
+        await using var host = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports[1]);
+        await RestartWithSeeds(host);
+        await AssertWaits(host, "Start ipvland on the first host");
+
+        Assert.IsType<HostReply>(await host.Ask(new FormClusterCommand()));
+        await Eventually.True(() => host.ReadModels.Cluster.Current.Members.Length == 1, "it is a member");
+    }
+
+    private static async Task AssertWaits(ClusterHost host, string advice)
+    {
+        await Eventually.True(() => host.ReadModels.Cluster.Current.Trouble is not null, "it is searching");
+        for (var waited = Stopwatch.StartNew(); waited.Elapsed < ClusterSearch.Patience * 1.6; await Task.Delay(50))
+            Assert.Empty(host.ReadModels.Cluster.Current.Members);
+        Assert.Contains(advice, host.ReadModels.Cluster.Current.Trouble, StringComparison.Ordinal);
+    }
+
+    private async Task RestartWithSeeds(ClusterHost host)
+    {
+        await host.Start();
+        await Eventually.True(() => host.View.Host.Cluster?.Members.Length == 1, "it has run standalone");
+        await host.Stop();
+        host.Seeds = _ports;
+        await host.Start();
+    }
+}
