@@ -85,6 +85,9 @@ public sealed record ReadModels(HostViewStore View)
 
     public Latest<ClusterReadModel> Cluster { get; } = new(ClusterReadModel.Empty);
 
+    /// <summary>The configuration names seeds, so this host is not standalone. Set once at startup.</summary>
+    public bool HasSeeds { get; internal set; }
+
     /// <summary>
     /// Addresses of this host itself, as the last run saw them. The kernel would not complain of a container with one.
     /// </summary>
@@ -195,6 +198,8 @@ public sealed record PeerReadModel(
 public sealed record ClusterReadModel(ImmutableArray<ClusterMember> Members, string? Registry, string? Trouble = null)
 {
     public static ClusterReadModel Empty { get; } = new([], null);
+
+    public bool IsRegistryHere => Members.Any(m => m.IsSelf && m.Address == Registry);
 }
 
 /// <param name="Status">Akka's word: Joining, WeaklyUp, Up, Leaving, Exiting, Down.</param>

@@ -27,7 +27,8 @@ public static class References
             1 => (found[0], null),
             0 => (
                 default,
-                new(RefusalCodes.NetworkUnknown, $"network {text} not found: ipvlanctl network ls shows all.")
+                CatalogueMissing(text, models)
+                    ?? new(RefusalCodes.NetworkUnknown, $"network {text} not found: ipvlanctl network ls shows all.")
             ),
             _ => (
                 default,
@@ -38,6 +39,31 @@ public static class References
                 )
             ),
         };
+    }
+
+    /// <summary>
+    /// Explains why this host cannot tell whether a network exists, or returns null if it has its cluster's catalogue.
+    /// A catalogue that lists no other host may be left over from standalone use.
+    /// </summary>
+    public static Refusal? CatalogueMissing(string network, ReadModels models)
+    {
+        var (cluster, self) = (models.Cluster.Current, models.View.Current.Host.Id);
+        var refusal = models.Registration.Current.Refusal;
+        if (
+            !models.HasSeeds
+            || models.Catalogue.Current.Hosts.Keys.Any(h => h != self)
+            || (cluster.IsRegistryHere && refusal is null)
+        )
+        {
+            return null;
+        }
+
+        var cause = cluster.Registry is null ? "is unreachable" : "is not ready";
+        return new(
+            RefusalCodes.RegistryUnreachable,
+            $"cannot look up network {network}: the registry {cause}, and this host has not received the cluster's "
+                + "networks yet. Check 'ipvlanctl status', then retry."
+        );
     }
 
     public static (HostId Host, Refusal? Refusal) Host(string text, ReadModels models)

@@ -102,7 +102,11 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
                 Incarnation = Math.Max(state.Incarnation, e.Incarnation),
                 MustConfirm = false,
             },
-            ClusterRemembered e => state with { Cluster = e.Cluster, HasHadPeers = state.HasHadPeers || e.Cluster.Members.Length > 1 },
+            ClusterRemembered e => state with
+            {
+                Cluster = e.Cluster,
+                HasHadPeers = state.HasHadPeers || e.Cluster.Members.Length > 1,
+            },
             RegistryAllowed e => state with
             {
                 IsReplaced = !e.IsAllowed,

@@ -32,21 +32,9 @@ public sealed class ClusterSupervisor(
     private DatabaseIdentity? _database;
     private ClusterListeners _listeners = null!;
     private ClusterStart _start = null!;
+    private SilentReconnects _silent = null!;
+    private RegistryRequests _requests = null!;
     private OwnRoutes? _own;
-
-    /// <summary>
-    /// How often the connection may be opened anew for one member. Once may not help, since that is again a restart at
-    /// some moment; and a member that stands still would have it so for ever.
-    /// </summary>
-    private const int MostForOne = 3;
-
-    /// <summary>How often it was.</summary>
-    private readonly Dictionary<UniqueAddress, int> _silent = [];
-
-    /// <summary>
-    /// For these it was opened anew while this host looks for its cluster, and does not know which instance is there.
-    /// </summary>
-    private readonly HashSet<Address> _silentHosts = [];
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -55,6 +43,9 @@ public sealed class ClusterSupervisor(
     protected override void PreStart()
     {
         _connection = new(Self, Timers, _status, _log);
+        _silent = new(_connection);
+        _requests = new(_connection, _status);
+        node.ReadModels.HasSeeds = !MembershipSettings.Of(config).IsSingle;
         Context.System.EventStream.Subscribe(Self, typeof(CredentialsRenewed));
         // the cluster's own view of its members may be behind the event that reports a change, so look again
         Timers.StartPeriodicTimer(Look.Instance, Look.Instance, TimeSpan.FromSeconds(1));
@@ -120,6 +111,7 @@ public sealed class ClusterSupervisor(
             case Knocked or CastOut or ClusterEnded:
                 break;
             case ClusterEvent.IClusterDomainEvent or Look:
+                _requests.Flush();
                 if (_connection.IsOpen)
                     ShowMembers(_connection.Cluster!);
                 break;
@@ -134,8 +126,12 @@ public sealed class ClusterSupervisor(
                 _connection.Leave();
                 break;
 
+            case ForgetHostRequest forget when _connection.IsOpen && _status.IsSearching:
+                _listeners.Host.Tell(new MemberGone(forget.Host));
+                Sender.Tell(Disconnected.ForgetLater);
+                break;
             case IRegistryRequest request:
-                Ask(request, Sender);
+                _requests.Send(request, Sender);
                 break;
             case OwnRoutes own:
                 _own = own;
@@ -184,18 +180,11 @@ public sealed class ClusterSupervisor(
             case RegistryReplaced replaced:
                 _start.GiveUpRegistry(replaced);
                 break;
-            case SilentMember silent
-                when silent.IsThere
-                    && _connection.IsCalm
-                    && _silent.GetValueOrDefault(silent.Member) is var times and < MostForOne:
-                _silent[silent.Member] = times + 1;
-                JoinAnew(silent.Member.Address);
+            case SilentMember silent:
+                _silent.Handle(silent);
                 break;
-            case SilentHost silent when _silentHosts.Add(silent.Host):
-                JoinAnew(silent.Host);
-                break;
-            case SilentHost: // a new connection did not help
-                Sender.Tell(found);
+            case SilentHost silent:
+                _silent.Handle(silent, Sender);
                 break;
             case Removed:
                 _connection.Abort(
@@ -204,9 +193,6 @@ public sealed class ClusterSupervisor(
                 break;
         }
     }
-
-    private void JoinAnew(Address silent) =>
-        _connection.Abort($"{silent.HostPort()} takes connections, but nothing comes back from it: joining anew.");
 
     private void ShowMembers(ClusterSystem system)
     {
@@ -224,7 +210,7 @@ public sealed class ClusterSupervisor(
         else
         {
             _seeds.Reset();
-            _silentHosts.Clear();
+            _silent.EndSearch();
             _status.EndSearch();
             system.Admit();
         }
@@ -239,27 +225,6 @@ public sealed class ClusterSupervisor(
         knocked.System == _connection.Cluster
         && Cluster.Get(knocked.System.System) is var cluster
         && cluster.State.Members.All(m => m.UniqueAddress != cluster.SelfUniqueAddress);
-
-    private void Ask(IRegistryRequest request, IActorRef asker)
-    {
-        if (_connection.HasLeft)
-        {
-            asker.Tell(Disconnected.HasLeft);
-        }
-        else if (!_connection.IsOpen)
-        {
-            asker.Tell(Disconnected.Because(_status.Trouble));
-        }
-        else if (request is ForgetHostRequest forget && _status.IsSearching)
-        {
-            _listeners.Host.Tell(new MemberGone(forget.Host));
-            asker.Tell(Disconnected.ForgetLater);
-        }
-        else
-        {
-            _connection.Cluster!.Node.Tell(new ToRegistry(request, asker));
-        }
-    }
 
     private sealed class Look : INoSerializationVerificationNeeded
     {

@@ -3,6 +3,12 @@ using Akka.Cluster;
 
 namespace IpvlanActors.Runtime.Clustering;
 
+/// <summary>The registry stopped after a request was sent to it. The request may have taken effect.</summary>
+internal sealed class RegistryStopped : INoSerializationVerificationNeeded
+{
+    public static readonly RegistryStopped Instance = new();
+}
+
 /// <summary>
 /// The way to the registry, wherever it runs; what comes while it starts or moves waits. In the place of Akka's own
 /// proxy, which keeps messages without an end: what an operator was refused because nobody answered would be done when
@@ -15,6 +21,9 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan patience) 
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly Queue<Waiting> _waiting = [];
+
+    /// <summary>Recent repeatable requests. Replies bypass the proxy, so most of these are already complete.</summary>
+    private readonly Queue<Waiting> _sent = [];
     private IActorRef? _registry;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -29,10 +38,10 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan patience) 
                 _waiting.Enqueue(new(request, Sender, clock.GetTimestamp()));
                 break;
             case IRegistryRequest request:
-                _registry.Forward(request);
+                Send(new(request, Sender, clock.GetTimestamp()));
                 break;
             case Look:
-                DropOld();
+                DropOld(_waiting);
                 if (MemberRoles.RegistryOf(_cluster.State) is { } member)
                 {
                     Context
@@ -61,6 +70,8 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan patience) 
     private void Lose()
     {
         _registry = null;
+        while (_sent.TryDequeue(out var sent))
+            sent.Asker.Tell(RegistryStopped.Instance);
         Timers.StartPeriodicTimer(Look.Instance, Look.Instance, TimeSpan.Zero, LookEvery);
     }
 
@@ -68,15 +79,23 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan patience) 
     {
         Timers.Cancel(Look.Instance);
         _registry = Context.Watch(registry);
-        DropOld();
+        DropOld(_waiting);
         while (_waiting.TryDequeue(out var waiting))
-            registry.Tell(waiting.Request, waiting.Asker);
+            Send(waiting);
     }
 
-    private void DropOld()
+    private void Send(Waiting waiting)
     {
-        while (_waiting.TryPeek(out var oldest) && clock.GetElapsedTime(oldest.Since) >= patience)
-            _waiting.Dequeue();
+        _registry!.Tell(waiting.Request, waiting.Asker);
+        DropOld(_sent);
+        if (RegistryQuestions.IsRepeatable(waiting.Request))
+            _sent.Enqueue(waiting);
+    }
+
+    private void DropOld(Queue<Waiting> queue)
+    {
+        while (queue.TryPeek(out var oldest) && clock.GetElapsedTime(oldest.Since) >= patience)
+            queue.Dequeue();
     }
 
     private sealed record Waiting(IRegistryRequest Request, IActorRef Asker, long Since);

@@ -8,40 +8,51 @@ namespace IpvlanActors.Runtime.Clustering;
 /// <param name="registry">A <see cref="RegistryProxyActor"/>.</param>
 internal sealed class RegistryQuestions(IActorRef registry)
 {
-    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>
-    /// One that is being started again says so, and has done nothing: it is asked again, for as long as there is time.
-    /// </summary>
-    public async Task<IClusterMessage> Ask(IRegistryRequest request, TimeSpan patience)
+    /// <summary>Checks whether a request may be sent again although it may already have taken effect.</summary>
+    public static bool IsRepeatable(IRegistryRequest request) =>
+        request is ClaimBlockRequest or ReleaseBlocksRequest or RegisterHostRequest or CreateNetworkRequest;
+
+    /// <summary>Sends a request, and retries it until the timeout while the registry restarts or moves.</summary>
+    public async Task<IClusterMessage> Ask(IRegistryRequest request, TimeSpan timeout)
     {
-        var asked = Stopwatch.GetTimestamp();
+        var elapsed = Stopwatch.StartNew();
         try
         {
-            while (true)
+            for (var left = timeout; left > TimeSpan.Zero; left = timeout - elapsed.Elapsed)
             {
-                var answer = await registry.Ask<IClusterMessage>(request, patience - Stopwatch.GetElapsedTime(asked));
-                if (
-                    answer is not RegistryRefused { Reason.Code: RefusalCodes.RegistryUnreachable }
-                    || Stopwatch.GetElapsedTime(asked) > patience - (2 * AskAgainAfter)
-                )
-                {
-                    return answer;
-                }
-
-                await Task.Delay(AskAgainAfter);
+                if (await registry.Ask<object>(request, left) is not IClusterMessage reply)
+                    continue; // RegistryStopped: the proxy queues the next attempt for the next registry
+                if (!IsTransient(request, reply) || timeout - elapsed.Elapsed < 4 * RetryInterval)
+                    return reply;
+                await Task.Delay(RetryInterval);
             }
+
+            return TimedOut(timeout);
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {
-            return new RegistryRefused(
-                new(
-                    RefusalCodes.RegistryUnreachable,
-                    $"the registry did not answer in {patience.TotalSeconds} s, and if it runs, this may have "
-                        + "taken effect: ipvlanctl cluster status says which host should run it; bring that host "
-                        + "back, then ask again; if it is lost for good, README.md says how another takes its place."
-                )
-            );
+            return TimedOut(timeout);
         }
     }
+
+    /// <summary>A container's start depends on a claim, so claims also outlast a shutdown or a recovery.</summary>
+    private static bool IsTransient(IRegistryRequest request, IClusterMessage reply) =>
+        (reply as RegistryRefused)?.Reason.Code switch
+        {
+            RefusalCodes.RegistryUnreachable => true,
+            RefusalCodes.NotReady or RefusalCodes.OutcomeUnknown => request is ClaimBlockRequest,
+            _ => false,
+        };
+
+    private static RegistryRefused TimedOut(TimeSpan timeout) =>
+        new(
+            new Refusal(
+                RefusalCodes.RegistryUnreachable,
+                $"the registry did not answer in {timeout.TotalSeconds} s, and if it runs, this may have "
+                    + "taken effect: ipvlanctl cluster status says which host should run it; bring that host "
+                    + "back, then ask again; if it is lost for good, README.md says how another takes its place."
+            )
+        );
 }

@@ -21,7 +21,9 @@ internal static class SeedProbe
     /// </returns>
     public static async Task<Address?> At(IEnumerable<Address> seeds)
     {
-        var answers = await Task.WhenAll(seeds.Select(async seed => await Connect(seed) == ProbeResult.Accepted ? seed : null));
+        var answers = await Task.WhenAll(
+            seeds.Select(async seed => await Connect(seed) == ProbeResult.Accepted ? seed : null)
+        );
         return answers.FirstOrDefault(seed => seed is not null);
     }
 

@@ -28,7 +28,7 @@ internal sealed class CheckNetworkHandler(
         {
             return command.Wish is { Make: true } wish
                 ? await creation.Check(wish.Like with { Name = command.Network })
-                : ExpectedNetworks.NotFound(command.Network);
+                : expected.NotFound(command.Network);
         }
 
         if (command.Wish is { } like && expected.Compare(like, spec) is { } different)

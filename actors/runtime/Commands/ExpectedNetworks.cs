@@ -48,12 +48,13 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
         return differences.IsEmpty ? null : new(differences);
     }
 
-    public static Refused NotFound(string name) =>
+    public Refused NotFound(string name) =>
         new(
-            new Refusal(
-                RefusalCodes.NetworkUnknown,
-                $"network {name} not found: ipvlanctl network ls shows all, by their names."
-            )
+            References.CatalogueMissing(name, node.ReadModels)
+                ?? new Refusal(
+                    RefusalCodes.NetworkUnknown,
+                    $"network {name} not found: ipvlanctl network ls shows all, by their names."
+                )
         );
 
     /// <summary>The first caller creates the network, and the others receive the same result.</summary>

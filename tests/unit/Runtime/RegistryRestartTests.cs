@@ -1,0 +1,47 @@
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Runtime;
+
+/// <summary>Commands on a second host while the registry's daemon is down.</summary>
+public sealed class RegistryRestartTests
+{
+    private readonly int[] _ports = FreePort.Take(2);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Join_that_needs_a_block_succeeds_across_a_registry_restart(bool isKilled)
+    {
+        await using var one = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports);
+        await using var two = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports);
+        await Task.WhenAll(one.Start(), two.Start());
+        await Eventually.True(() => two.View.Host.Cluster?.Members.Length == 2, "both are registered");
+        Assert.IsType<NetworkReply>(
+            await one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+        );
+        await Eventually.True(() => two.View.Networks.Count == 1, "the network is attached");
+
+        await (isKilled ? one.Kill() : one.Stop());
+        Assert.Empty(two.View.Networks.Values.Single().Blocks);
+        await Task.WhenAll(two.Join("web", "c1"), one.Start());
+    }
+
+    [Fact]
+    public async Task New_host_reports_the_unreachable_registry_until_it_has_the_catalogue()
+    {
+        await using var one = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports);
+        await using var two = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports);
+        await two.Start();
+        await Eventually.True(() => two.ReadModels.Cluster.Current.Trouble is not null, "it is searching");
+        Assert.Equal(RefusalCodes.RegistryUnreachable, await JoinError());
+
+        await one.Start();
+        await Eventually.True(() => two.ReadModels.Catalogue.Current.Hosts.Count == 2, "it has the catalogue");
+        Assert.Equal(RefusalCodes.NetworkUnknown, await JoinError());
+
+        async Task<string> JoinError() => Assert.IsType<Refused>(await two.TryJoin("web", "c1")).Reasons[0].Code;
+    }
+}
