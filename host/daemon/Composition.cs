@@ -51,6 +51,11 @@ public static class Composition
     {
         var parts = NodeParts.Choose(system.Log);
         MacvlanInstead.Warn(system.Log);
+
+        // Lock the journal before reading it: a restore between this read and the first write would go unnoticed.
+        var sqlite = SqliteSettings.From(system.Settings.Config.GetConfig(SqlitePersistence.JournalPlugin));
+        using var journal = SqliteDatabase.Open(settings.JournalPath, sqlite);
+        await journal.Ready();
         var view = HostJournal.LoadView(settings.JournalPath, new ReplayLog(system.Log, TimeProvider.System));
         var host = view.Host.Id ?? new HostId(Guid.NewGuid());
         var models = new ReadModels(new HostViewStore(view)) { FenceRule = parts.Fence };

@@ -7,6 +7,7 @@ using IpvlanActors.Daemon.Cni;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Docker;
 using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Probe;
 using IpvlanActors.Daemon.Telemetry;
@@ -35,6 +36,7 @@ public static class NodeCommand
             foreach (var said in PrivateFiles.Protect(configFile, settings.JournalPath))
                 await Console.Error.WriteLineAsync($"ipvland: {said}");
             using var only = NamespaceLock.Take(NamespaceLock.Patience);
+            await using var journal = new JournalShutdown(settings.JournalPath, Console.Error);
             await using var docker = await DockerIntegration.Open(settings.Docker, settings.Data);
             NodeFacts? facts = null;
             var node = await Composition.Start(settings, () => facts?.Settings ?? settings);
@@ -74,6 +76,7 @@ public static class NodeCommand
                 await docker.DisposeAsync();
             await monitor;
             await node.Stop();
+            journal.IsNodeStopped = true;
             return 0;
         }
         catch (ConfigException e)

@@ -53,7 +53,7 @@ var root = new RootCommand(
     socket,
     new Command(
         "journal",
-        "Look into the journal: ls, show, replay, verify, backup, export, import. See ipvland journal --help."
+        "Manage the journal: ls, show, replay, verify, backup, restore, export, import. See ipvland journal --help."
     ),
     new Command("certs", "Make a CA and certificates with which hosts know each other. See ipvland certs --help."),
     ConfigCheck.Build(),

@@ -124,7 +124,7 @@ public sealed class SqliteDatabase : IDisposable
     }
 
     /// <summary>One file, one key: a link is the file it leads to.</summary>
-    private static string FullPath(string path)
+    internal static string FullPath(string path)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(path);
         var full = System.IO.Path.GetFullPath(path);

@@ -12,7 +12,11 @@ internal static class JournalCommands
 {
     public static Verb Build(Globals globals)
     {
-        var data = Flags.One("--data", "DIR", "The data directory (else the configured one)");
+        var data = Flags.One(
+            "--data",
+            "DIR",
+            "The data directory (else that of the node at --socket, else the configured one)"
+        );
         data.Recursive = true;
         var verb = new Verb(
             "journal",
@@ -59,6 +63,13 @@ internal static class JournalCommands
             ),
             Pass(
                 globals,
+                "restore",
+                "Replace the journal of a stopped node with a backup, keeping the current journal aside",
+                [new Argument<string>("FILE") { Description = "A file written by journal backup" }],
+                "ipvlanctl journal restore /root/journal.db"
+            ),
+            Pass(
+                globals,
                 "export",
                 "Write events to a file that import takes",
                 [File(), Flags.Switch("--registry", "Only the registry and its networks"), Config()],
@@ -83,7 +94,7 @@ internal static class JournalCommands
     ) =>
         new Verb(name, description, examples) { HandsOn = true }
             .With(symbols)
-            .Does(globals, s => Task.FromResult(Handover.Become(s)));
+            .Does(globals, s => JournalLocation.HandOver(s, globals));
 
     private static Argument<string> Id() =>
         new("PERSISTENCE-ID")

@@ -12,7 +12,8 @@ internal static class Handover
     /// <summary>Whether the binary is installed here.</summary>
     public static bool IsThere(Session session) => Daemon(session) is not null;
 
-    public static int Become(Session session)
+    /// <param name="options">Passed in addition to the options that the user typed.</param>
+    public static int Become(Session session, params string[] options)
     {
         if (Daemon(session) is not { } daemon)
         {
@@ -25,7 +26,7 @@ internal static class Handover
         }
 
         session.Out.Flush();
-        var code = session.Around.Exec(daemon, Arguments(session.Parsed));
+        var code = session.Around.Exec(daemon, Arguments(session.Parsed, options));
         return code < 0
             ? session.Complain($"{daemon}: {Marshal.GetPInvokeErrorMessage(-code)}", "no-ipvland", ExitCode.Refused)
             : code;
@@ -37,12 +38,12 @@ internal static class Handover
     /// <summary>
     /// The words as they were typed, the command's first; without the socket, since this is about a file.
     /// </summary>
-    private static IReadOnlyList<string> Arguments(ParseResult parsed)
+    private static IReadOnlyList<string> Arguments(ParseResult parsed, string[] options)
     {
         var words = parsed.Tokens.Where(
             (t, at) => t.Value != "--socket" && !(at > 0 && parsed.Tokens[at - 1].Value == "--socket")
         );
         var byKind = words.ToLookup(t => t.Type == TokenType.Command, t => t.Value);
-        return [.. byKind[true], .. byKind[false]];
+        return [.. byKind[true], .. options, .. byKind[false]];
     }
 }

@@ -97,6 +97,7 @@ public sealed class JournalCommand
         root.Add(Replay());
         root.Add(Verify());
         root.Add(Backup());
+        root.Add(Restore());
         var transfer = new TransferCommands(_data, _progress, (parsed, report) => Printer(parsed).Print(report));
         root.Add(transfer.Export());
         root.Add(transfer.Import());
@@ -202,6 +203,30 @@ public sealed class JournalCommand
         {
             var copy = JournalBackup.Make(FileOf(parsed), parsed.GetRequiredValue(file), _progress);
             Printer(parsed).Print(copy);
+        });
+        return command;
+    }
+
+    private Command Restore()
+    {
+        var file = new Argument<string>("FILE") { Description = "A file written by journal backup" };
+        var command = new Command(
+            "restore",
+            "Replace the journal of a stopped node with a backup, keeping the current journal aside. Example: "
+                + "ipvland journal restore /root/journal-monday.db"
+        )
+        {
+            file,
+        };
+        command.SetAction(parsed =>
+        {
+            var result = JournalRestore.Run(
+                FileOf(parsed),
+                parsed.GetRequiredValue(file),
+                DateTimeOffset.UtcNow,
+                _progress
+            );
+            Printer(parsed).Print(result);
         });
         return command;
     }

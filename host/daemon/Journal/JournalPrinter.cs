@@ -112,5 +112,19 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
             Line($"{backup.File}: {backup.Events} events, {backup.Bytes} bytes");
     }
 
+    public void Print(JournalRestore restore)
+    {
+        if (json)
+        {
+            output.WriteLine(JournalJson.Write(restore));
+            return;
+        }
+
+        Line($"Restored {restore.Events} events of host {restore.HostId} to {restore.Journal}.");
+        if (restore.Previous.Length > 0)
+            Line($"The previous journal is kept as {restore.Previous}.");
+        Line("Start ipvland. The host stays fenced until the registry has confirmed what it owns.");
+    }
+
     private void Line(string text) => output.WriteLine(PrintableText.Of(text));
 }

@@ -15,7 +15,9 @@ internal static class JournalIdentity
     /// </summary>
     public static string Of(string path)
     {
-        File.Open(path, FileMode.OpenOrCreate, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete).Dispose();
+        // Closing a descriptor of an open database would release the POSIX locks that SQLite holds on it.
+        if (FileStatus.Of(path) is null)
+            File.Open(path, FileMode.OpenOrCreate, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete).Dispose();
         return FormattableString.Invariant(
             $"{FileOf(path)} machine {MachineIdentity.Product() ?? "unknown"} copy {SqliteJournalFile.CopyNumber(path)}"
         );

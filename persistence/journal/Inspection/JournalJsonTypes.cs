@@ -19,6 +19,7 @@ namespace IpvlanActors.Journal.Inspection;
 [JsonSerializable(typeof(JournalReplay))]
 [JsonSerializable(typeof(JournalReport))]
 [JsonSerializable(typeof(JournalBackup))]
+[JsonSerializable(typeof(JournalRestore))]
 [JsonSerializable(typeof(TransferReport))]
 [JsonSerializable(typeof(HostState))]
 [JsonSerializable(typeof(HostNetworkState))]

@@ -35,6 +35,10 @@ internal static class Connection
         }
     }
 
+    /// <summary>Empties the write-ahead log into the database file. Returns false if a reader prevents it.</summary>
+    public static bool Checkpoint(this SqliteConnection connection) =>
+        connection.Scalar("PRAGMA wal_checkpoint(TRUNCATE)") is 0L;
+
     public static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 
     [SuppressMessage(

@@ -101,6 +101,8 @@ internal sealed class WriteConnection : IDisposable
 
     public void Commit() => _commit.ExecuteNonQuery();
 
+    public void Checkpoint() => _connection.Checkpoint();
+
     public void RollBack()
     {
         if (InTransaction)

@@ -1,3 +1,5 @@
+using Microsoft.Data.Sqlite;
+
 namespace IpvlanActors.Sqlite.Storage;
 
 /// <summary>
@@ -80,6 +82,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
         while (TakeGroup())
             CommitGroup();
         beforeClosing();
+        Checkpoint();
         Drop();
         _lock?.Dispose();
     }
@@ -233,6 +236,19 @@ internal sealed class Writer(string path, SqliteSettings settings)
         catch (Exception)
         {
             Drop();
+        }
+    }
+
+    /// <summary>SQLite checkpoints on close only if no other connection is open, in any process.</summary>
+    private void Checkpoint()
+    {
+        try
+        {
+            _connection?.Checkpoint();
+        }
+        catch (SqliteException)
+        {
+            // The disk may be full. The data stays in the log, which the next connection recovers.
         }
     }
 

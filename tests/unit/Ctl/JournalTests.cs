@@ -2,6 +2,7 @@ extern alias ctl;
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using ctl::IpvlanActors.Ctl.Node;
+using IpvlanActors.Daemon.Http.Contract;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
@@ -40,6 +41,39 @@ public sealed class JournalTests : IDisposable
 
         Assert.Equal(new Ran(0, "", ""), ran);
         Assert.Equal((Path.Combine(_home, "ipvland"), handedOn), became);
+    }
+
+    [Theory]
+    [InlineData("journal backup b.db", "journal backup --data /srv/second b.db")]
+    [InlineData("journal verify", "journal verify --data /srv/second")]
+    [InlineData("journal backup b.db --data=/d", "journal backup b.db --data /d")]
+    public async Task Socket_selects_the_data_directory_unless_one_is_specified(string line, string expected)
+    {
+        await File.WriteAllTextAsync(Path.Combine(_home, "ipvland"), "");
+        await using var node = await FakeNode.Start();
+        var status = new NodeStatus("h1", "1f", 1, "ready", [], 0, 0, 0, 1, "/srv/second", default, 1);
+        node.On("GET /v1/status", status, c => c.NodeStatus);
+        var actual = "";
+
+        await Tool.Run(Tool.Words($"--socket {node.Socket} {line}"), null, a => a with { Home = _home, Exec = Exec });
+
+        Assert.Equal(expected, actual);
+
+        int Exec(string program, IReadOnlyList<string> words)
+        {
+            actual = string.Join(' ', words);
+            return 0;
+        }
+    }
+
+    [Theory]
+    [InlineData("backup")]
+    [InlineData("restore")]
+    public async Task Journal_of_an_unreachable_node_is_not_guessed(string command)
+    {
+        var ran = await Tool.Run($"--socket {_home}/missing.sock journal {command} b.db");
+        Assert.Equal(3, ran.Code);
+        Assert.Contains("--data DIR", ran.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,0 +1,26 @@
+using IpvlanActors.Sqlite;
+
+namespace IpvlanActors.Daemon.Journal;
+
+/// <summary>Keeps the process alive until the writer's background thread has checkpointed the journal.</summary>
+internal sealed class JournalShutdown(string path, TextWriter error) : IAsyncDisposable
+{
+    /// <summary>Less than TimeoutStopSec in the systemd unit.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Set once the node has stopped. After a failed start, the journal may be another process's.</summary>
+    public bool IsNodeStopped { get; set; }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (!IsNodeStopped)
+            return;
+        await SqliteDatabase.WhenClosed(path).WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (new FileInfo(path + "-wal") is { Exists: true, Length: > 0 })
+        {
+            await error.WriteLineAsync(
+                $"ipvland: {path} could not be checkpointed. No data is lost, but do not delete {path}-wal."
+            );
+        }
+    }
+}

@@ -1,0 +1,47 @@
+using IpvlanActors.Sqlite;
+using Microsoft.Data.Sqlite;
+
+namespace IpvlanActors.Journal.Inspection;
+
+/// <summary>The result of restoring a backup.</summary>
+/// <param name="HostId">The host that the backup belongs to.</param>
+/// <param name="Previous">The path at which the replaced journal was kept, or empty if there was none.</param>
+public sealed record JournalRestore(string Journal, string HostId, long Events, string Previous)
+{
+    /// <summary>Verifies the backup, then replaces the journal of a stopped node with it.</summary>
+    /// <exception cref="IOException">The backup is unusable, or the journal is in use or cannot be written.</exception>
+    public static JournalRestore Run(
+        string path,
+        string backup,
+        DateTimeOffset now,
+        IProgress<JournalProgress>? progress = null
+    )
+    {
+        if (JournalCheck.Run(backup, progress).Checks.SelectMany(c => c.Problems).FirstOrDefault() is { } problem)
+            throw Unusable(backup, problem);
+
+        // A node detects a restore by comparing the file's identity with the one recorded at its previous start.
+        if (HostJournal.LoadView(backup).Host is not { Id: { } host, Journal.Length: > 0 })
+            throw Unusable(backup, "it records no start of a host");
+        var events = SqliteJournalFile.PersistenceIds(backup).Sum(i => i.Count);
+        progress?.Report(new("restoring"));
+        try
+        {
+            return new(path, host.ToString(), events, SqliteRestore.Replace(path, backup, now) ?? "");
+        }
+        catch (DatabaseInUseException e)
+        {
+            throw new IOException($"{path} is in use. Stop the node with 'systemctl stop ipvland' and retry.", e);
+        }
+        catch (SqliteException e)
+        {
+            throw new IOException($"{path} was not replaced ({e.Message}). Check its disk and retry.", e);
+        }
+    }
+
+    private static IOException Unusable(string backup, string problem) =>
+        new(
+            $"{backup} is not a usable backup ({problem}). Nothing was changed. Specify another file written by "
+                + "'journal backup'."
+        );
+}

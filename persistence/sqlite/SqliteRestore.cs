@@ -1,0 +1,103 @@
+using System.Globalization;
+using IpvlanActors.Sqlite.Storage;
+using Microsoft.Data.Sqlite;
+using SQLitePCL;
+
+namespace IpvlanActors.Sqlite;
+
+/// <summary>Replaces a journal with a backup.</summary>
+/// <remarks>
+/// A database is two files, and SQLite would apply the old write-ahead log to the restored file. The log is therefore
+/// checkpointed and removed first, after which a single rename swaps the journals. An interruption leaves either the
+/// complete old journal or the restored one.
+/// </remarks>
+public static class SqliteRestore
+{
+    private static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The suffixes of the files that can hold a database's data.</summary>
+    private static readonly string[] DataFiles = ["", "-wal", "-journal"];
+
+    /// <summary>Installs a copy of the backup under a new <see cref="SqliteJournalFile.CopyNumber"/>.</summary>
+    /// <returns>The path at which the previous journal was kept, or null if there was none.</returns>
+    /// <exception cref="DatabaseInUseException">A node is running on the journal.</exception>
+    public static string? Replace(string journal, string backup, DateTimeOffset now)
+    {
+        var path = SqliteDatabase.FullPath(journal);
+        if (path == SqliteDatabase.FullPath(backup))
+            throw new IOException($"{backup} is the journal itself. Specify a file written by 'journal backup'.");
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        using var exclusive = LockFile.Take(path);
+        var staged = $"{path}.restoring-{Guid.NewGuid():N}";
+        try
+        {
+            SqliteJournalFile.Backup(backup, staged);
+            var kept = Exists(path) ? KeepAside(path, now) : null;
+            foreach (var suffix in DataFiles.Skip(1).Append("-shm"))
+                File.Delete(path + suffix);
+            File.Move(staged, path, overwrite: true);
+            Sync(path);
+            return kept;
+        }
+        finally
+        {
+            File.Delete(staged);
+        }
+    }
+
+    /// <summary>Copies the raw files before SQLite opens them, so that a damaged journal is kept unchanged.</summary>
+    private static string KeepAside(string path, DateTimeOffset now)
+    {
+        var name = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{path}.before-restore-{now.UtcDateTime:yyyyMMdd-HHmmss}"
+        );
+        var kept = name;
+        for (var n = 2; Exists(kept); n++)
+            kept = $"{name}.{Connection.Number(n)}";
+        try
+        {
+            foreach (var suffix in DataFiles.Where(s => File.Exists(path + s)))
+            {
+                File.Copy(path + suffix, kept + suffix);
+                Sync(kept + suffix);
+            }
+
+            if (TryCheckpoint(path))
+                TryCheckpoint(kept);
+            return kept;
+        }
+        catch
+        {
+            foreach (var suffix in DataFiles)
+                File.Delete(kept + suffix);
+            throw;
+        }
+    }
+
+    /// <summary>Moves the log into the database file. Returns false if that file is missing or damaged.</summary>
+    private static bool TryCheckpoint(string path)
+    {
+        if (new FileInfo(path) is not { Exists: true, Length: > 0 })
+            return false;
+        try
+        {
+            using var connection = Connection.Open(path, SqliteOpenMode.ReadWrite, BusyTimeout);
+            return connection.Checkpoint()
+                ? true
+                : throw new IOException($"Another process is reading {path}. Stop it and retry.");
+        }
+        catch (SqliteException e) when (e.SqliteErrorCode is raw.SQLITE_CORRUPT or raw.SQLITE_NOTADB)
+        {
+            return false;
+        }
+    }
+
+    private static bool Exists(string path) => DataFiles.Any(suffix => File.Exists(path + suffix));
+
+    private static void Sync(string path)
+    {
+        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite);
+        RandomAccess.FlushToDisk(file);
+    }
+}
