@@ -140,6 +140,10 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>Whose link address has answered last for an address that this host should have for itself.</summary>
     public Latest<ImmutableDictionary<(NetworkId Network, Ip Address), string>> Answering { get; } = new([]);
 
+    /// <summary>Address probes that could not run and have not succeeded since.</summary>
+    public Latest<ImmutableDictionary<(NetworkId Network, IpFamily Family), ProbeFailure>> ProbeFailures { get; } =
+        new([]);
+
     /// <summary>
     /// Networks that have lost their names and cannot have them back, and why; where the registry runs.
     /// </summary>

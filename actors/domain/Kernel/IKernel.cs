@@ -55,6 +55,7 @@ public interface IKernel : IDisposable
     /// </summary>
     /// <param name="mode">That of the containers which may have them: it decides what they answer.</param>
     /// <returns>Those that somebody has, and the link address of who answered.</returns>
+    /// <remarks>Throws if the probe cannot be sent, so an empty result always means that it ran.</remarks>
     ImmutableDictionary<Ip, string> WhoHas(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses);
 
     /// <summary>Which of these routes of ours are of no use, since the kernel prefers one of others.</summary>
@@ -91,4 +92,8 @@ public enum KernelChanges : byte
 /// <summary>
 /// What this kernel can make. <paramref name="Problems"/> has one sentence, with the way out, per missing ability.
 /// </summary>
-public sealed record KernelAbilities(bool Ipvlan, bool Vlan, bool Dummy, ImmutableArray<string> Problems);
+public sealed record KernelAbilities(bool Ipvlan, bool Vlan, bool Dummy, ImmutableArray<string> Problems)
+{
+    /// <summary>Why the socket for <see cref="IKernel.WhoHas"/> cannot be opened, or null if it can.</summary>
+    public string? PacketSocketFailure { get; init; }
+}

@@ -7,6 +7,7 @@ public static class NodeHealth
     public static IEnumerable<HealthCondition> Of(ReadModels models) =>
         OfFence(models)
             .Concat(models.Reported.All)
+            .Concat(SafetyConditions.Of(models))
             .Concat(ClusterConditions.Of(models))
             .Concat(NetworkConditions.Of(models))
             .Concat(RouteConditions.Of(models))

@@ -168,7 +168,7 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
                 break;
             case Status.Failure failure:
                 _log.Error(failure.Cause, "reconcile failed");
-                EndRun(_node.ReadModels.Kernel.Current with { Writes = 0, Gone = [] });
+                EndRun(_node.ReadModels.Kernel.Current.Aborted(failure.Cause));
                 RunAgain();
                 break;
             default:

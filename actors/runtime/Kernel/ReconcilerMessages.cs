@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
@@ -119,12 +120,34 @@ public sealed record KernelReport(
     /// <summary>All namespaces of the machine have been looked through since this node started.</summary>
     public bool IsSurveyed { get; init; }
 
+    /// <summary>Why the last run was aborted, or null if it completed.</summary>
+    public string? Failure { get; init; }
+
+    /// <summary>The refusal for new addresses while the search for <see cref="Strays"/> fails, or null.</summary>
+    public Refusal? SurveyRefusal =>
+        IsSurveyed || Failure is null
+            ? null
+            : new(
+                RefusalCodes.KernelRefused,
+                $"the search for running containers failed ({Failure}), so this host allocates no addresses. "
+                    + "See 'journalctl -u ipvland'. The node retries automatically."
+            );
+
     /// <summary>Routes of ours, to other hosts or for this host's own blocks, that the kernel does not go by.</summary>
     public ImmutableDictionary<Prefix, RouteOverruled> Overruled { get; init; } = [];
 
     /// <summary>What is wrong with a network on this host, and so with each endpoint of it; null: nothing.</summary>
     public KernelProblem? Of(NetworkId network) =>
         Problems.FirstOrDefault(p => p.Endpoint is null && p.Networks.Contains(network));
+
+    /// <summary>Returns the report of a run that failed, which keeps the findings of this one.</summary>
+    public KernelReport Aborted(Exception cause) =>
+        this with
+        {
+            Writes = 0,
+            Gone = [],
+            Failure = cause.GetBaseException().Message,
+        };
 
     public static KernelReport Empty { get; } = new(ObservedKernel.Empty, [], [], 0);
 }

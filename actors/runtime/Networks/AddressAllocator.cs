@@ -59,7 +59,7 @@ internal sealed class AddressAllocator(
             Held = node.ReadModels.Kernel.Current.Strays.AddressesOfOthers(command.Endpoint),
         };
         var isKnown = network.Decided.Holders.ContainsKey(command.Endpoint);
-        if (!isKnown && node.ReadModels.Fence is { } fence)
+        if (!isKnown && (node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.SurveyRefusal) is { } fence)
             allocation.Asker.Tell(fence);
         else if (!isKnown && node.ReadModels.Confirmation.Current is { IsCompleted: false } confirmation)
             network.Then(confirmation, _ => Try(allocation), e => allocation.Asker.Tell(NetworkServices.NoAnswer(e)));

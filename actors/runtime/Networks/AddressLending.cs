@@ -11,7 +11,7 @@ internal sealed class AddressLending(IHostNetwork network, NodeContext node, Blo
 {
     public void Lend(Lend lend, IActorRef asker)
     {
-        if (node.ReadModels.Fence is { } fence)
+        if ((node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.SurveyRefusal) is { } fence)
         {
             asker.Tell(fence);
             return;

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
@@ -15,11 +17,17 @@ namespace IpvlanActors.Runtime.Networks;
 /// </summary>
 internal sealed class AddressProbe(IHostNetwork network, NodeContext node, KernelLanes lanes)
 {
-    private bool _isAskingAgain;
+    private int _running;
 
     /// <param name="wanted">The address that the block was claimed for, if it was for one.</param>
     /// <param name="then">With the addresses that are in use, and the link address that answered for each.</param>
-    public void FindInUse(BlockGranted granted, Ip? wanted, Action<ImmutableDictionary<Ip, string>> then)
+    /// <param name="failed">Called instead if the probe cannot run. The block must not be used then.</param>
+    public void FindInUse(
+        BlockGranted granted,
+        Ip? wanted,
+        Action<ImmutableDictionary<Ip, string>> then,
+        Action<Refusal> failed
+    )
     {
         if (
             granted.Before is null
@@ -38,20 +46,10 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Kerne
                 .Addresses(granted.Block, wanted, spec)
                 .Where(a => network.Decided.BlockOf(a)?.Value.Used.ContainsKey(a) != true && !strays.ContainsKey(a)),
         ];
-        network.Then(
-            lanes.WhoHas(parent.Name, spec.Mode, addresses),
-            answered => then(BlockProbe.InUse(answered.By, addresses.Length)),
-            e =>
-            {
-                network.Log.Warning(
-                    "nobody could be asked who has addresses of {Block} of network {Network}: {Why}",
-                    granted.Block,
-                    spec.Name,
-                    e.Message
-                );
-                then([]);
-            }
-        );
+        if (addresses.IsEmpty)
+            then([]);
+        else
+            Probe(parent.Name, spec, addresses, answers => then(BlockProbe.InUse(answers, addresses.Length)), failed);
     }
 
     /// <param name="before">The host that had the block.</param>
@@ -87,34 +85,62 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Kerne
         }
     }
 
-    /// <summary>Asks for the addresses that are kept: one that nobody answers for any more can be given out.</summary>
+    /// <summary>Frees reserved addresses that no longer respond, and retries probes that could not run.</summary>
     public void AskAgain()
     {
+        if (_running > 0 || network.Decided is not { Spec: { } spec, Parent: { } parent })
+            return;
         var kept = network
             .Decided.Blocks.SelectMany(b => b.Value.Lent)
             .Where(l => l.Value.IsInUse)
             .Select(l => l.Key)
-            .ToList();
-        if (_isAskingAgain || kept.Count == 0 || network.Decided is not { Spec: { } spec, Parent: { } parent })
-            return;
-        _isAskingAgain = true;
-        var asked = kept.GroupBy(a => a.Family).Select(family => lanes.WhoHas(parent.Name, spec.Mode, [.. family]));
+            .ToHashSet();
+        var retries = node.ReadModels.ProbeFailures.Current.Where(f => f.Key.Network == network.Id);
+        foreach (var family in kept.Union(retries.Select(f => f.Value.Address)).GroupBy(a => a.Family))
+            Probe(parent.Name, spec, [.. family], by => Update(family.Where(kept.Contains), by), static _ => { });
+    }
+
+    /// <summary>Probes addresses of one family, and records whether the probe could run.</summary>
+    private void Probe(
+        LinkName parent,
+        NetworkSpec spec,
+        ImmutableArray<Ip> addresses,
+        Action<ImmutableDictionary<Ip, string>> then,
+        Action<Refusal> failed
+    )
+    {
+        var (failures, key) = (node.ReadModels.ProbeFailures, (network.Id, addresses[0].Family));
+        _running++;
         network.Then(
-            Task.WhenAll(asked),
-            answers =>
+            lanes.WhoHas(parent, spec.Mode, addresses),
+            answered =>
             {
-                _isAskingAgain = false;
-                var by = answers.SelectMany(a => a.By).ToDictionary();
-                foreach (var address in kept)
-                {
-                    if (by.TryGetValue(address, out var mac))
-                        Show(address, mac);
-                    else
-                        Free(address);
-                }
+                _running--;
+                failures.Change(all => all.Remove(key));
+                then(answered.By);
             },
-            _ => _isAskingAgain = false
+            e =>
+            {
+                _running--;
+                var cause = e.GetBaseException().Message;
+                var message = SafetyConditions.ProbeFailed(spec.Name, cause).Message;
+                if (!failures.Current.ContainsKey(key))
+                    network.Log.Error("{Failure}", message);
+                failures.Change(all => all.SetItem(key, new(addresses[0], cause)));
+                failed(new(RefusalCodes.KernelRefused, message));
+            }
         );
+    }
+
+    private void Update(IEnumerable<Ip> kept, ImmutableDictionary<Ip, string> answers)
+    {
+        foreach (var address in kept)
+        {
+            if (answers.TryGetValue(address, out var mac))
+                Show(address, mac);
+            else
+                Free(address);
+        }
     }
 
     private void Free(Ip address) =>

@@ -108,7 +108,12 @@ internal sealed class BlockClaims(
         {
             case BlockGranted granted:
                 node.CrashPoint("endpoint-join.granted");
-                probe.FindInUse(granted, need.Wanted, inUse => network.Together(() => Receive(need, granted, inUse)));
+                probe.FindInUse(
+                    granted,
+                    need.Wanted,
+                    inUse => network.Together(() => Receive(need, granted, inUse)),
+                    refusal => End(need, refusal)
+                );
                 break;
             case RegistryRefused refused:
                 End(need, refused.Reason);

@@ -67,9 +67,11 @@ internal static class Doctor
     )
     {
         var (seeds, database) = (ClusterChecks.Seeds(settings.Seeds), ClusterChecks.Database(settings));
+        var abilities = await Task.Run(Abilities);
         return
         [
-            .. Kernel(await Task.Run(Abilities)),
+            .. Kernel(abilities),
+            .. KernelWatch.OfPacketSocket(abilities).Select(Finding.Of),
             .. Directory.Exists(settings.Data) ? HealthChecks.Disk(settings) : [],
             .. HealthChecks.Machine(settings, view),
             .. LinkChecks.Of(view, observed, new("/")),

@@ -31,7 +31,7 @@ internal static class KernelWatch
         ImmutableArray<HealthCondition> conditions;
         try
         {
-            conditions = [.. ConditionsOf(await Task.Run(probe)).Select(c => c with { Check = HealthCodes.Kernel })];
+            conditions = [.. ConditionsOf(await Task.Run(probe))];
         }
         catch (Exception e)
         {
@@ -42,9 +42,19 @@ internal static class KernelWatch
         return conditions.IsEmpty;
     }
 
-    private static IEnumerable<HealthCondition> ConditionsOf(KernelAbilities abilities)
+    public static IEnumerable<HealthCondition> OfPacketSocket(KernelAbilities abilities)
     {
-        foreach (var problem in abilities.Problems)
-            yield return HealthCondition.Error(HealthCodes.Kernel, problem);
+        if (abilities.PacketSocketFailure is not { } cause)
+            yield break;
+        yield return HealthCondition.Error(
+            HealthCodes.AddressProbeFailed,
+            $"the address probe cannot run ({cause}), so this host cannot take over blocks from other hosts",
+            "Grant ipvland CAP_NET_RAW, add AF_PACKET to RestrictAddressFamilies in its systemd unit, and restart it."
+        );
     }
+
+    private static IEnumerable<HealthCondition> ConditionsOf(KernelAbilities abilities) =>
+        abilities
+            .Problems.Select(p => HealthCondition.Error(HealthCodes.Kernel, p) with { Check = HealthCodes.Kernel })
+            .Concat(OfPacketSocket(abilities));
 }

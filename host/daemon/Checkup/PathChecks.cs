@@ -67,10 +67,11 @@ internal static class PathChecks
 
         foreach (var (end, _) in reached.Where(r => r.Largest == 0))
         {
-            yield return Finding.Fine(
+            yield return Finding.Warning(
                 "path-mtu",
                 $"{end.Host} ({end.Address}) answers no ping, so it is unknown whether packets of {end.Mtu} "
-                    + "bytes reach it"
+                    + "bytes reach it",
+                "Allow ICMP echo between the hosts to test the path."
             );
         }
     }

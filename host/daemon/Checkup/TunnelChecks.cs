@@ -27,7 +27,11 @@ internal static class TunnelChecks
         if (fabric.End is not { } self || peers.Length == 0)
             return [];
         if (!TunnelInside.Has(self))
-            return [Finding.Fine(Check, $"no tunnel was tried: {Ownership.TunnelBridge} has no IPv6 address here")];
+        {
+            var text = $"no tunnel was tested: {Ownership.TunnelBridge} has no IPv6 address here";
+            return [Finding.Warning(Check, text, "Enable IPv6 on that link to test the tunnels.")];
+        }
+
         Random.Shared.Shuffle(peers);
         var tried = await Task.WhenAll(
             peers.Take(Most).Select(async p => (p, await TunnelProbe.Try(self with { Address = p.Address })))

@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Links;
+using IpvlanActors.Netlink.Occupancy;
 using IpvlanActors.Netlink.Sockets;
 using static Tmds.Linux.LibC;
 
@@ -28,7 +29,7 @@ internal static class KernelProbe
         var thread = new Thread(() => abilities = RunHere()) { IsBackground = true, Name = "netlink-probe" };
         thread.Start();
         thread.Join();
-        return abilities;
+        return abilities with { PacketSocketFailure = PacketSocket.WhyUnavailable() };
     }
 
     private static KernelAbilities RunHere()

@@ -50,11 +50,32 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
-    /// <summary>A frame that cannot be sent now is like one that gets lost on the way.</summary>
-    public unsafe void Send(ReadOnlySpan<byte> frame)
+    /// <summary>Returns why this process cannot open packet sockets, or null if it can. Sends nothing.</summary>
+    public static string? WhyUnavailable()
+    {
+        try
+        {
+            Open(link: 0, etherType: 0).Dispose();
+            return null;
+        }
+        catch (NetlinkException e)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <returns>False if the frame was not sent because the queue is full.</returns>
+    public unsafe bool Send(ReadOnlySpan<byte> frame)
     {
         fixed (byte* bytes = frame)
-            _ = send((int)handle, bytes, frame.Length, MSG_DONTWAIT);
+        {
+            if ((long)send((int)handle, bytes, frame.Length, MSG_DONTWAIT) >= 0)
+                return true;
+        }
+
+        return errno is Errno.EAGAIN or Errno.EINTR or Errno.ENOBUFS
+            ? false
+            : throw NetlinkException.Last("send(AF_PACKET)");
     }
 
     /// <returns>The frame's length; 0: none came in time.</returns>

@@ -48,6 +48,18 @@ internal static class ProbeFrames
         return frame;
     }
 
+    /// <summary>Builds a gratuitous ARP reply, which resolves the address on hosts that are waiting for it.</summary>
+    public static byte[] Announce(ReadOnlySpan<byte> mac, Ip address)
+    {
+        const byte Reply = 2;
+        var frame = Arp(mac, address);
+        var arp = frame.AsSpan(Ethernet);
+        arp[7] = Reply;
+        address.WriteNetworkBytes(arp[14..]);
+        mac.CopyTo(arp[18..]);
+        return frame;
+    }
+
     public static byte[] Solicit(ReadOnlySpan<byte> mac, Ip target)
     {
         const int Length = 24;

@@ -17,11 +17,24 @@ public sealed class OccupancyTests
     [KernelFact(Needs.Ipvlan)]
     public Task In_l3_by_an_echo_though_nobody_resolves_the_address() => Answer(IpvlanMode.L3);
 
-    private static async Task Answer(IpvlanMode mode)
+    [KernelFact(Needs.Ipvlan)]
+    public Task L3_probe_finds_containers_when_the_parents_have_only_link_local_addresses() =>
+        Answer(IpvlanMode.L3, isUnnumbered: true);
+
+    [KernelFact(Needs.Ipvlan)]
+    public async Task Probe_fails_when_the_parent_is_down()
+    {
+        await using var underlay = await Underlay.Make(("h1", ["10.0.0.1/24"]));
+        using var kernel = KernelHost.In(underlay.Hosts[0].Path, () => new LinuxKernel());
+        (await underlay.Hosts[0].Run("ip", "link", "set", "eth0", "down")).Must();
+        Assert.Throws<IOException>(() => kernel.WhoHas(KernelHost.Eth0, IpvlanMode.L2, [Ip.Parse("10.1.0.2")]));
+    }
+
+    private static async Task Answer(IpvlanMode mode, bool isUnnumbered = false)
     {
         await using var underlay = await Underlay.Make(
-            ("h1", ["10.0.0.1/24", "fd00::1/64"]),
-            ("h2", ["10.0.0.2/24", "fd00::2/64"])
+            ("h1", isUnnumbered ? ["fe80::1/64"] : ["10.0.0.1/24", "fd00::1/64"]),
+            ("h2", isUnnumbered ? ["fe80::2/64"] : ["10.0.0.2/24", "fd00::2/64"])
         );
         await using var container = (await Netns.Make("c1"))[0];
         using var one = KernelHost.In(underlay.Hosts[0].Path, () => new LinuxKernel());

@@ -38,7 +38,12 @@ public sealed class SystemdTests : IDisposable
         ipvlanctl endpoint rm other
         kill $!
 
-        systemctl restart ipvland
+        : a clean stop leaves a complete journal file, and the unit permits the address probe
+        systemctl stop ipvland
+        [ ! -s /var/lib/ipvland/journal.db-wal ]
+        systemctl start ipvland
+        ipvlanctl doctor --format json > findings || [ -s findings ]
+        fails grep address-probe-failed findings
         ipvlanctl endpoint inspect web | grep joined
         ipvlanctl doctor | grep "links can be made"
         ip netns del web

@@ -27,7 +27,7 @@ public sealed class DoctorLinkTests : DoctorScene
             "ip link set eth0 mtu 1400"
         );
         Has(PathChecks.Of([(ends[0], 1500)]), "path-mtu", "ok", "1500 bytes reach h2 by eth0");
-        Has(PathChecks.Of([(ends[0], 0)]), "path-mtu", "ok", "answers no ping");
+        Has(PathChecks.Of([(ends[0], 0)]), "path-mtu", "warning", "answers no ping");
     }
 
     [Fact]

@@ -13,6 +13,7 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Watching;
@@ -143,6 +144,35 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
             ImmutableDictionary<Ip, string> answers = [];
             others.Reply(new AddressesAnswered(mac is null ? answers : answers.Add(I("10.1.0.2"), mac)));
         }
+    }
+
+    [Fact]
+    public async Task Block_is_not_used_when_its_probe_fails_and_the_error_clears_after_a_retry()
+    {
+        var (node, others) = (Node(), CreateTestProbe());
+        var network = await Start(node, others, Attached);
+        var reserved = network.Ask<object>(new Reserve(Network('1'), IpFamily.V4, null), Patience);
+        await others.FishForMessageAsync(m => m is ClaimBlockRequest, Patience);
+        others.Reply(new BlockGranted(Network('1'), P("10.1.0.0/28"), 1) { Before = HostB });
+        await others.FishForMessageAsync(m => m is AskForAddresses, Patience);
+        others.Reply(new Status.Failure(new IOException("not permitted")));
+
+        Assert.Contains("not permitted", Assert.IsType<Refusal>(await reserved).Text, StringComparison.Ordinal);
+        Assert.True(IsReported());
+
+        // The registry lists the block as this host's, which is no substitute for the probe.
+        var blocks = PrefixMap<BlockOwner>.Empty.Add(P("10.1.0.0/28"), new(HostA, 1));
+        node.ReadModels.Catalogue.Current = Catalogue.Empty with
+        {
+            Networks = Catalogue.Empty.Networks.Add(Network('1'), new(Attached.Spec, Noon, blocks, LastEpoch: 1)),
+        };
+        network.Tell(PeriodicCheck.Instance);
+        await others.FishForMessageAsync(m => m is AskForAddresses, Patience);
+        others.Reply(Answers());
+        await Eventually.True(() => !IsReported(), "the error clears");
+        Assert.Empty(node.View.Current.Networks[Network('1')].Blocks);
+
+        bool IsReported() => NodeHealth.Of(node.ReadModels).Any(c => c.Code == HealthCodes.AddressProbeFailed);
     }
 
     private static AddressesAnswered Answers(params string[] addresses) =>

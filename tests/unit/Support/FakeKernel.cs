@@ -129,6 +129,8 @@ public sealed partial class FakeKernel : IKernel
 
     public ImmutableArray<ObservedSandbox> Survey(IReadOnlySet<ulong> but)
     {
+        if (SurveyFailure is { } failure)
+            throw new IOException(failure);
         lock (_lock)
         {
             return
@@ -164,6 +166,9 @@ public sealed partial class FakeKernel : IKernel
         lock (_lock)
             return addresses.Where(_others.ContainsKey).ToImmutableDictionary(a => a, a => _others[a]);
     }
+
+    /// <summary>If set, <see cref="Survey"/> fails with this message.</summary>
+    public string? SurveyFailure { get; set; }
 
     public KernelAbilities Probe() => Abilities;
 

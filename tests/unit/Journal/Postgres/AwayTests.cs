@@ -77,6 +77,28 @@ public sealed class AwayTests : IAsyncLifetime
         }
     }
 
+    [PostgresFact]
+    public async Task No_host_is_ready_when_the_registry_restarts_while_its_database_is_down()
+    {
+        await Eventually.Nothing(() => _hosts.SelectMany(h => NodeProblems.Of(h.ReadModels)));
+        await _server.Stop();
+        await _hosts[0].Stop();
+        await _hosts[0].Start();
+        foreach (var host in _hosts)
+        {
+            await Eventually.True(
+                () =>
+                    host.ReadModels.Cluster.Current.Registry is not null
+                    && !host.ReadModels.Registration.Current.IsServed,
+                "the registry's host is a member, and registration fails"
+            );
+            Assert.Equal("degraded", Showing.Node(host.Node.Context).State);
+        }
+
+        await _server.Start();
+        await Eventually.Nothing(() => _hosts.SelectMany(h => NodeProblems.Of(h.ReadModels)));
+    }
+
     /// <summary>The registry is idle, so that its connections are those of the server that ended.</summary>
     [PostgresFact]
     public async Task A_server_that_was_restarted_costs_no_refusal()

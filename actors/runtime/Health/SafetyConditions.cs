@@ -1,0 +1,43 @@
+using IpvlanActors.Domain.Addressing;
+using static IpvlanActors.Runtime.Health.HealthCondition;
+
+namespace IpvlanActors.Runtime.Health;
+
+/// <summary>An address probe that could not run.</summary>
+/// <param name="Address">One of its addresses, with which the probe is retried.</param>
+public sealed record ProbeFailure(Ip Address, string Cause);
+
+/// <summary>Conditions for checks against duplicate addresses that could not run.</summary>
+internal static class SafetyConditions
+{
+    public static IEnumerable<HealthCondition> Of(ReadModels models)
+    {
+        var report = models.Kernel.Current;
+        if (report.SurveyRefusal is { } refusal)
+        {
+            yield return Error(HealthCodes.SurveyFailed, refusal.Text);
+        }
+        else if (report.Failure is { } cause)
+        {
+            yield return Error(
+                HealthCodes.ReconcileFailed,
+                $"the kernel's state cannot be compared with the journal ({cause}), so drift is not repaired",
+                "See 'journalctl -u ipvland'. The node retries automatically."
+            );
+        }
+
+        foreach (var ((network, _), failure) in models.ProbeFailures.Current)
+        {
+            if (models.View.Current.Networks.GetValueOrDefault(network)?.Spec is { } spec)
+                yield return ProbeFailed(spec.Name, failure.Cause);
+        }
+    }
+
+    public static HealthCondition ProbeFailed(string network, string cause) =>
+        Error(
+            HealthCodes.AddressProbeFailed,
+            $"the address probe for network {network} cannot run ({cause}), so this host does not take over "
+                + "addresses that another host owned before",
+            "Make sure that the parent link is up and that ipvland may use AF_PACKET and CAP_NET_RAW, then retry."
+        );
+}

@@ -1,0 +1,146 @@
+using System.Net;
+using System.Net.Http.Json;
+using IpvlanActors.Daemon.Checkup;
+using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Daemon.Telemetry;
+using IpvlanActors.Daemon.Web;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Sqlite;
+using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
+using Microsoft.Data.Sqlite;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Daemon;
+
+public sealed class HealthConditionTests : IAsyncLifetime
+{
+    private readonly TestHost _host = new();
+    private TestNode _node = null!;
+    private NodeFacts _facts = null!;
+
+    private ReadModels Models => _node.Context.ReadModels;
+
+    private IEnumerable<string> Codes => NodeHealth.Of(Models).Select(c => c.Code);
+
+    public async Task InitializeAsync()
+    {
+        _node = await _host.Start();
+        var config = HoconFiles.Load(null, new Dictionary<string, string>());
+        var settings = DaemonSettings.Read(config, Path.GetDirectoryName(_host.Journal), null);
+        _facts = new(_node.Behind, settings with { Web = new(IPAddress.Loopback, FreePort.Next()) }, 0, Domains.Noon);
+    }
+
+    public Task DisposeAsync() => _host.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task Full_journal_is_reported_everywhere_until_a_test_write_succeeds()
+    {
+        const string Code = HealthCodes.JournalUnwritable;
+        using var stop = new CancellationTokenSource();
+        using var journal = SqliteDatabase.Open(_host.Journal);
+        using var telemetry = new NodeTelemetry(_facts, scraped: true);
+        await using var web = await WebServer.Start(_facts, telemetry);
+        using var http = new HttpClient { BaseAddress = new($"http://{_facts.Settings.Web}") };
+        var monitor = HealthMonitor.Run(_facts, stop.Token, TimeSpan.FromMilliseconds(20));
+        try
+        {
+            await Execute("PRAGMA max_page_count = 1");
+            await Assert.ThrowsAsync<SqliteException>(() => Execute("CREATE TABLE large AS SELECT zeroblob(99999)"));
+            await Eventually.True(() => Codes.Contains(Code), "the failure is reported");
+            await Execute("DELETE FROM snapshot WHERE 0");
+
+            var status = await http.GetFromJsonAsync("/v1/status", ContractJson.Default.NodeStatus);
+            var condition = Assert.Single(status!.Conditions, c => c is { Code: Code, Severity: "error" });
+            Assert.Contains($"{condition.Text}. {condition.Advice}", status.Problems);
+            Assert.Contains(Doctor.Node(Models), f => f is { Code: Code, Level: "error" });
+            Assert.Contains(condition, ContractForm.Of(Showing.Node(_node.Context)).Conditions);
+            Assert.Matches($"ipvland_health_conditions{{.*\"{Code}\".*}} 1", await http.GetStringAsync("/metrics"));
+            using var ready = await http.GetAsync("/readyz");
+            Assert.Contains(condition.Text, await ready.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+
+            await Execute("PRAGMA max_page_count = 100000");
+            await Eventually.True(() => !Codes.Contains(Code), "the condition clears without a command");
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await monitor;
+        }
+
+        Task Execute(string sql) => journal.File.Write(new(null, 1, 0, c => c.Scalar(sql), CancellationToken.None));
+    }
+
+    [Fact]
+    public void Node_is_ready_only_while_the_registry_responds_and_warnings_do_not_count()
+    {
+        var models = new ReadModels(new HostViewStore(HostView.Empty));
+        models.Cluster.Current = new([], "10.0.0.1:4053");
+        models.Reported.Set("test", [HealthCondition.Warning("clock", "the clock is not set")]);
+        Assert.Equal("degraded", State());
+        models.Registration.Current = new(null, 0);
+        Assert.Equal("ready", State());
+        Assert.Empty(NodeProblems.Of(models));
+        models.Registration.Current = new(new(RefusalCodes.RegistryUnreachable, "timed out"), 0);
+        Assert.Equal("degraded", State());
+
+        string State() => NodeHealth.StateOf([.. NodeHealth.Of(models)]);
+    }
+
+    [Fact]
+    public void Check_that_throws_is_an_error()
+    {
+        _facts.Settings = _facts.Settings with { Data = Path.Combine(_facts.Settings.Data, "missing") };
+        Assert.Empty(HealthChecks.RefreshDisk(_facts));
+        Assert.Contains(NodeHealth.Of(Models), c => c is { Code: HealthCodes.CheckFailed, IsError: true });
+    }
+
+    [Fact]
+    public async Task Blocked_packet_socket_is_an_error_before_any_probe_is_needed()
+    {
+        await KernelWatch.Refresh(_facts, () => new(true, true, true, []) { PacketSocketFailure = "not permitted" });
+        Assert.Contains(Doctor.Node(Models), f => f is { Code: HealthCodes.AddressProbeFailed, Level: "error" });
+    }
+
+    [Fact]
+    public async Task Failed_reconcile_is_an_error_until_a_run_succeeds()
+    {
+        _node.KernelGate.BeforeObserve = () => throw new IOException("dump failed");
+        await _node.Reconcile();
+        Assert.Contains(HealthCodes.ReconcileFailed, Codes);
+        _node.KernelGate.BeforeObserve = static () => { };
+        await _node.Reconcile();
+        Assert.DoesNotContain(HealthCodes.ReconcileFailed, Codes);
+    }
+
+    [Fact]
+    public async Task No_address_is_allocated_while_the_search_for_running_containers_fails()
+    {
+        await _node.Create("web", "10.1.0.0/16", ("parent", "eth0"));
+        _host.Kernel.SurveyFailure = "/proc cannot be read";
+        _node = await _host.Start();
+        await _node.Reconcile();
+        Assert.Contains(HealthCodes.SurveyFailed, Codes);
+        var refusal = await _node.IsRefused(TestNode.Joining("web", _host.Container("c1")));
+        Assert.Contains("/proc cannot be read", refusal.Text, StringComparison.Ordinal);
+
+        _host.Kernel.SurveyFailure = null;
+        await _node.Reconcile();
+        await _node.Join("web", "c1");
+    }
+
+    [Theory]
+    [InlineData("ipvland.service", "(?m)^RestrictAddressFamilies=.*AF_PACKET")]
+    [InlineData("ipvland.service", "(?m)^CapabilityBoundingSet=.*CAP_NET_RAW")]
+    [InlineData("config.json", "\"capabilities\":.*CAP_NET_RAW")]
+    [InlineData("ipvland.yaml", "add:.*NET_RAW")]
+    public void Shipped_deployments_permit_the_address_probe(string name, string pattern) =>
+        Assert.Matches(pattern, File.ReadAllText(Repository.Files(name).Single()));
+}
