@@ -1,6 +1,8 @@
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Cni;
 
@@ -21,7 +23,8 @@ internal static class Results
         }
 
         buffer.WriteByte((byte)'\n');
-        output.Write(buffer.GetBuffer(), 0, (int)buffer.Length);
+        var text = Encoding.UTF8.GetString(buffer.GetBuffer(), 0, (int)buffer.Length);
+        output.Write(Encoding.UTF8.GetBytes(PrintableText.Escape(text)));
         output.Flush();
     }
 

@@ -7,6 +7,7 @@ using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
 using IpvlanActors.Ctl.Output;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl;
 
@@ -111,7 +112,7 @@ internal sealed class Session : IDisposable
     public async Task<int> Do(HttpMethod method, string path, string done, Func<Task<string>>? how = null) =>
         Told(
             await (how is null ? SendAndWait(method, path) : Progress.Watch(() => Send(method, path), how, Around)),
-            body => Print(Json ? JsonText.Of(body) : $"{done}\n")
+            body => Print(Json ? JsonText.Of(body) : $"{PrintableText.Of(done)}\n")
         );
 
     /// <summary>All of them, whatever becomes of one; but a node that is not there is not asked again.</summary>
@@ -216,11 +217,11 @@ internal sealed class Session : IDisposable
 
     public int Print(string text)
     {
-        Out.Write(text);
+        Out.Write(PrintableText.Escape(text));
         return ExitCode.Done;
     }
 
-    public void Note(string text) => Around.Error.WriteLine($"ipvlanctl: note: {text}");
+    public void Note(string text) => Around.Error.WriteLine($"ipvlanctl: note: {PrintableText.Of(text)}");
 
     /// <summary>A line on stderr: for people, or with --format json a <see cref="ProblemReason"/>.</summary>
     public int Complain(string text, string code, int exit)

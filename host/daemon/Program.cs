@@ -6,6 +6,7 @@ using IpvlanActors.Daemon.Checkup;
 using IpvlanActors.Daemon.Cni;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
 
@@ -15,8 +16,13 @@ const int Usage = 2;
 
 PrivateFiles.MakeNew();
 
+// Only the progress line may send control sequences to the terminal.
+var terminal = Console.IsErrorRedirected ? null : Console.Error;
+Console.SetOut(new EscapingWriter(Console.Out));
+Console.SetError(new EscapingWriter(Console.Error));
+
 if (args is ["journal", .. var rest])
-    return JournalCommand.Run([.. rest], Console.Out, Console.Error, Console.IsErrorRedirected ? null : Console.Error);
+    return JournalCommand.Run([.. rest], Console.Out, Console.Error, terminal);
 if (args is ["certs", .. var words])
     return CertificatesCommand.Run([.. words], Console.Out, Console.Error);
 

@@ -11,11 +11,18 @@ public static class PrintableText
     public static string Of(string text) =>
         text.Any(IsCommand) ? string.Concat(text.Select(c => IsCommand(c) ? Replacement : c)) : text;
 
+    /// <summary>
+    /// Replaces control characters with <c>\uXXXX</c>, keeping line feeds and tabs. Use it for text that is already
+    /// laid out. Serialized JSON stays valid and keeps its values.
+    /// </summary>
+    public static string Escape(string text) =>
+        text.Any(NeedsEscape) ? string.Concat(text.Select(c => NeedsEscape(c) ? $"\\u{(int)c:X4}" : $"{c}")) : text;
+
+    private static bool NeedsEscape(char c) => c is not ('\n' or '\t') && IsCommand(c);
+
     private static bool IsCommand(char c) =>
         char.IsControl(c)
-        || c
-            is '\u2028'
-                or '\u2029' // end of line, end of paragraph
-                or (>= '\u202A' and <= '\u202E') // embedding and override of the direction
-                or (>= '\u2066' and <= '\u2069'); // isolates
+        || c is '\u061C' or '\u200E' or '\u200F' // direction marks
+        || c is >= '\u2028' and <= '\u202E' // line and paragraph separators, direction embeddings and overrides
+        || c is >= '\u2066' and <= '\u206F'; // direction isolates, deprecated format controls
 }

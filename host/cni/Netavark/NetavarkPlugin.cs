@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using IpvlanActors.Cni.Node;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Cni.Netavark;
 
@@ -163,8 +164,9 @@ internal sealed class NetavarkPlugin
     private void Warn(PodmanContainer container, EndpointDetail joined) =>
         _around.Warnings.Write(
             Encoding.UTF8.GetBytes(
-                $"ipvland: -p {container.Published} publishes nothing in network {joined.Network}: its containers are "
-                    + $"reached at their own addresses and ports, this one at {joined.Addresses[0].Split('/')[0]}\n"
+                $"ipvland: -p {PrintableText.Of(container.Published)} publishes nothing in network {joined.Network}: "
+                    + "its containers are reached at their own addresses and ports, this one at "
+                    + $"{joined.Addresses[0].Split('/')[0]}\n"
             )
         );
 

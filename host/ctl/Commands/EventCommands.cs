@@ -5,6 +5,7 @@ using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
 using IpvlanActors.Ctl.Output;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -115,7 +116,7 @@ internal static class EventCommands
         if (!wanted.Takes(message.RootElement))
             return;
         if (session.Json)
-            session.Out.WriteLine(data);
+            session.Out.WriteLine(PrintableText.Escape(data));
         else if (session.Template is { } template)
             template.Write([message.RootElement], session.Page, _ => null);
         else

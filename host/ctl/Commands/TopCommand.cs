@@ -2,6 +2,7 @@ using System.Diagnostics;
 using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -27,7 +28,7 @@ internal static class TopCommand
         var answer = await session.Follow($"{Path}?only=state&follow=false", null, item =>
         {
             if (item.EventType == EventNames.State)
-                session.Out.WriteLine(item.Data);
+                session.Out.WriteLine(PrintableText.Escape(item.Data));
         });
         return answer is Answered ? ExitCode.Done : session.Complain(answer);
     }

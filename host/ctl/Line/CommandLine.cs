@@ -1,5 +1,6 @@
 using System.CommandLine;
 using IpvlanActors.Ctl.Commands;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Line;
 
@@ -62,7 +63,7 @@ internal static class CommandLine
     private static int Refuse(IEnumerable<string> errors, Command command, TextWriter error)
     {
         foreach (var text in errors)
-            error.WriteLine($"ipvlanctl: {text} [usage]");
+            error.WriteLine($"ipvlanctl: {PrintableText.Escape(text)} [usage]");
         error.WriteLine(Usage.Hint(command));
         return ExitCode.Usage;
     }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Node;
 
@@ -20,7 +21,7 @@ internal static class Progress
         while (await Task.WhenAny(work, Task.Delay(shown ? around.Frame : around.Frame * 2)) != work)
         {
             var text = FormattableString.Invariant(
-                $"{await how()}, {Stopwatch.GetElapsedTime(started).TotalSeconds:0} s"
+                $"{PrintableText.Of(await how())}, {Stopwatch.GetElapsedTime(started).TotalSeconds:0} s"
             );
             await around.Error.WriteAsync(StartAndErase + text[..Math.Min(text.Length, terminal.Width - 1)]);
             shown = true;

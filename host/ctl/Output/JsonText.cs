@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Output;
 
@@ -63,6 +64,6 @@ internal static class JsonText
         using var buffer = new MemoryStream();
         using (var json = new Utf8JsonWriter(buffer, options))
             write(json);
-        return Encoding.UTF8.GetString(buffer.GetBuffer().AsSpan(0, (int)buffer.Length));
+        return PrintableText.Escape(Encoding.UTF8.GetString(buffer.GetBuffer().AsSpan(0, (int)buffer.Length)));
     }
 }

@@ -46,11 +46,12 @@ public static class JournalJson
 
     private static readonly JsonSerializerOptions Indented = new(Options) { WriteIndented = true };
 
-    public static string Write(object value) => JsonSerializer.Serialize(value, Indented.GetTypeInfo(value.GetType()));
+    public static string Write(object value) =>
+        PrintableText.Escape(JsonSerializer.Serialize(value, Indented.GetTypeInfo(value.GetType())));
 
     /// <summary>In one line.</summary>
     public static string WriteLine(object value) =>
-        JsonSerializer.Serialize(value, Options.GetTypeInfo(value.GetType()));
+        PrintableText.Escape(JsonSerializer.Serialize(value, Options.GetTypeInfo(value.GetType())));
 
     private static void OnlyWhatIsStored(JsonTypeInfo type)
     {

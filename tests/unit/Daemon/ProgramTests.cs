@@ -13,6 +13,12 @@ public class ProgramTests
     [InlineData("journal --bogus")]
     public async Task Wrong_words_are_usage(string line) => Assert.Equal(2, (await Run(line)).Code);
 
+    [Theory]
+    [InlineData("journal ls --data /nowhere/a\u202e\eb")]
+    [InlineData("doctor --a\u202e\eb")]
+    public async Task Control_characters_in_messages_are_escaped(string line) =>
+        Assert.Contains(@"a\u202E\u001Bb", (await Run(line)).Error, StringComparison.Ordinal);
+
     [Fact]
     public async Task Help_is_no_error() => Assert.Equal(0, (await Run("uninstall --help")).Code);
 

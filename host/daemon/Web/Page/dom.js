@@ -1,7 +1,7 @@
 // What comes from the API becomes text nodes and attributes here, and never markup.
 
 /** Characters that somebody may have typed into a name to turn the direction in which the rest of a line is read. */
-const COMMANDS = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u2028-\u202e\u2066-\u2069]/g;
+const COMMANDS = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u206f]/g;
 
 /** As in lists of ipvlanctl and in the log. */
 export const printable = (text) => text.replace(COMMANDS, '?');
