@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using Akka.Event;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
@@ -19,7 +20,7 @@ internal static class DockerServer
 {
     private const UnixFileMode OnlyRoot = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const string ContentType = "application/vnd.docker.plugins.v1.2+json";
-    private const long MaxBody = 1 << 20;
+    private const long MaxBody = ApiServer.MaxBody;
 
     /// <param name="service">Who calls before it is there waits for it.</param>
     public static async Task<WebApplication> Start(DockerSettings settings, TaskCompletionSource<DockerService> service)
@@ -33,26 +34,36 @@ internal static class DockerServer
             kestrel.ListenUnixSocket(settings.Socket, o => o.Protocols = HttpProtocols.Http1);
         });
         var app = builder.Build();
+        var bodies = app.Services.GetRequiredService<BodyBudget>();
         app.Run(async context =>
         {
             var (plugin, log) = await service.Task.WaitAsync(context.RequestAborted);
-            await Answer(context, plugin, log);
+            await Answer(context, bodies, plugin, log);
         });
         await app.StartAsync();
         File.SetUnixFileMode(settings.Socket, OnlyRoot);
         return app;
     }
 
-    private static async Task Answer(HttpContext context, DockerPlugin plugin, ILoggingAdapter log)
+    private static async Task Answer(HttpContext context, BodyBudget bodies, DockerPlugin plugin, ILoggingAdapter log)
     {
         var method = context.Request.Path.Value?.TrimStart('/') ?? "";
-        var body = await Body(context);
-        var answer = body is null
-            ? DockerJson.Failure(
+        JsonObject? answer = null;
+        try
+        {
+            var busy = await bodies.Run(context, async c => answer = await Safely(plugin, method, await Body(c), log));
+            if (busy is not null)
+                answer = DockerJson.Failure([busy]);
+        }
+        catch (Microsoft.AspNetCore.Http.BadHttpRequestException e)
+            when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
+        {
+            answer = DockerJson.Failure(
                 $"{method}: the request is larger than {MaxBody} bytes, more than any needs: give "
                     + "the container or network fewer options, labels and ports."
-            )
-            : await Safely(plugin, method, body, log);
+            );
+        }
+
         context.Response.StatusCode = answer is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
         context.Response.ContentType = ContentType;
         await context.Response.WriteAsync(
@@ -61,27 +72,13 @@ internal static class DockerServer
         );
     }
 
-    /// <returns>Null: it is too large.</returns>
-    private static async Task<string?> Body(HttpContext context)
+    private static async Task<string> Body(HttpContext context)
     {
-        try
-        {
-            using var reader = new StreamReader(context.Request.Body, Encoding.UTF8);
-            return await reader.ReadToEndAsync(context.RequestAborted);
-        }
-        catch (Microsoft.AspNetCore.Http.BadHttpRequestException e)
-            when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
-        {
-            return null;
-        }
+        using var reader = new StreamReader(context.Request.Body, Encoding.UTF8);
+        return await reader.ReadToEndAsync(context.RequestAborted);
     }
 
-    private static async Task<System.Text.Json.Nodes.JsonObject?> Safely(
-        DockerPlugin plugin,
-        string method,
-        string body,
-        ILoggingAdapter log
-    )
+    private static async Task<JsonObject?> Safely(DockerPlugin plugin, string method, string body, ILoggingAdapter log)
     {
         try
         {

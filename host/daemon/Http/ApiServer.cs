@@ -1,5 +1,6 @@
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Runtime;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace IpvlanActors.Daemon.Http;
@@ -51,8 +52,19 @@ internal static class ApiServer
         app.UseMiddleware<ProblemMiddleware>(facts.Node.System.Log);
         app.UseMiddleware<ApiAuthentication>(facts);
         app.UseMiddleware<QueryLimits>();
+        var bodies = app.Services.GetRequiredService<BodyBudget>();
+        app.Use((context, next) => LimitBodies(context, next, bodies));
         Map(app, facts, isOpen: false);
         return app;
+    }
+
+    /// <summary>Routes that take no body never read one, so they use none of the budget.</summary>
+    private static async Task LimitBodies(HttpContext context, RequestDelegate next, BodyBudget bodies)
+    {
+        if (context.GetEndpoint()?.Metadata.GetMetadata<Operation>()?.Request is null)
+            await next(context);
+        else if (await bodies.Run(context, next) is { } busy)
+            await Problems.From(new Refused(busy)).ExecuteAsync(context);
     }
 
     /// <summary>Everything that may be asked, whatever listener it comes by.</summary>

@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace IpvlanActors.Daemon.Http;
@@ -13,6 +14,15 @@ internal static class BareWeb
     private const int Backlog = 4096;
 
     /// <summary>
+    /// Bytes that a connection may buffer before the application reads them. <see cref="BodyBudget"/> cannot count
+    /// these, and the default is 1 MiB per connection.
+    /// </summary>
+    private const int ReadAhead = 4096;
+
+    /// <summary>The same limit for HTTP/2. This is the smallest flow-control window that Kestrel accepts.</summary>
+    private const int Http2Window = 65_535;
+
+    /// <summary>
     /// It hears of nothing but what it is told: neither of ASPNETCORE_URLS nor of an appsettings.json in the folder
     /// that it was started in, either of which could open another listener; and no folder is watched, with all that is
     /// below, for such a file.
@@ -22,7 +32,15 @@ internal static class BareWeb
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore();
         builder.Services.AddRoutingCore();
-        builder.Services.Configure<SocketTransportOptions>(o => o.Backlog = Backlog);
+        builder.Services.Configure<SocketTransportOptions>(o =>
+            (o.Backlog, o.MaxReadBufferSize) = (Backlog, ReadAhead)
+        );
+        builder.Services.Configure<KestrelServerOptions>(o =>
+        {
+            o.Limits.Http2.InitialConnectionWindowSize = Http2Window;
+            o.Limits.Http2.InitialStreamWindowSize = Http2Window;
+        });
+        builder.Services.AddSingleton(new BodyBudget());
         builder.Logging.ClearProviders();
         return builder;
     }
