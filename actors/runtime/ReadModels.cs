@@ -43,6 +43,8 @@ public sealed record ReadModels(HostViewStore View)
         Catalogue.Current.Revoked is { IsEmpty: false } revoked
         && (revoked.ContainsKey(name) || revoked.ContainsKey(hash));
 
+    public RevocationListState RevocationList => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
     /// <summary>
     /// Waits for a condition on <see cref="View"/>, <see cref="Catalogue"/> and <see cref="Waiting"/>.
     /// </summary>

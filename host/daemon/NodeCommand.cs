@@ -63,6 +63,7 @@ public static class NodeCommand
             Systemd.Ready();
             reloads.Begin(facts.Reload);
             using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+            _ = RevocationListWatch.Run(facts, stopping.Token);
             _ = KernelWatch.Run(facts, Doctor.Abilities, stopping.Token);
             var monitor = Task.Run(() => HealthMonitor.Run(facts, stopping.Token), CancellationToken.None);
             await Stopped(cancelled);

@@ -8,12 +8,17 @@ using IpvlanActors.Client.Security;
 namespace IpvlanActors.Client.Remoting;
 
 /// <summary>
-/// A connection with somebody who has shown a certificate. It ends when that is revoked. What a client sends is for the
-/// API alone.
+/// A connection with a peer that presented a certificate. It closes when the certificate is revoked. An API client's
+/// connection also closes when the certificate expires, and carries only API requests.
 /// </summary>
 internal sealed class GuardedConnection : AssociationHandle
 {
     private readonly AssociationHandle _wrapped;
+    private readonly PeerCertificates _peers;
+    private readonly ILoggingAdapter _log;
+
+    /// <summary>The peer's certificate if it connected as an API client, or null for a cluster member.</summary>
+    private volatile PeerCertificate? _client;
 
     /// <param name="called">The host at the other end, if this one has called it; null: somebody calls.</param>
     public GuardedConnection(
@@ -24,7 +29,7 @@ internal sealed class GuardedConnection : AssociationHandle
     )
         : base(wrapped.LocalAddress, wrapped.RemoteAddress)
     {
-        _wrapped = wrapped;
+        (_wrapped, _peers, _log) = (wrapped, peers, log);
         _ = ReadHandlerSource.Task.ContinueWith(
             reader => wrapped.ReadHandlerSource.TrySetResult(new Reader(reader.Result, this, peers, log, called)),
             CancellationToken.None,
@@ -33,7 +38,16 @@ internal sealed class GuardedConnection : AssociationHandle
         );
     }
 
-    public override bool Write(ByteString payload) => _wrapped.Write(payload);
+    private bool HasClientExpired => _client is { } client && _peers.Clock.GetUtcNow() > client.NotAfter;
+
+    /// <summary>Checks the client again, because a long poll may have started before it lost access.</summary>
+    public override bool Write(ByteString payload)
+    {
+        if (_client is not { } client || !(HasClientExpired || _peers.IsRevoked(client)))
+            return _wrapped.Write(payload);
+        Disassociate($"the certificate of {client.Name} was revoked or has expired", _log);
+        return true; // Akka.Remote would retry after false.
+    }
 
 #pragma warning disable CS0672, CS0618 // the form that gives a reason calls this one
     public override void Disassociate() => _wrapped.Disassociate();
@@ -71,6 +85,8 @@ internal sealed class GuardedConnection : AssociationHandle
                 _peers.HasGone(_connection.RemoteAddress);
             if (handleEvent is InboundPayload && _peer is { } peer && _peers.IsRevoked(peer))
                 Refuse($"has the certificate of {peer.Name}, which was revoked");
+            else if (handleEvent is InboundPayload && _peer is not null && _connection.HasClientExpired)
+                Refuse($"has the certificate of {_peer.Name}, which has expired");
             else if (_judge is null || handleEvent is not InboundPayload payload)
                 _reader.Notify(handleEvent);
             else if (Judge(payload.Payload) is { } passed)
@@ -99,7 +115,8 @@ internal sealed class GuardedConnection : AssociationHandle
             if (origin?.System != ClientProtocol.System)
             {
                 var guard = new ClientGuard(peer);
-                _judge = more => guard.Pass(more) ?? Ignore(peer);
+                _connection._client = peer;
+                _judge = more => MustDrop(more) ? null : guard.Pass(more) ?? Ignore(peer);
                 return bytes;
             }
 
@@ -115,6 +132,13 @@ internal sealed class GuardedConnection : AssociationHandle
             _judge = null;
             return bytes;
         }
+
+        /// <summary>
+        /// Drops all client messages except transport heartbeats until the host has the revocation list. The client
+        /// retries, or uses another contact.
+        /// </summary>
+        private bool MustDrop(ByteString bytes) =>
+            !_peers.HasRevocationList() && !Frame.Parser.ParseFrom(bytes).Payload.IsEmpty;
 
         private ByteString? Ignore(PeerCertificate peer)
         {

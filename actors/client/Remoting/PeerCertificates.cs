@@ -26,6 +26,11 @@ internal sealed class PeerCertificates(PeerCertificate own)
     /// <summary>Whether nobody is to speak with its holder any more.</summary>
     public Func<PeerCertificate, bool> IsRevoked { get; set; } = static _ => false;
 
+    /// <summary>Whether <see cref="IsRevoked"/> is reliable yet. Until then, only hosts are served.</summary>
+    public Func<bool> HasRevocationList { get; set; } = static () => true;
+
+    public TimeProvider Clock { get; set; } = TimeProvider.System;
+
     /// <returns>Null: it speaks plain text, or by rules of its own.</returns>
     public static PeerCertificates? Of(ActorSystem system) =>
         system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } ssl ? Of(ssl.Value) : null;

@@ -45,6 +45,8 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     /// <summary>Whether the role allows the holder to be a cluster member, and not only an API caller.</summary>
     public bool MayBeHost => Role is CertificateRole.None or CertificateRole.Host;
 
+    internal DateTimeOffset NotAfter { get; init; } = DateTimeOffset.MaxValue;
+
     /// <exception cref="CredentialsException">It names a role that there is not.</exception>
     public static PeerCertificate Of(X509Certificate2 certificate)
     {
@@ -62,6 +64,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         return new(name, role, words.Length > 1 ? [.. words[1].Split(',')] : [])
         {
             Fingerprint = Convert.ToHexStringLower(certificate.GetCertHash(HashAlgorithmName.SHA256)),
+            NotAfter = certificate.NotAfter.ToUniversalTime(),
         };
     }
 

@@ -35,7 +35,12 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
     {
         var system = ActorSystem.Create(Name, setup.And(BootstrapSetup.Create().WithConfig(config)));
         if (PeerCertificates.Of(system) is { } peers)
+        {
             peers.IsRevoked = p => node.ReadModels.IsRevoked(p.Name, p.Fingerprint);
+            peers.HasRevocationList = () => node.ReadModels.RevocationList.IsKnown;
+            peers.Clock = node.Clock;
+        }
+
         var proxy = system.ActorOf(
             Props.Create<RegistryProxyActor>(node.Clock, ClusterNodeActor.Patience),
             "registry-proxy"

@@ -12,6 +12,7 @@ public static class HealthCodes
     public const string JournalUnwritable = "journal-unwritable";
     public const string Kernel = "kernel";
     public const string ListenerFailed = "listener-failed";
+    public const string RevocationListMissing = "revocation-list-missing";
 
     // Checks that cannot run
     public const string AddressProbeFailed = "address-probe-failed";

@@ -110,7 +110,7 @@ internal static class EventApi
                     State = reply.StateMark,
                     Wait = reply.More ? TimeSpan.Zero : Heartbeat,
                 };
-                if (await Ask(node, command, end) is not WatchReply next)
+                if (await Ask(node, command, end) is not WatchReply next || RemoteAccess.HasEnded(http))
                     break;
                 reply = next;
                 await stream.Write(reply, end);

@@ -69,12 +69,24 @@ internal static class WebServer
         app.UseMiddleware<ProblemMiddleware>(facts.Node.System.Log);
         app.Use(PageFiles.Guard);
         app.Use((context, next) => OnlyReaders(context, next, facts));
+        app.Use(next => CheckCertificates(next, facts));
         app.Use(PageFiles.Serve);
         app.UseOpenTelemetryPrometheusScrapingEndpoint(telemetry.Metrics, null, MetricsPath, null, null);
         app.UseMiddleware<QueryLimits>();
         ApiServer.Map(app, facts, isOpen: true);
         Health.Map(app, facts.Node);
         return app;
+    }
+
+    /// <summary>Requests on loopback have no certificate. Elsewhere the TLS handshake requires one.</summary>
+    private static RequestDelegate CheckCertificates(RequestDelegate next, NodeFacts facts)
+    {
+        var credentials = new RemoteCredentials(facts);
+        var remote = new RemoteAccess(facts.Node.Context.ReadModels.RevocationList);
+        return context =>
+            context.Connection.ClientCertificate is { } certificate
+                ? remote.Serve(context, () => credentials.Validate(certificate, facts.Credentials!.Authorities), next)
+                : next(context);
     }
 
     private static void Secure(ListenOptions listen, NodeFacts facts)
@@ -115,17 +127,6 @@ internal static class WebServer
                     RefusalCodes.RequestInvalid,
                     $"this is not {host}: ask for it as localhost, or as {facts.Settings.Web}."
                 )
-                .ExecuteAsync(context);
-        }
-
-        if (
-            context.Connection.ClientCertificate is { } certificate
-            && PeerCertificate.Of(certificate) is var peer
-            && facts.Node.Context.ReadModels.IsRevoked(peer.Name, peer.Fingerprint)
-        )
-        {
-            return Problems
-                .From(RefusalCodes.Unauthorized, $"the certificate of {peer.Name} was revoked.")
                 .ExecuteAsync(context);
         }
 

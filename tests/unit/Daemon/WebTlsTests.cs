@@ -5,6 +5,7 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
+using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;
@@ -16,6 +17,7 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 public sealed class WebTlsTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-web-").FullName;
+    private TestNode _node = null!;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
@@ -43,6 +45,10 @@ public sealed class WebTlsTests : IDisposable
             await IsRefused(page, null);
             await IsRefused(page, theirs.Of(CertificateRole.Host, "h1").Certificate);
             await IsRefused(page, ours.Expired("eve").Certificate);
+
+            Assert.IsType<AccessReply>(await _node.Ask(new ChangeAccessCommand("eve", IsRevoked: true)));
+            var revoked = ours.Of(CertificateRole.Reader, "eve").Certificate;
+            Assert.Equal(HttpStatusCode.Unauthorized, await Ask(page, revoked));
         });
     }
 
@@ -82,7 +88,8 @@ public sealed class WebTlsTests : IDisposable
             null
         );
         await using var host = new TestHost();
-        var facts = new NodeFacts((await host.Start()).Behind, settings, 0, DateTimeOffset.UtcNow);
+        _node = await host.Start();
+        var facts = new NodeFacts(_node.Behind, settings, 0, DateTimeOffset.UtcNow);
         using var telemetry = new NodeTelemetry(facts, scraped: true);
         await using var web = await WebServer.Start(facts, telemetry);
         await look(new($"https://127.0.0.1:{port}"));

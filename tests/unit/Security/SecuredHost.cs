@@ -18,6 +18,7 @@ namespace IpvlanActors.Tests.Unit.Security;
 internal sealed class SecuredHost : IAsyncDisposable
 {
     private readonly HostCredentials _own;
+    private readonly ShiftedClock _clock = new();
     private TcpApi? _api;
 
     /// <param name="seed">The host that runs the registry, or null for this host.</param>
@@ -28,6 +29,8 @@ internal sealed class SecuredHost : IAsyncDisposable
         Host = new($"h{number}", $"10.0.0.{number}", port, seed?.Host.Port ?? port)
         {
             Credentials = () => ActorSystemSetup.Create(_own.ForRemoting()),
+            Clock = _clock,
+            Machine = $"machine {number}",
         };
         File.WriteAllText(Tokens, "");
     }
@@ -52,6 +55,8 @@ internal sealed class SecuredHost : IAsyncDisposable
         Facts = new(Host.Node, settings with { ApiTcp = tcp }, 0, DateTimeOffset.UtcNow);
         _api = await TcpApi.Open(Facts);
     }
+
+    public void AdvanceClock(TimeSpan time) => _clock.Offset += time;
 
     public Task Registered() =>
         Eventually.True(
@@ -99,5 +104,12 @@ internal sealed class SecuredHost : IAsyncDisposable
         if (_api is not null)
             await _api.DisposeAsync();
         await Host.DisposeAsync();
+    }
+
+    private sealed class ShiftedClock : TimeProvider
+    {
+        public TimeSpan Offset { get; set; }
+
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Offset;
     }
 }

@@ -1,0 +1,122 @@
+using System.Net;
+using Akka.Actor;
+using Akka.Persistence;
+using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Checkup;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Health;
+using IpvlanActors.Tests.Unit.Runtime;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Security;
+
+/// <summary>Two hosts, with the registry on the first. The certificate of "eve" is revoked.</summary>
+public sealed class RevocationListTests : IAsyncLifetime
+{
+    private readonly SecuredHost _first = new();
+    private readonly SecuredHost _second;
+    private string _backup = "";
+
+    public RevocationListTests() => _second = new(2, _first);
+
+    public async Task InitializeAsync()
+    {
+        await _first.Start();
+        await _second.Start();
+        await _second.Registered();
+        await CatalogueIsStored(c => c.Hosts.Count == 2);
+        _backup = _second.Host.Backup();
+        Assert.IsType<AccessReply>(await _second.Host.Ask(new ChangeAccessCommand("eve", IsRevoked: true)));
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _second.DisposeAsync();
+        await _first.DisposeAsync();
+    }
+
+    [Theory]
+    [InlineData("lost")]
+    [InlineData("restored")]
+    public async Task Host_rejects_remote_callers_until_it_has_rejoined_when_its_data_was(string fate)
+    {
+        await _second.Stop();
+        await _first.Stop();
+        if (fate == "lost")
+            _second.Host.LoseJournal();
+        else
+            _second.Host.Restore(_backup);
+        await _second.Start();
+        var watch = RevocationListWatch.Run(_second.Facts, CancellationToken.None);
+        var conditions = _second.Host.ReadModels.Reported;
+
+        await using (
+            var client = _second.Client(SecuredHost.Authority.Of(CertificateRole.Client, "eve").Certificate, 8)
+        )
+        {
+            var request = client.Networks();
+            var statuses = await Task.WhenAll(Status(_second, "eve"), Status(_second, "ops"));
+            Assert.All(statuses, s => Assert.Equal(HttpStatusCode.ServiceUnavailable, s));
+            await Assert.ThrowsAsync<TimeoutException>(() => request);
+        }
+
+        Assert.Single(conditions.Of(HealthCodes.RevocationListMissing));
+
+        await _first.Start();
+        await watch.WaitAsync(TimeSpan.FromSeconds(90));
+        Assert.Empty(conditions.Of(HealthCodes.RevocationListMissing));
+        await EnforcesTheList(_second);
+    }
+
+    [Fact]
+    public async Task Host_uses_its_stored_list_while_the_registry_is_down()
+    {
+        await CatalogueIsStored(c => c.Revoked.ContainsKey("eve"));
+        await _second.Stop();
+        await _first.Stop();
+        await _second.Start();
+        await EnforcesTheList(_second);
+    }
+
+    [Fact]
+    public async Task Registry_host_that_lost_its_data_does_not_trust_its_own_empty_list()
+    {
+        await _first.Stop();
+        _first.Host.LoseJournal();
+        _first.Host.Seeds = [_first.Host.Port, _second.Host.Port];
+        await _first.Start();
+
+        var models = _first.Host.ReadModels;
+        Assert.True(await models.RevocationList.Wait(TimeSpan.FromSeconds(90), CancellationToken.None));
+        Assert.True(models.IsRevoked("eve", ""));
+        await EnforcesTheList(_first);
+    }
+
+    private Task CatalogueIsStored(Func<Catalogue, bool> condition)
+    {
+        var store = Persistence.Instance.Apply(_second.Host.Node.System).SnapshotStoreFor("");
+        var load = new LoadSnapshot(PersistenceIds.Catalogue, SnapshotSelectionCriteria.Latest, long.MaxValue);
+        return Eventually.True(
+            async () =>
+                await store.Ask<object>(load, TimeSpan.FromSeconds(30))
+                    is LoadSnapshotResult { Snapshot.Snapshot: Catalogue stored }
+                && condition(stored),
+            "the catalogue is stored"
+        );
+    }
+
+    private static async Task EnforcesTheList(SecuredHost host)
+    {
+        Assert.Equal(HttpStatusCode.Unauthorized, await Status(host, "eve"));
+        Assert.Equal(HttpStatusCode.OK, await Status(host, "ops"));
+    }
+
+    private static async Task<HttpStatusCode> Status(SecuredHost host, string holder)
+    {
+        using var http = host.Http(SecuredHost.Authority.Of(CertificateRole.Client, holder).Certificate);
+        using var response = await http.GetAsync("v1/networks");
+        return response.StatusCode;
+    }
+}

@@ -1,0 +1,129 @@
+using System.Net;
+using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Security;
+using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Runtime;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Security;
+
+/// <summary>Open streams and connections lose access together with their credential.</summary>
+public sealed class StreamAccessTests : IAsyncLifetime
+{
+    /// <summary>Shorter than the stream's heartbeat, so an idle stream must close without a write.</summary>
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly SecuredHost _host = new();
+
+    public async Task InitializeAsync()
+    {
+        await _host.Start();
+        await _host.Registered();
+    }
+
+    public Task DisposeAsync() => _host.DisposeAsync().AsTask();
+
+    [Theory]
+    [InlineData("token", "revoked", false)]
+    [InlineData("token", "expired", true)]
+    [InlineData("token", "removed", false)]
+    [InlineData("certificate", "revoked", false)]
+    [InlineData("certificate", "expired", false)]
+    [InlineData("certificate", "untrusted", true)]
+    public async Task Event_stream_closes_when_its_credential_becomes_invalid(string kind, string cause, bool isIdle)
+    {
+        using var other = _host.Http(new Token("other", TokenRole.Read));
+        using var http =
+            kind == "token"
+                ? _host.Http(
+                    new Token("eve", TokenRole.Read) { Until = DateOnly.FromDateTime(DateTime.UtcNow).AddDays(1) }
+                )
+                : _host.Http(SecuredHost.Authority.Of(CertificateRole.Reader, "eve").Certificate);
+        using var unaffected = await OpenStream(other);
+        using var stream = await OpenStream(http);
+        using var before = await http.GetAsync("v1/version"); // Leaves a second connection open.
+        Assert.Equal(HttpStatusCode.OK, before.StatusCode);
+
+        await Invalidate(cause);
+        var leaked = ReadUntil(stream, "afterwards");
+        if (isIdle)
+            await leaked;
+        await CreateNetwork();
+
+        Assert.False(await leaked);
+        Assert.True(await ReadUntil(unaffected, "afterwards"));
+        using var after = await http.GetAsync("v1/version");
+        Assert.Equal(HttpStatusCode.Unauthorized, after.StatusCode);
+    }
+
+    [Theory]
+    [InlineData("revoked")]
+    [InlineData("expired")]
+    public async Task Actor_client_receives_nothing_after_its_certificate_becomes_invalid(string cause)
+    {
+        await using var client = _host.Client(SecuredHost.Authority.Of(CertificateRole.Reader, "eve").Certificate);
+        await CreateNetwork("before", "10.2.0.0/24");
+        using var end = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        await using var news = client
+            .Follow(new() { Kinds = [Client.ItemKind.Endpoint] }, end.Token)
+            .GetAsyncEnumerator(end.Token);
+        Assert.True(await news.MoveNextAsync());
+        var pending = news.MoveNextAsync().AsTask();
+        await client.Cluster(); // Sent after the long poll, so the host has received that too.
+
+        await Invalidate(cause);
+        await _host.Host.Join("before", "c1");
+
+        end.CancelAfter(TimeSpan.FromSeconds(3));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => pending);
+    }
+
+    private async Task CreateNetwork(string name = "afterwards", string subnet = "10.1.0.0/24") =>
+        Assert.IsType<NetworkReply>(await _host.Host.Ask(TestNode.Creation(name, subnet, ("parent", "eth0"))));
+
+    private async Task Invalidate(string cause)
+    {
+        var settings = _host.Facts.Settings;
+        if (cause == "revoked")
+            Assert.IsType<AccessReply>(await _host.Host.Ask(new ChangeAccessCommand("eve", IsRevoked: true)));
+        else if (cause == "expired")
+            _host.AdvanceClock(TimeSpan.FromDays(3));
+        else if (cause == "untrusted")
+            _host.Facts.Settings = settings with { ApiTcp = settings.ApiTcp! with { Clients = new([]) } };
+        else
+            RemoveLastToken();
+    }
+
+    private void RemoveLastToken()
+    {
+        File.WriteAllLines(_host.Tokens + ".new", File.ReadAllLines(_host.Tokens)[..^1]);
+        File.Move(_host.Tokens + ".new", _host.Tokens, overwrite: true);
+    }
+
+    private static async Task<StreamReader> OpenStream(HttpClient http)
+    {
+        var stream = new StreamReader(await http.GetStreamAsync("v1/events?only=journal"));
+        Assert.True(await ReadUntil(stream, "event: live"));
+        return stream;
+    }
+
+    /// <summary>Returns false if the stream closes before the text arrives, and throws on timeout.</summary>
+    private static async Task<bool> ReadUntil(StreamReader stream, string text)
+    {
+        using var timeout = new CancellationTokenSource(CloseTimeout);
+        try
+        {
+            while (await stream.ReadLineAsync(timeout.Token) is { } line)
+            {
+                if (line.Contains(text, StringComparison.Ordinal))
+                    return true;
+            }
+        }
+        catch (IOException) when (!timeout.IsCancellationRequested)
+        {
+            // The host reset the connection.
+        }
+
+        return false;
+    }
+}
