@@ -34,6 +34,9 @@ internal static class HealthChecks
     public static async Task<IReadOnlyList<DoctorFinding>> RefreshDatabase(NodeFacts facts)
     {
         var findings = await ClusterChecks.Database(facts.Settings);
+        facts.DatabaseUnreachableSince = findings.All(f => f.Level == Finding.Ok)
+            ? null
+            : facts.DatabaseUnreachableSince ?? DateTimeOffset.UtcNow;
         return Record(facts.Node.Context.ReadModels, HealthCodes.Database, () => findings);
     }
 

@@ -25,6 +25,9 @@ internal sealed class NodeFacts(Node node, DaemonSettings settings, long started
     /// <summary>Null where nobody reloads.</summary>
     public NodeReload? Reload { get; set; }
 
+    /// <summary>When the check of the registry's database began to fail, or null if it passes.</summary>
+    public DateTimeOffset? DatabaseUnreachableSince { get; set; }
+
     public DateTimeOffset Ready => ready;
 
     public double ReadySeconds { get; } = Stopwatch.GetElapsedTime(startedTicks).TotalSeconds;

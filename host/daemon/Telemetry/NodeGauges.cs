@@ -133,11 +133,11 @@ internal sealed class NodeGauges : IDisposable
         _meter.CreateObservableGauge(
             "ipvland.database.away",
             () =>
-                ReadModels.Database.Current.AwaySince is { } since
+                (ReadModels.Database.Current.AwaySince ?? _facts.DatabaseUnreachableSince) is { } since
                     ? Math.Max(0.001, (DateTimeOffset.UtcNow - since).TotalSeconds)
                     : 0,
             "s",
-            "How long the registry's database has not answered, on the host that runs the registry; 0: it answers."
+            "How long the registry's database has not answered, on hosts that may run the registry; 0: it answers."
         );
         _meter.CreateObservableGauge(
             "ipvland.kernel.refused",

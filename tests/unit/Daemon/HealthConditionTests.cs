@@ -95,6 +95,16 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Unreachable_database_is_reported_although_the_registry_never_connected_to_it()
+    {
+        var database = new RegistryJournal("postgresql", $"Host={_facts.Settings.Data};Database=ipvland;Username=test");
+        _facts.Settings = _facts.Settings with { Registry = true, Journal = database };
+        await HealthChecks.RefreshDatabase(_facts);
+        Assert.Contains(HealthCodes.Database, Codes);
+        Assert.NotNull(_facts.DatabaseUnreachableSince);
+    }
+
+    [Fact]
     public void Check_that_throws_is_an_error()
     {
         _facts.Settings = _facts.Settings with { Data = Path.Combine(_facts.Settings.Data, "missing") };
