@@ -82,6 +82,10 @@ internal sealed class HostActor(NodeContext node)
             case RegistryHere here:
                 Decide(new AllowRegistry(node.Now(), here.IsAllowed), _ => Look());
                 break;
+            case PersistPromotion persist:
+                var replyTo = Sender;
+                Decide(persist.Command, refusal => replyTo.Tell((object?)refusal ?? Done.Instance));
+                break;
             case RegistryRefused refused:
                 node.ReadModels.Registration.Current = node.ReadModels.Registration.Current with
                 {

@@ -131,6 +131,12 @@ public sealed record LeaveClusterCommand : INodeCommand;
 /// </summary>
 public sealed record FormClusterCommand : INodeCommand;
 
+/// <summary>Moves the registry to this host. The reply is <see cref="PromotedReply"/>.</summary>
+public sealed record PromoteHostCommand : INodeCommand;
+
+/// <param name="WaitingFor">Names of absent hosts that must report or be forgotten before the registry grants.</param>
+public sealed record PromotedReply(string Host, ImmutableArray<string> WaitingFor);
+
 /// <summary>
 /// No host of the cluster lets the holder of certificates or tokens in any more, or all do it again. Answered by
 /// <see cref="AccessReply"/> when the asked node does so; the others follow at once.

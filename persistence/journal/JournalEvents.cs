@@ -52,6 +52,7 @@ public static class JournalEvents
             p => p.ToDomain()
         ),
         Of("RegistryAllowed", Schema.RegistryAllowed.Parser, (RegistryAllowed e) => e.ToProto(), p => p.ToDomain()),
+        Of("RegistryPromoted", Schema.RegistryPromoted.Parser, (RegistryPromoted e) => e.ToProto(), p => p.ToDomain()),
         Of("NetworkAttached", Schema.NetworkAttached.Parser, (NetworkAttached e) => e.ToProto(), p => p.ToDomain()),
         Of(
             "ParentLinkCreated",

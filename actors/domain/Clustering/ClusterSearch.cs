@@ -25,6 +25,9 @@ public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Ot
 
     /// <summary>This host has never shared a cluster with another host. Standalone use does not count.</summary>
     public bool IsNew { get; init; }
+
+    /// <summary>An operator has just promoted this host, so it re-forms the cluster if it finds no member.</summary>
+    public bool IgnoresQuorum { get; init; }
 }
 
 /// <summary>What to do now: join the member at this address, form the membership here, or go on looking.</summary>
@@ -154,6 +157,11 @@ public sealed record ClusterSearch(TimeSpan Since)
         );
         if (there is not null)
             return new(Join: null, Forms: false) { Silent = there };
+        var areDown =
+            now - Since >= Patience
+            && silent.TrueForAll(s => facts.TakesConnections.TryGetValue(s, out var since) && since is null);
+        if (facts is { IgnoresQuorum: true, IsNew: false } && areDown)
+            return SearchStep.Form;
         if (!facts.MayForm || Promised != facts.Own.Host || now >= Until)
             return SearchStep.Look;
         var mayClusterExist = Member(now) is not null || !silent.TrueForAll(facts.Refusing.Contains);
@@ -166,9 +174,6 @@ public sealed record ClusterSearch(TimeSpan Since)
             .Append(facts.Own.Host)
             .ToHashSet();
         var (votes, hosts) = (facts.Own.Known.Count(agreed.Contains), facts.Own.Known.Length);
-        var areDown =
-            now - Since >= Patience
-            && silent.TrueForAll(s => facts.TakesConnections.TryGetValue(s, out var since) && since is null);
         var isHalf = areDown && 2 * votes == hosts && agreed.Contains(facts.TieBreaker);
         return (haveAllAnswered || areDown) && (2 * votes > hosts || isHalf) ? SearchStep.Form : SearchStep.Look;
     }

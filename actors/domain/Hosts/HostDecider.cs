@@ -28,9 +28,12 @@ public sealed record HostState(
 
     /// <summary>
     /// Another host has taken over the registry whose journal is here: it does not run here again before an operator
-    /// has taken it from this host's configuration, and given it back.
+    /// promotes this host, or removes the registry from its configuration and adds it again.
     /// </summary>
     public bool IsReplaced { get; init; }
+
+    /// <summary>The promotion that moved the registry to or from this host, or null if there is none.</summary>
+    public Promotion? Promotion { get; init; }
 }
 
 /// <summary>What can be asked of the host itself.</summary>
@@ -57,6 +60,9 @@ public sealed record RememberCluster(Stamp Stamp, Guid Id, long Term, ImmutableA
 /// <summary>Whether the registry may run here, as far as other hosts have a say.</summary>
 public sealed record AllowRegistry(Stamp Stamp, bool IsAllowed) : HostCommand(Stamp);
 
+/// <summary>Records that an operator moved the registry to or from this host.</summary>
+public sealed record RecordPromotion(Stamp Stamp, Promotion Promotion) : HostCommand(Stamp);
+
 public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
 {
     private HostDecider() { }
@@ -79,7 +85,9 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
                 new HostConfirmed(c.Stamp, Math.Max(c.Incarnation, state.Incarnation))
             ),
             (RememberCluster c, _) => Remember(c, state.Cluster ?? ClusterMemory.Empty),
-            (AllowRegistry c, _) when c.IsAllowed != state.IsReplaced => Outcome.Accept<HostEvent>(),
+            (RecordPromotion c, _) when c.Promotion == state.Promotion => Outcome.Accept<HostEvent>(),
+            (RecordPromotion c, _) => Outcome.Accept<HostEvent>(new RegistryPromoted(c.Stamp, c.Promotion)),
+            (AllowRegistry c, { Promotion: null }) when c.IsAllowed != state.IsReplaced => Outcome.Accept<HostEvent>(),
             (AllowRegistry c, _) => Outcome.Accept<HostEvent>(new RegistryAllowed(c.Stamp, c.IsAllowed)),
             _ => throw new UnreachableException($"{command.GetType().Name} has no rule."),
         };
@@ -110,10 +118,28 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
             RegistryAllowed e => state with
             {
                 IsReplaced = !e.IsAllowed,
+                Promotion = null,
                 MustConfirm = state.MustConfirm || !e.IsAllowed,
             },
+            RegistryPromoted e => Promoted(state, e.Promotion),
             _ => state,
         };
+
+    /// <summary>
+    /// Raises the remembered term, so that a registry journal left here from an earlier term is recognized as stale.
+    /// The promoted host stays one term short, because its registry increments the term when it starts.
+    /// </summary>
+    private static HostState Promoted(HostState state, Promotion promotion)
+    {
+        var isHere = promotion.Host == state.Id;
+        var term = isHere ? promotion.Term - 1 : promotion.Term;
+        return state with
+        {
+            Promotion = promotion,
+            IsReplaced = !isHere,
+            Cluster = state.Cluster is { } known ? known with { Term = Math.Max(known.Term, term) } : null,
+        };
+    }
 
     private static Decision<HostEvent> Remember(RememberCluster command, ClusterMemory known)
     {

@@ -35,3 +35,6 @@ public sealed record ClusterRemembered(Stamp Stamp, ClusterMemory Cluster) : Hos
 /// operator has taken the registry from this host's configuration since, so that it counts when it is there again.
 /// </summary>
 public sealed record RegistryAllowed(Stamp Stamp, bool IsAllowed) : HostEvent(Stamp);
+
+/// <summary>An operator moved the registry to this host, or from this host to another one.</summary>
+public sealed record RegistryPromoted(Stamp Stamp, Promotion Promotion) : HostEvent(Stamp);

@@ -16,6 +16,7 @@ internal sealed class ClusterStart(
     Func<ActorSystemSetup> setup,
     DatabaseIdentity? database,
     ClusterConnection connection,
+    RegistryPlacement placement,
     ClusterListeners listeners,
     IActorRef supervisor,
     ILoggingAdapter log
@@ -26,9 +27,6 @@ internal sealed class ClusterStart(
 
     /// <summary>The registry's database, if it answered too late for the last start.</summary>
     private string? _lateDatabase;
-
-    /// <summary>Another host has taken the registry over.</summary>
-    private bool _isReplaced;
 
     public void Begin()
     {
@@ -77,36 +75,10 @@ internal sealed class ClusterStart(
         );
     }
 
-    public void GiveUpRegistry(RegistryReplaced replaced)
-    {
-        _isReplaced = true;
-        listeners.Host.Tell(new RegistryHere(IsAllowed: false));
-        connection.Close(
-            $"another host has taken the registry over, as {KnownMembers.HostPort(replaced.Seen)} says: "
-                + "joining as a host without it.",
-            isWelcome: true
-        );
-    }
-
     private void Open(Config from)
     {
-        var next = MembershipSettings.WithoutAkka(AsAllowed(from), _other);
+        var next = MembershipSettings.WithoutAkka(placement.Apply(from), _other);
         _other = null;
         connection.Open(() => ClusterSystem.Start(next, setup(), node, supervisor, listeners));
-    }
-
-    /// <summary>
-    /// The registry runs here again when an operator has taken it from the configuration, and given it back.
-    /// </summary>
-    private Config AsAllowed(Config from)
-    {
-        _isReplaced |= node.View.Current.Host.IsReplaced;
-        if (!_isReplaced)
-            return from;
-        if (MembershipSettings.HasRegistry(from))
-            return MembershipSettings.WithoutRegistry(from);
-        _isReplaced = false;
-        listeners.Host.Tell(new RegistryHere(IsAllowed: true));
-        return from;
     }
 }

@@ -34,6 +34,8 @@ public sealed class ClusterSupervisor(
     private ClusterStart _start = null!;
     private SilentReconnects _silent = null!;
     private RegistryRequests _requests = null!;
+    private RegistryPlacement _placement = null!;
+    private PromotionRequests _promotions = null!;
     private OwnRoutes? _own;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -122,6 +124,12 @@ public sealed class ClusterSupervisor(
             case FormMembership:
                 Sender.Tell(false);
                 break;
+            case StartPromotion promotion:
+                _promotions.Start(promotion, Sender);
+                break;
+            case PromotionPersisted persisted:
+                _promotions.Finish(persisted, Sender);
+                break;
             case EndMembership:
                 _connection.Leave();
                 break;
@@ -147,7 +155,9 @@ public sealed class ClusterSupervisor(
     {
         _listeners = listeners;
         _database = database is null ? null : new(database, node, _status, Self, Timers);
-        _start = new(node, config, setup, _database, _connection, listeners, Self, _log);
+        _placement = new(node, _connection, listeners.Host, MembershipSettings.HasSharedRegistry(config));
+        _promotions = new(node, _connection, _placement, listeners.Host, Self);
+        _start = new(node, config, setup, _database, _connection, _placement, listeners, Self, _log);
         _start.Begin();
     }
 
@@ -178,7 +188,7 @@ public sealed class ClusterSupervisor(
                 _start.JoinInstead(other);
                 break;
             case RegistryReplaced replaced:
-                _start.GiveUpRegistry(replaced);
+                _placement.GiveUp(replaced);
                 break;
             case SilentMember silent:
                 _silent.Handle(silent);
@@ -198,7 +208,12 @@ public sealed class ClusterSupervisor(
     {
         var cluster = Cluster.Get(system.System);
         var members = cluster.State.Members;
-        if (members.FirstOrDefault(m => m.UniqueAddress == cluster.SelfUniqueAddress) is not { } self)
+        var self = members.FirstOrDefault(m => m.UniqueAddress == cluster.SelfUniqueAddress);
+        if (self is not null)
+            _placement.Update(cluster, self);
+        if (!_connection.IsOpen)
+            return;
+        if (self is null)
         {
             _seeds.KnockIfLate(system);
         }

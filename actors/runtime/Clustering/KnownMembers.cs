@@ -46,6 +46,16 @@ internal static class KnownMembers
             ? known.Name
             : models.Catalogue.Current.HostName(host);
 
+    /// <summary>Returns the names of the known hosts that are not reachable members.</summary>
+    public static ImmutableArray<string> Missing(ReadModels models)
+    {
+        var reachable = models.Cluster.Current.Members.Where(m => m.Reachable).Select(m => m.Host).ToHashSet();
+        return
+        [
+            .. Of(models).Where(m => !reachable.Contains(m.Host)).Select(m => m.Name).Order(StringComparer.Ordinal),
+        ];
+    }
+
     /// <summary>Without the name of the actor system.</summary>
     public static string HostPort(string address) => address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
 

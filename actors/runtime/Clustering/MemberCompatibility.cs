@@ -1,12 +1,16 @@
 using System.Collections.Immutable;
 using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>A member, as far as it matters to whether this host may be among them.</summary>
 internal sealed record MemberFacts(string Address, ImmutableHashSet<string> Roles)
 {
-    public static MemberFacts Of(Member member) => new(member.Address.HostPort(), member.Roles);
+    public static MemberFacts Of(Member member) =>
+        new(member.Address.HostPort(), member.Roles) { Promotion = MemberRoles.PromotionOf(member) };
+
+    public Promotion? Promotion { get; init; }
 
     /// <summary>What its roles say that it speaks; none: it says nothing.</summary>
     public string? ProtocolRole => Role(MemberRoles.ProtocolPrefix);
@@ -60,6 +64,7 @@ internal static class MemberCompatibility
             self.ProtocolRole == MemberRoles.ProtocolOf(MemberRoles.SqliteRegistry)
             && self.Roles.Contains(MemberRoles.Registry)
             && elder.Roles.Contains(MemberRoles.Registry)
+            && self.Promotion?.Supersedes(elder.Promotion) != true
             ? $"this host and {elder.Address} both have ipvland.cluster.registry = true with the registry in "
                 + "SQLite, which is on one host: set it to false here, keep the registry in PostgreSQL, or, if "
                 + "that host is gone for good, ipvlanctl cluster forget it on a host that is a member."

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Configuration;
@@ -5,6 +6,7 @@ using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering;
 
@@ -18,6 +20,11 @@ public static class MemberRoles
 
     internal const string ProtocolPrefix = "speaks-";
     internal const string StorePrefix = "store-";
+
+    /// <summary>Marks a registry host whose version hands the registry over to a promoted member.</summary>
+    internal const string HandsOver = "hands-over";
+
+    private const string PromotedPrefix = "promoted-";
 
     /// <summary>
     /// Of what hosts say to each other. Raised when a host would misunderstand one with the number before, which then
@@ -123,6 +130,17 @@ public static class MemberRoles
             .ParseString($"akka.cluster.roles = [{string.Join(", ", roles.Select(r => $"\"{r}\""))}]")
             .WithFallback(config);
     }
+
+    internal static string Promoted(Promotion promotion) =>
+        PromotedPrefix + promotion.Term.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>Returns the promotion that a member advertises, or null if it has none.</summary>
+    internal static Promotion? PromotionOf(Member member) =>
+        member.Roles.FirstOrDefault(r => r.StartsWith(PromotedPrefix, StringComparison.Ordinal)) is { } role
+        && long.TryParse(role.AsSpan(PromotedPrefix.Length), CultureInfo.InvariantCulture, out var term)
+        && HostOf(member) is { } host
+            ? new(host, term)
+            : null;
 
     internal static string ProtocolOf(string registry) => $"{Protocol}-{registry}";
 }

@@ -32,6 +32,7 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
         return new(own, settings.IsSingle ? [] : [.. Others()], MayForm: own.Known.Length > 0)
         {
             IsNew = IsNew,
+            IgnoresQuorum = settings.IgnoresQuorum,
             TieBreaker =
                 settings.OwnsRegistry ? node.Host
                 : isAnywhere ? own.Known.Order().FirstOrDefault()

@@ -18,11 +18,15 @@ internal sealed record MembershipSettings(
 {
     private const string FirstKey = "ipvland.membership.first";
     private const string SeedsKey = "ipvland.membership.seeds";
+    private const string IgnoresQuorumKey = "ipvland.membership.ignores-quorum";
     private const string RolesKey = "akka.cluster.roles";
     private const string AkkaSeedsKey = "akka.cluster.seed-nodes";
 
     /// <summary>Who is asked before all others; none: nobody.</summary>
     public string? First { get; private init; }
+
+    /// <summary>See <see cref="Domain.Clustering.SearchFacts.IgnoresQuorum"/>.</summary>
+    public bool IgnoresQuorum { get; private init; }
 
     public static MembershipSettings Of(Config config)
     {
@@ -34,6 +38,7 @@ internal sealed record MembershipSettings(
             !string.IsNullOrEmpty(config.GetString("akka.cluster.downing-provider-class"))
         )
         {
+            IgnoresQuorum = config.GetBoolean(IgnoresQuorumKey),
             First = config.GetString(FirstKey) is { Length: > 0 } first ? first : null,
         };
     }
@@ -55,12 +60,18 @@ internal sealed record MembershipSettings(
 
     public static bool HasRegistry(Config config) => config.GetStringList(RolesKey).Contains(MemberRoles.Registry);
 
-    public static Config WithoutRegistry(Config config) =>
-        ConfigurationFactory
-            .ParseString(
-                $"{RolesKey} = [{Quoted(config.GetStringList(RolesKey).Where(r => r != MemberRoles.Registry))}]"
-            )
-            .WithFallback(config);
+    public static bool HasSharedRegistry(Config config) =>
+        config.GetStringList(RolesKey).Contains(MemberRoles.Speaks(MemberRoles.PostgresRegistry));
+
+    /// <summary>Replaces the configured registry role with the given roles.</summary>
+    public static Config WithRegistryRoles(Config config, params string[] roles)
+    {
+        var all = config.GetStringList(RolesKey).Where(r => r != MemberRoles.Registry).Concat(roles);
+        return ConfigurationFactory.ParseString($"{RolesKey} = [{Quoted(all)}]").WithFallback(config);
+    }
+
+    public static Config WithoutQuorum(Config config) =>
+        ConfigurationFactory.ParseString($"{IgnoresQuorumKey} = on").WithFallback(config);
 
     public bool IsFounder(Address self) => Seeds.IsEmpty || Seeds[0] == self.ToString();
 

@@ -27,6 +27,9 @@ internal sealed class RegistryClaim(NodeContext node, MembershipSettings setting
         Doubted = null;
         if (!settings.OwnsRegistry || node.View.Current.Host.Cluster is not { } known)
             return true;
+        // Unless a later term has begun, a promoted host joins and RegistryPlacement decides among the members.
+        if (member.Cluster == known.Id && node.View.Current.Host.Promotion is { } promotion)
+            return member.Term <= Math.Max(known.Term, promotion.Term);
         if (member.Cluster == known.Id && member.Term > known.Term)
             return false;
         if (member.Registry == default || member.Registry == node.Host)

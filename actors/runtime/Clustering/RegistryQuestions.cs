@@ -43,7 +43,7 @@ internal sealed class RegistryQuestions(IActorRef registry)
         {
             RefusalCodes.RegistryUnreachable => true,
             RefusalCodes.NotReady or RefusalCodes.OutcomeUnknown => request is ClaimBlockRequest,
-            _ => false,
+            _ => reply is RegistryRefused refused && refused.Reason == Unanswered.NotBegun,
         };
 
     private static RegistryRefused TimedOut(TimeSpan timeout) =>
@@ -52,7 +52,7 @@ internal sealed class RegistryQuestions(IActorRef registry)
                 RefusalCodes.RegistryUnreachable,
                 $"the registry did not answer in {timeout.TotalSeconds} s, and if it runs, this may have "
                     + "taken effect: ipvlanctl cluster status says which host should run it; bring that host "
-                    + "back, then ask again; if it is lost for good, README.md says how another takes its place."
+                    + "back, then retry. If it is lost for good, run 'ipvlanctl cluster promote' on another host."
             )
         );
 }

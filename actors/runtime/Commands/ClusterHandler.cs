@@ -53,7 +53,7 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
                     RefusalCodes.RegistryHere,
                     "the registry runs on this host, and on no other could it: without it "
                         + "nobody can create a network or claim addresses, so this host cannot leave. To stop it for a "
-                        + "while, stop ipvland."
+                        + "while, stop ipvland. To move the registry, run 'ipvlanctl cluster promote' on another host."
                 )
             );
         }

@@ -30,6 +30,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
     private readonly HandOverEndpointHandler _handOverEndpoint;
     private readonly ReserveAddressHandler _reserveAddress;
     private readonly ClusterHandler _cluster;
+    private readonly PromoteHandler _promote;
     private readonly AccessHandler _access;
 
     /// <param name="surroundings">Routes and name servers that a default subnet must not overlap.</param>
@@ -59,6 +60,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
         _handOverEndpoint = new(node, backend);
         _reserveAddress = new(node, backend, subnets);
         _cluster = new(node, backend, services.Registry);
+        _promote = new(node, services.Registry);
         _access = new(node, backend);
         _idempotent = new(node, _createNetwork, _joinEndpoint, details);
     }
@@ -136,6 +138,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
             ForgetHostCommand c => _cluster.Handle(c),
             ChangeAccessCommand c => _access.Handle(c),
             LeaveClusterCommand => _cluster.LeaveCluster(),
+            PromoteHostCommand => _promote.Handle(),
             FormClusterCommand => _cluster.FormCluster(),
             _ => throw new ArgumentException($"There is no handler for {command.GetType().Name}."),
         };

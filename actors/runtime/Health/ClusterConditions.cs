@@ -60,13 +60,13 @@ internal static class ClusterConditions
 
     private static IEnumerable<HealthCondition> OfMembers(ReadModels models)
     {
-        if (models.View.Current.Host.IsReplaced)
+        if (models.View.Current.Host is { IsReplaced: true, Promotion: null })
         {
             yield return Error(
                 HealthCodes.RegistryReplaced,
                 "ipvland.cluster.registry = true is set on this host, but another host has taken the registry over",
-                "Set it to false and restart ipvland. To run the registry here again after losing the other host, "
-                    + "then set it to true and restart once more."
+                "Set it to false and restart ipvland. To move the registry here instead, run 'ipvlanctl cluster "
+                    + "promote'."
             );
         }
 
@@ -80,7 +80,8 @@ internal static class ClusterConditions
             yield return Error(
                 HealthCodes.RegistryMissing,
                 "no member of the cluster runs the registry: networks cannot be created",
-                "Start the host that has ipvland.cluster.registry = true."
+                "Start the host that was promoted last or, if none was, has ipvland.cluster.registry = true. If it is "
+                    + "lost, run 'ipvlanctl cluster promote' on one host."
             );
         }
 

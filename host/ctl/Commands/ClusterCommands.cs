@@ -14,9 +14,9 @@ internal static class ClusterCommands
     public static Verb Build(Globals globals) =>
         new Verb(
             "cluster",
-            "Show the hosts, leave them, forget one of them, or begin the cluster again",
+            "Show the hosts, leave them, forget one of them, move the registry, or begin the cluster again",
             "ipvlanctl cluster status"
-        ).With(Status(globals), List(globals), Leave(globals), Forget(globals), Form(globals));
+        ).With(Status(globals), List(globals), Leave(globals), Forget(globals), Form(globals), Promote(globals));
 
     private static Verb Status(Globals globals) =>
         new Verb("status", "Show this node's view of the hosts", "ipvlanctl cluster status")
@@ -79,6 +79,27 @@ internal static class ClusterCommands
                 + "come back, and on one host only",
             "ipvlanctl cluster form"
         ).Does(globals, s => s.Do(HttpMethod.Post, $"{Path}/form", "formed"));
+
+    private static Verb Promote(Globals globals) =>
+        new Verb(
+            "promote",
+            "Move the registry to this host, as a planned change or after its host was lost",
+            "ipvlanctl cluster promote"
+        ).Does(globals, s =>
+            s.Ask(HttpMethod.Post, $"{Path}/promote", null, body => s.Draw(body, s.Json, c => c.PromoteReply, Promoted))
+        );
+
+    private static void Promoted(PromoteReply reply, Page page)
+    {
+        page.Out.WriteLine($"The registry runs on {Table.Printable(reply.Host)}.");
+        foreach (var host in reply.WaitingFor.Select(h => Table.Printable(h)))
+        {
+            page.Out.WriteLine(
+                $"It allocates nothing until {host} reports. Start that host, or run 'ipvlanctl cluster forget {host}' "
+                    + "if it is gone for good."
+            );
+        }
+    }
 
     private static void Text(ClusterStatus cluster, Page page)
     {

@@ -36,6 +36,8 @@ internal static class NodeApi
             .Is("Give everything up and leave the cluster, until the node is started again", null);
         app.MapPost("/v1/cluster/form", () => Ask(facts.Node, new FormClusterCommand()))
             .Is("Begin the cluster again on this host, which looks for the others in vain", null);
+        app.MapPost("/v1/cluster/promote", () => Promote(facts.Node))
+            .Is("Move the registry to this host", typeof(PromoteReply));
         app.MapPost("/v1/cluster/forget/{host}", (string host) => Ask(facts.Node, new ForgetHostCommand(host)))
             .Is("Give a dead host up: its blocks are taken from it", null);
         app.MapGet("/v1/status", () => Results.Json(Status(facts), ContractJson.Default.NodeStatus))
@@ -69,6 +71,14 @@ internal static class NodeApi
 
     private static async Task<IResult> Ask(Node node, INodeCommand command) =>
         await node.Ask(command, Patience) is Refused refused ? Problems.From(refused) : Results.NoContent();
+
+    private static async Task<IResult> Promote(Node node)
+    {
+        var reply = await node.Ask(new PromoteHostCommand(), Patience);
+        return reply is PromotedReply promoted
+            ? Results.Json(new PromoteReply(promoted.Host, [.. promoted.WaitingFor]), ContractJson.Default.PromoteReply)
+            : Problems.From((Refused)reply);
+    }
 
     private static IResult Reload(NodeFacts facts)
     {

@@ -38,6 +38,7 @@ namespace IpvlanActors.Journal.Inspection;
 [JsonSerializable(typeof(HostConfirmed))]
 [JsonSerializable(typeof(ClusterRemembered))]
 [JsonSerializable(typeof(RegistryAllowed))]
+[JsonSerializable(typeof(RegistryPromoted))]
 [JsonSerializable(typeof(NetworkAttached))]
 [JsonSerializable(typeof(ParentLinkCreated))]
 [JsonSerializable(typeof(BlockReceived))]

@@ -100,8 +100,9 @@ public static class JournalText
                             $"{m.Name} ({Short(m.Host)}) at {(m.Address.Length > 0 ? m.Address : "no known address")}"
                         )
                     ),
+            RegistryPromoted { Promotion: var p } => $"the registry moves to host {Short(p.Host)} for term {p.Term}",
             RegistryAllowed { IsAllowed: false } => "another host has taken the registry over, so it does not run here",
-            RegistryAllowed => "the registry is no longer configured here: it runs here again when it is",
+            RegistryAllowed => "the configuration decides again whether the registry runs here",
             _ => @event.ToString(),
         };
 

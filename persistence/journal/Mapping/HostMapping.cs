@@ -60,6 +60,17 @@ internal static class HostMapping
 
     public static RegistryAllowed ToDomain(this Schema.RegistryAllowed p) => new(p.Stamp.ToDomain(), p.IsAllowed);
 
+    public static Schema.RegistryPromoted ToProto(this RegistryPromoted e) =>
+        new()
+        {
+            Stamp = e.Stamp.ToProto(),
+            Host = e.Promotion.Host.ToBytes(),
+            Term = e.Promotion.Term,
+        };
+
+    public static RegistryPromoted ToDomain(this Schema.RegistryPromoted p) =>
+        new(p.Stamp.ToDomain(), new(p.Host.ToHostId(), p.Term));
+
     public static Schema.NetworkAttached ToProto(this NetworkAttached e) =>
         new()
         {

@@ -163,11 +163,12 @@ public sealed partial class ManualTests : IAsyncLifetime
 
         // the registry's host is lost
         await Type(h1, "systemctl stop ipvland");
-        var lost = Blocks(Recovery, "The registry's host is lost for good");
-        await Follow(lost[0], all);
-        await Configure(h2, h2);
-        await Follow(lost[1], all);
+        await Follow(Blocks(Recovery, "The registry's host is lost for good")[0], all);
         await MayCreate(h3, "afterwards");
+        await Type(h1, "systemctl start ipvland");
+        await AreUp(all);
+        await Follow(Blocks(Cluster, "Move the registry")[0], all);
+        await MayCreate(h1, "moved");
 
         var pings = (await Type(h3, "kill -INT $(cat /run/ipvland/ping); sleep 1; tail -n 3 /run/ipvland/pings")).Out;
         Assert.Contains(" 0% packet loss", pings, StringComparison.Ordinal);

@@ -262,6 +262,7 @@ internal static class Any
         Gen.Select(Stamp, OneOf(default, HostA.Value, HostB.Value), Epoch, HostCommand (s, c, t) =>
             new RememberCluster(s, c, t, [new(HostA, "h1", "")])
         ),
+        Gen.Select(Stamp, Epoch, HostCommand (s, t) => new RecordPromotion(s, new(s.Host, t))),
         Gen.Select(Stamp, Gen.Bool, HostCommand (s, isAllowed) => new AllowRegistry(s, isAllowed))
     );
 
@@ -277,6 +278,7 @@ internal static class Any
         Gen.Select(Stamp, Epoch, HostEvent (s, t) =>
             new ClusterRemembered(s, new(HostA.Value, t, [new(HostA, "h1", "")]))
         ),
+        Gen.Select(Stamp, Epoch, HostEvent (s, t) => new RegistryPromoted(s, new(s.Host, t))),
         Gen.Select(Stamp, Gen.Bool, HostEvent (s, isAllowed) => new RegistryAllowed(s, isAllowed))
     );
 }

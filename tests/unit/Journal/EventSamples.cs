@@ -165,6 +165,7 @@ internal static partial class EventSamples
         ),
         new RegistryAllowed(At, IsAllowed: false),
         new RegistryAllowed(At, IsAllowed: true),
+        new RegistryPromoted(At, new(Host, 2)),
         new AccessRevoked(At, "ops"),
         new AccessAllowed(At, "ops"),
         new EndpointJoined(At, new Sandbox("/run/netns/web-1", 1, "boot"), LinkName.Parse("eth0"))

@@ -52,6 +52,9 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     /// <summary>Where the registry journals; null: in a file of the first host. It runs there in any case.</summary>
     public string? Database { get; init; }
 
+    /// <summary>The registry may run here although this host is not the first seed. Needs a database.</summary>
+    public bool IsCandidate { get; init; }
+
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     public ReadModels ReadModels => _context!.ReadModels;
@@ -110,6 +113,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         )
         {
             ClusterSetup = () => (Credentials?.Invoke() ?? ActorSystemSetup.Empty).And(monitor),
+            RegistryStore = IsCandidate ? new RegistryJournal(MemberRoles.PostgresRegistry, Database!).Identify : null,
             ServesClients = true,
             OpenHistory = () => new HostHistory(Journal),
         };
@@ -208,7 +212,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             Credentials is not null ? "vetting"
             : Silent is not null ? "trttl"
             : "";
-        var roles = Port == Seeds[0] ? $"\"{MemberRoles.Registry}\", " : "";
+        var roles = Port == Seeds[0] || IsCandidate ? $"\"{MemberRoles.Registry}\", " : "";
         return ConfigurationFactory
             .ParseString(
                 string.Create(
@@ -237,6 +241,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             .WithFallback(Credentials is null ? Config.Empty : HoconFiles.ClusterTls)
             .WithFallback(Quiet)
             .WithFallback(Database is null ? persistence : registry.Persistence("", name))
+            .WithFallback(IsCandidate ? HoconFiles.ClusterSql : Config.Empty)
             .WithFallback(HoconFiles.Cluster)
             .WithFallback(JournalSerializer.Config)
             .WithFallback(ClusterSerializer.Config)

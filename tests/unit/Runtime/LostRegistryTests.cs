@@ -58,7 +58,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
         );
 
         var refused = Assert.IsType<Refused>(await _three.Ask(new ForgetHostCommand("h1")));
-        Assert.Contains("how another takes its place", Assert.Single(refused.Reasons).Text, StringComparison.Ordinal);
+        Assert.Contains("ipvlanctl cluster promote", Assert.Single(refused.Reasons).Text, StringComparison.Ordinal);
         await Eventually.True(
             () => _three.ReadModels.Cluster.Current.Members.Length == 2,
             "the lost host does not count as a member"

@@ -15,6 +15,7 @@ namespace IpvlanActors.Daemon.Http.Contract;
 [JsonSerializable(typeof(ClusterStatus))]
 [JsonSerializable(typeof(NodeStatus))]
 [JsonSerializable(typeof(ReloadReply))]
+[JsonSerializable(typeof(PromoteReply))]
 [JsonSerializable(typeof(BgpDetail))]
 [JsonSerializable(typeof(IReadOnlyList<RevokedAccess>))]
 [JsonSerializable(typeof(DoctorReport))]

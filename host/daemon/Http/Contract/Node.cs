@@ -106,6 +106,11 @@ public sealed record NodeStatus(
 /// <param name="Advice">How to fix it, or empty if the text already includes the fix.</param>
 public sealed record ConditionDetail(string Code, string Severity, string Text, string Advice);
 
+/// <summary>POST /v1/cluster/promote.</summary>
+/// <param name="Host">The host that now runs the registry.</param>
+/// <param name="WaitingFor">Absent hosts that must return or be forgotten before the registry allocates.</param>
+public sealed record PromoteReply(string Host, IReadOnlyList<string> WaitingFor);
+
 /// <summary>POST /v1/reload.</summary>
 /// <param name="Taken">What counts from now on, a sentence or a setting with its value each.</param>
 /// <param name="Waiting">Settings that were changed, and count from the node's next start.</param>

@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Deciding;
+
+namespace IpvlanActors.Domain.Clustering;
+
+/// <summary>Decides whether the registry can be moved to this host.</summary>
+public sealed record PromotionCheck
+{
+    /// <summary>This host knows which hosts a new registry must recover from.</summary>
+    public bool KnowsCluster { get; init; }
+
+    /// <summary>The registry's journal is in PostgreSQL.</summary>
+    public bool IsShared { get; init; }
+
+    /// <summary>This host is configured to run the registry and has reached its database.</summary>
+    public bool HasDatabase { get; init; }
+
+    /// <summary>The registry is running on a reachable host.</summary>
+    public bool IsPlanned { get; init; }
+
+    /// <summary>Names of reachable registry hosts whose version cannot hand the registry over.</summary>
+    public ImmutableArray<string> Outdated { get; init; } = [];
+
+    /// <summary>Names of hosts that are not reachable members.</summary>
+    public ImmutableArray<string> Missing { get; init; } = [];
+
+    /// <summary>Returns the reason to refuse the promotion, or null if it may proceed.</summary>
+    public Refusal? Evaluate() =>
+        this switch
+        {
+            { KnowsCluster: false } => Refuse(
+                RefusalCodes.NotReady,
+                "this host has not received the cluster's host list yet. Promote a host that has been a member."
+            ),
+            { IsShared: true, HasDatabase: false } => Refuse(
+                RefusalCodes.ConfigurationInvalid,
+                "its journal is in PostgreSQL, and this host has no connection to that database. Promote a host "
+                    + "that has ipvland.cluster.registry = true and a working ipvland.registry.connection-string."
+            ),
+            { IsShared: true, IsPlanned: false } => Refuse(
+                RefusalCodes.RegistryUnreachable,
+                "it is not running, and with PostgreSQL it fails over automatically. Retry once it runs. If most "
+                    + "hosts are gone for good, run 'ipvlanctl cluster form' first."
+            ),
+            { Outdated.IsEmpty: false } => Refuse(
+                RefusalCodes.HostAlive,
+                $"the version of ipvland on {string.Join(", ", Outdated)} cannot hand it over. Upgrade or stop "
+                    + "ipvland there, then retry."
+            ),
+            { IsShared: false, IsPlanned: true, Missing.IsEmpty: false } => Refuse(
+                RefusalCodes.HostUnreachable,
+                $"it is running now, and would allocate nothing here without {string.Join(", ", Missing)}. Start "
+                    + "each missing host, or run 'ipvlanctl cluster forget HOST' if it is gone for good, then retry."
+            ),
+            _ => null,
+        };
+
+    private static Refusal Refuse(string code, string cause) => new(code, $"cannot move the registry here: {cause}");
+}

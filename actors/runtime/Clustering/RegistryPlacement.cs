@@ -1,0 +1,125 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Configuration;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>Asks the host actor to journal a promotion. The reply is <see cref="Done"/> or a refusal.</summary>
+internal sealed record PersistPromotion(RecordPromotion Command) : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Decides whether this host has the registry role. Akka fixes a member's roles when it joins, so each change reopens
+/// the cluster connection. A promoted host rejoins first, advertising its promotion as a role. The previous host sees
+/// that role and rejoins in turn, and Akka hands the singleton over. Runs inside <see cref="ClusterSupervisor"/>.
+/// </summary>
+/// <param name="isShared">The registry is in PostgreSQL, where a promotion only reorders the candidates.</param>
+internal sealed class RegistryPlacement(NodeContext node, ClusterConnection connection, IActorRef host, bool isShared)
+{
+    /// <summary>Takes effect without the journal, so that a host with a full disk can hand the registry over.</summary>
+    private bool _hasSteppedDown;
+
+    /// <summary>A promotion of this host that has not joined the cluster yet.</summary>
+    private Promotion? _pending;
+
+    /// <summary>Sets the registry roles for the next connection.</summary>
+    public Config Apply(Config config)
+    {
+        var state = node.View.Current.Host;
+        var isConfigured = MembershipSettings.HasRegistry(config);
+        var isReplaced = _hasSteppedDown || state.IsReplaced;
+        // Clear an override that has no effect, so that a later change of the configuration applies.
+        if (isShared ? isReplaced || state.Promotion is not null : isReplaced && !isConfigured)
+            host.Tell(new RegistryHere(IsAllowed: true));
+
+        var promotion = isShared ? _pending : state.Promotion;
+        if ((isReplaced && !isShared) || (promotion is null && !isConfigured))
+            return MembershipSettings.WithRegistryRoles(config);
+        if (_pending is not null && !isShared)
+            config = MembershipSettings.WithoutQuorum(config);
+        string[] promoted = promotion is null ? [] : [MemberRoles.Promoted(promotion)];
+        return MembershipSettings.WithRegistryRoles(config, [MemberRoles.Registry, MemberRoles.HandsOver, .. promoted]);
+    }
+
+    public void Promote(Promotion promotion)
+    {
+        (_hasSteppedDown, _pending) = (false, promotion);
+        if (connection.IsOpen)
+            connection.Close("this host was promoted and is rejoining to run the registry.", isWelcome: true);
+    }
+
+    public void GiveUp(RegistryReplaced replaced)
+    {
+        (_hasSteppedDown, _pending) = (true, null);
+        host.Tell(new RegistryHere(IsAllowed: false));
+        connection.Close(
+            $"another host has taken the registry over, as {KnownMembers.HostPort(replaced.Seen)} says: "
+                + "joining as a host without it.",
+            isWelcome: true
+        );
+    }
+
+    /// <summary>Acts on the promotions that members advertise. May close the connection.</summary>
+    public void Update(Cluster cluster, Member self)
+    {
+        _pending = null;
+        var (state, own) = (cluster.State, MemberRoles.PromotionOf(self));
+        var candidates = state
+            .Members.Except(state.Unreachable)
+            .Where(m => m.HasRole(MemberRoles.Registry) && m.Status is MemberStatus.Up or MemberStatus.WeaklyUp)
+            .ToList();
+        var (successor, newest) = (default(Member), own);
+        foreach (var member in candidates.Where(m => MemberRoles.HostOf(m) != node.Host))
+        {
+            if (MemberRoles.PromotionOf(member) is { } promotion && promotion.Supersedes(newest))
+                (successor, newest) = (member, promotion);
+        }
+
+        if (successor is not null && isShared)
+            MoveBehind(self, successor, candidates);
+        else if (successor is not null)
+            StepDown(self, newest!);
+        else if (own is not null && !isShared)
+            DownPredecessors(cluster, own);
+    }
+
+    /// <summary>The singleton cannot start here while its previous host is still a member.</summary>
+    private static void DownPredecessors(Cluster cluster, Promotion own)
+    {
+        foreach (var lost in cluster.State.Unreachable.Where(m => m.HasRole(MemberRoles.Registry)))
+        {
+            if (lost.Status != MemberStatus.Down && own.Supersedes(MemberRoles.PromotionOf(lost)))
+                cluster.Down(lost.Address);
+        }
+    }
+
+    /// <summary>A host that gave the registry up before joining learns only now that this was intended.</summary>
+    private void StepDown(Member self, Promotion promotion)
+    {
+        var hasRegistry = self.HasRole(MemberRoles.Registry);
+        if (hasRegistry || node.View.Current.Host is { IsReplaced: true, Promotion: null })
+            host.Tell(new PersistPromotion(new(node.Now(), promotion)), ActorRefs.NoSender);
+        if (!hasRegistry)
+            return;
+        _hasSteppedDown = true;
+        HandOver();
+    }
+
+    /// <summary>The oldest candidate runs the registry. They rejoin youngest first, so that it moves once.</summary>
+    private void MoveBehind(Member self, Member successor, List<Member> candidates)
+    {
+        if (
+            self.HasRole(MemberRoles.Registry)
+            && successor.Status == MemberStatus.Up
+            && self.IsOlderThan(successor)
+            && !candidates.Exists(m => self.IsOlderThan(m) && m.IsOlderThan(successor))
+        )
+        {
+            HandOver();
+        }
+    }
+
+    private void HandOver() =>
+        connection.Close("another host was promoted, so this host is rejoining without the registry.", isWelcome: true);
+}

@@ -1,0 +1,96 @@
+using System.Diagnostics;
+using Akka.Actor;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Clustering;
+
+namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>Moves the registry to this host, and waits until it serves requests or needs a missing host.</summary>
+internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
+{
+    /// <summary>Shorter than the timeout of ipvlanctl.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(55);
+
+    /// <summary>How long a host may take to join the cluster before it counts as absent.</summary>
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
+    private static readonly Refused Superseded = new(
+        new Refusal(
+            RefusalCodes.HostAlive,
+            "another host took the registry over at the same time. Check 'ipvlanctl cluster status', and retry if the "
+                + "registry should run here."
+        )
+    );
+
+    private bool IsSuperseded => Cluster.Members.Any(m => m is { IsSelf: true, MayRegistry: false });
+
+    private ClusterReadModel Cluster => node.ReadModels.Cluster.Current;
+
+    private RegistrationReadModel Registration => node.ReadModels.Registration.Current;
+
+    public async Task<object> Handle()
+    {
+        var clock = Stopwatch.StartNew();
+        await WaitUntil(() => Cluster.Members.Any(m => m.IsSelf), JoinTimeout);
+        var isPlanned = Cluster.Registry is not null && !Cluster.IsRegistryHere;
+        RegistrationReadModel? stale = null;
+        if (!Cluster.IsRegistryHere)
+        {
+            if (await cluster.Ask<object>(new StartPromotion(node.Now(Asker.Current.Name)), Timeout) is Refusal refusal)
+                return new Refused(refusal);
+            await WaitUntil(() => Cluster.IsRegistryHere || IsSuperseded, Timeout);
+            stale = Registration; // the previous registry's last reply
+        }
+
+        // After a planned move, the previous host is missing only until it has rejoined.
+        var rejoinedBy = clock.Elapsed + (isPlanned ? JoinTimeout : TimeSpan.Zero);
+        var isSettled = await WaitUntil(() => IsSettled() || IsSuperseded, Timeout);
+        if (IsSuperseded)
+            return Superseded;
+        return isSettled
+            ? new PromotedReply(
+                node.HostName,
+                Registration.Refusal is null ? [] : KnownMembers.Missing(node.ReadModels)
+            )
+            : TimedOut();
+
+        bool IsSettled() =>
+            Cluster.IsRegistryHere
+            && !ReferenceEquals(Registration, stale)
+            && (
+                Registration is { Refusal: null, IsPending: false }
+                || (
+                    Registration.Refusal is { Code: RefusalCodes.NotReady }
+                    && clock.Elapsed >= rejoinedBy
+                    && !KnownMembers.Missing(node.ReadModels).IsEmpty
+                )
+            );
+
+        async Task<bool> WaitUntil(Func<bool> condition, TimeSpan deadline)
+        {
+            while (!condition())
+            {
+                if (clock.Elapsed >= deadline)
+                    return false;
+                await Task.Delay(PollInterval);
+            }
+
+            return true;
+        }
+    }
+
+    private Refused TimedOut()
+    {
+        var cause = Cluster is { IsRegistryHere: false, Registry: { } other }
+            ? $"it runs at {other}."
+            : Cluster.Trouble ?? Registration.Refusal?.Text ?? "it has not started.";
+        return new(
+            new Refusal(
+                RefusalCodes.OutcomeUnknown,
+                $"the registry is not ready on this host after {Timeout.TotalSeconds:0} s: {cause} The move may "
+                    + "still complete. Check 'ipvlanctl cluster status'; it is safe to retry."
+            )
+        );
+    }
+}

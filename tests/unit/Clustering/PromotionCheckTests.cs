@@ -1,0 +1,30 @@
+using IpvlanActors.Domain.Clustering;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Clustering;
+
+public sealed class PromotionCheckTests
+{
+    private static readonly PromotionCheck Planned = new() { KnowsCluster = true, IsPlanned = true };
+
+    [Fact]
+    public void Refusals_name_the_cause_or_the_fix()
+    {
+        Refuses(Planned with { KnowsCluster = false }, "host list");
+        Refuses(Planned with { Outdated = ["h1"] }, "on h1 cannot hand it over");
+        Refuses(Planned with { IsShared = true }, "ipvland.cluster.registry = true");
+        Refuses(Planned with { IsShared = true, HasDatabase = true, IsPlanned = false }, "fails over automatically");
+    }
+
+    [Fact]
+    public void Missing_host_blocks_only_a_planned_move_with_SQLite()
+    {
+        var check = Planned with { Missing = ["h3"] };
+        Refuses(check, "without h3");
+        Assert.Null((check with { IsPlanned = false }).Evaluate());
+        Assert.Null((check with { IsShared = true, HasDatabase = true }).Evaluate());
+    }
+
+    private static void Refuses(PromotionCheck check, string text) =>
+        Assert.Contains(text, check.Evaluate()?.Text, StringComparison.Ordinal);
+}

@@ -1,0 +1,35 @@
+using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Journal.Postgres;
+
+[Collection(PostgresCollection.Name)]
+public sealed class SharedPromotionTests(TestPostgres postgres)
+{
+    [PostgresFact]
+    public async Task Registry_moves_to_the_promoted_host_and_the_others_remain_candidates()
+    {
+        var (database, ports) = (postgres.Database(), FreePort.Take(3));
+        await using ClusterHost one = Host(0),
+            two = Host(1),
+            three = Host(2);
+        ClusterHost[] all = [one, two, three];
+        await Task.WhenAll(all.Select(h => h.Start()));
+        await PromotionTests.AreHealthy(one, all);
+        await Eventually.True(() => all.All(h => h.View.Host.Cluster?.Members.Length == 3), "all are registered");
+
+        foreach (var host in new[] { three, one })
+        {
+            Assert.Empty((await PromotionTests.Promote(host)).WaitingFor);
+            await PromotionTests.AreHealthy(host, all);
+            Assert.All(host.ReadModels.Cluster.Current.Members, m => Assert.True(m.MayRegistry));
+        }
+
+        Assert.IsType<NetworkReply>(await two.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"))));
+
+        ClusterHost Host(int n) =>
+            new($"h{n + 1}", $"10.0.0.{n + 1}", ports[n], ports) { Database = database, IsCandidate = true };
+    }
+}

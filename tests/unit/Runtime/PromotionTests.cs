@@ -1,0 +1,144 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Tests.Unit.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Runtime;
+
+/// <summary>Moves a SQLite registry among three hosts. The configuration always names the first.</summary>
+public sealed class PromotionTests : IAsyncLifetime
+{
+    private readonly ClusterHost _one;
+    private readonly ClusterHost _two;
+    private readonly ClusterHost _three;
+
+    public PromotionTests()
+    {
+        var ports = FreePort.Take(3);
+        _one = new("h1", "10.0.0.1", ports[0], ports) { Machine = "m1" };
+        _two = new("h2", "10.0.0.2", ports[1], ports);
+        _three = new("h3", "10.0.0.3", ports[2], ports);
+    }
+
+    private ClusterHost[] All => [_one, _two, _three];
+
+    public async Task InitializeAsync()
+    {
+        await Task.WhenAll(All.Select(h => h.Start()));
+        await Eventually.True(() => All.All(h => h.View.Host.Cluster?.Members.Length == 3), "all are registered");
+        Assert.IsType<NetworkReply>(
+            await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+        );
+        await Eventually.True(() => All.All(h => h.View.Networks.Count == 1), "the network is attached");
+    }
+
+    public Task DisposeAsync() => Task.WhenAll(All.Select(h => h.DisposeAsync().AsTask()));
+
+    [Fact]
+    public async Task Planned_move_survives_restarts_and_can_be_reversed()
+    {
+        List<Prefix> blocks = [await _one.Join("web", "c1")];
+        var move = Promote(_two);
+        await Eventually.True(() => _two.View.Host.Promotion is not null, "the move has begun");
+        blocks.Add(await _two.Join("web", "c2"));
+        Assert.Empty((await move).WaitingFor);
+        await AreHealthy(_two, All);
+        Assert.IsType<NetworkReply>(
+            await _one.Ask(TestNode.Creation("db", "10.2.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+        );
+
+        await Task.WhenAll(All.Select(h => h.Kill()));
+        await Task.WhenAll(All.Select(h => h.Start()));
+        await AreHealthy(_two, All);
+
+        var term = _two.View.Host.Cluster!.Term;
+        Assert.Empty((await Promote(_one)).WaitingFor);
+        await AreHealthy(_one, All);
+        Assert.True(_one.View.Host.Cluster!.Term > term);
+        blocks.AddRange([await _three.Join("web", "c3"), await _three.Join("db", "c4")]);
+        Assert.Distinct(blocks);
+    }
+
+    [Fact]
+    public async Task Lost_registry_host_is_replaced_and_returns_as_an_ordinary_host()
+    {
+        List<Prefix> blocks = [await _three.Join("web", "c3")];
+        await _one.Kill();
+        Assert.Equal("h1", Assert.Single((await Promote(_two)).WaitingFor));
+        Assert.IsType<HostReply>(await _two.Ask(new ForgetHostCommand("h1")));
+        blocks.Add(await _two.Join("web", "c2"));
+
+        await _one.Start();
+        await AreHealthy(_two, All);
+        blocks.Add(await _one.Join("web", "c1"));
+        Assert.Distinct(blocks);
+    }
+
+    [Fact]
+    public async Task Only_surviving_host_can_be_promoted_without_a_quorum()
+    {
+        await Task.WhenAll(_one.Kill(), _three.Kill());
+        Assert.Equal("h1 h3", string.Join(' ', (await Promote(_two)).WaitingFor));
+        await Task.WhenAll(_one.Start(), _three.Start());
+        await AreHealthy(_two, All);
+    }
+
+    [Fact]
+    public async Task Previous_registry_host_stays_ordinary_after_losing_its_data()
+    {
+        await Promote(_two);
+        await _one.Stop();
+        _one.LoseJournal();
+        await _one.Start();
+        await AreHealthy(_two, All);
+    }
+
+    [Fact]
+    public async Task Concurrent_promotions_leave_one_registry()
+    {
+        ClusterHost[] rivals = [_two, _three];
+        var replies = await Task.WhenAll(rivals.Select(Request));
+        var winner = rivals.MinBy(h => h.View.Host.Id)!;
+        Assert.IsType<PromotedReply>(replies[Array.IndexOf(rivals, winner)]);
+        await AreHealthy(winner, All);
+        Assert.Single(_one.ReadModels.Cluster.Current.Members, m => m.MayRegistry);
+    }
+
+    [Fact]
+    public async Task Promotion_changes_nothing_on_the_registry_host_or_while_another_host_is_missing()
+    {
+        await Promote(_one);
+        await _three.Stop();
+        await Eventually.True(() => _two.ReadModels.Cluster.Current.Members.Length == 2, "h3 has left");
+        var refusal = Assert.Single(Assert.IsType<Refused>(await Request(_two)).Reasons);
+        Assert.Equal(RefusalCodes.HostUnreachable, refusal.Code);
+        Assert.Contains("without h3", refusal.Text, StringComparison.Ordinal);
+        Assert.All(All, h => Assert.Null(h.View.Host.Promotion));
+    }
+
+    internal static async Task<PromotedReply> Promote(ClusterHost host)
+    {
+        var reply = await Request(host);
+        Assert.True(reply is PromotedReply, (reply as Refused)?.Reasons[0].Text);
+        return (PromotedReply)reply;
+    }
+
+    internal static Task AreHealthy(ClusterHost registry, ClusterHost[] hosts) =>
+        Eventually.Nothing(
+            () =>
+                from host in hosts
+                let cluster = host.ReadModels.Cluster.Current
+                let problems = string.Join(' ', NodeProblems.Of(host.ReadModels))
+                where
+                    problems.Length > 0
+                    || cluster.Registry != $"ipvland@127.0.0.1:{registry.Port}"
+                    || cluster.Members.Count(m => m.Status == "Up") != hosts.Length
+                select $"{host.Port}: {problems} {string.Join(", ", cluster.Members)}",
+            seconds: 45
+        );
+
+    private static Task<object> Request(ClusterHost host) =>
+        host.Node.Ask(new PromoteHostCommand(), TimeSpan.FromSeconds(60));
+}
