@@ -33,6 +33,17 @@ internal sealed class BodyBudget
     /// <returns>The reason why the handler did not run, or null if it did.</returns>
     public async Task<Refusal?> Run(HttpContext context, RequestDelegate handler)
     {
+        if (await TryRun(context, handler))
+            return null;
+        Instruments.TurnedAway("request bodies", "full");
+
+        // Discard the body. A client that is still sending it would otherwise see a broken pipe, not the response.
+        await context.Request.BodyReader.CopyToAsync(Stream.Null, context.RequestAborted);
+        return Busy;
+    }
+
+    private async Task<bool> TryRun(HttpContext context, RequestDelegate handler)
+    {
         using var lease = new Lease(this);
         var fits = context.Request.ContentLength switch
         {
@@ -40,14 +51,9 @@ internal sealed class BodyBudget
             { } length => lease.TryGrow(length),
             null => await TryBuffer(context, lease),
         };
-        if (!fits)
-        {
-            Instruments.TurnedAway("request bodies", "full");
-            return Busy;
-        }
-
-        await handler(context);
-        return null;
+        if (fits)
+            await handler(context);
+        return fits;
     }
 
     /// <summary>Buffers a body of unknown length, counting its bytes as they arrive.</summary>

@@ -1,3 +1,4 @@
+extern alias cni;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -41,6 +42,17 @@ public sealed class BodyBudgetTests : IAsyncLifetime
         await Eventually.True(() => Budget.Used == 0, "aborted, rejected and completed requests release the budget");
         using var retried = await Create("large", Large, chunked);
         Assert.Equal(HttpStatusCode.Created, retried.StatusCode);
+    }
+
+    [Fact]
+    public async Task Cni_plugin_receives_the_rejection_although_it_sends_its_whole_body_first()
+    {
+        await Fill(BodyBudget.MaxTotalForLarge, ApiServer.MaxBody);
+
+        var plugin = new cni::IpvlanActors.Cni.Node.NodeSocket(_node.Socket, TimeSpan.FromSeconds(30), "test");
+        var (status, _, retryAfter) = await Task.Run(() => plugin.Send("POST", "/v1/endpoints", new byte[Large]));
+        Assert.Equal(503, status);
+        Assert.NotNull(retryAfter);
     }
 
     [Fact]
