@@ -24,7 +24,11 @@ internal static class StraySearch
     {
         var last = node.ReadModels.Kernel.Current;
         if (!last.IsSurveyed)
-            return (await lanes.Survey(Known(node))).Sandboxes;
+        {
+            var surveyed = await lanes.Survey(Known(node));
+            return [.. surveyed.Sandboxes.ExceptBy(seen.Select(s => s.Sandbox), s => s.Sandbox)];
+        }
+
         if (!isWhole || last.Strays.All.IsEmpty)
             return [];
         var inodes = seen.Select(s => s.Sandbox.Inode).ToHashSet();
