@@ -16,8 +16,7 @@ public static class Fence
             return Because(
                 $"the member at {elder} bears the same host id {host.Id} and has been here longer, so this data "
                     + "directory is a copy of that host's: "
-                    + "stop one of the two; a copy that is to be a host of its own must start with an empty "
-                    + "data directory."
+                    + "stop one of the two. To run the copy as a separate host, give it a new directory with '--data'."
             );
         }
 

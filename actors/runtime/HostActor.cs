@@ -171,7 +171,7 @@ internal sealed class HostActor(NodeContext node)
 
     private void ConfirmIfCompared()
     {
-        if (_known is not { } known || node.ReadModels.Compared.Current.Version < known.Version)
+        if (_known is not { } known || !node.ReadModels.Compared.Current.Includes(known.Cluster, known.Version))
             return;
         Await(isComing: false);
         Timers.Cancel(LookAgain.Instance);

@@ -146,11 +146,14 @@ public sealed record ReadModels(HostViewStore View)
     public Latest<ImmutableDictionary<(NetworkId Network, IpFamily Family), ProbeFailure>> ProbeFailures { get; } =
         new([]);
 
-    /// <summary>
-    /// Networks that have lost their names and cannot have them back, and why; where the registry runs.
-    /// </summary>
-    public Latest<ImmutableSortedDictionary<NetworkId, Refusal>> Unnamed { get; } =
-        new(ImmutableSortedDictionary<NetworkId, Refusal>.Empty);
+    /// <summary>Conflicts with another cluster that this host has met but not merged with.</summary>
+    public Latest<ImmutableList<Conflict>> ClusterConflicts { get; } = new([]);
+
+    /// <summary>All open conflicts. No address is allocated within their prefixes.</summary>
+    public ImmutableArray<Conflict> Conflicts =>
+        ClusterConflicts.Current is { IsEmpty: false } local
+            ? Catalogue.Current.Conflicts.AddRange(local)
+            : Catalogue.Current.Conflicts;
 
     /// <summary>Networks of the catalogue that this host cannot attach, and why.</summary>
     public Latest<ImmutableSortedDictionary<NetworkId, Refusal>> Waiting { get; } =

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Runtime;
@@ -21,7 +22,7 @@ public static class References
         if (found.IsEmpty)
             found = Beginning(text, models);
         if (found.IsEmpty)
-            found = [.. models.Unnamed.Current.Keys.Where(n => IsBeginning(text, n.Value))];
+            found = Unlisted(text, models.Catalogue.Current);
         return found.Length switch
         {
             1 => (found[0], null),
@@ -164,6 +165,22 @@ public static class References
                 .Where(n => IsBeginning(text, n.Value))
                 .Distinct(),
         ];
+
+    /// <summary>Matches the other IDs of unified networks, and networks that a conflict keeps unlisted.</summary>
+    private static ImmutableArray<NetworkId> Unlisted(string text, Catalogue catalogue)
+    {
+        var aliases = catalogue.Tombstones.Aliases;
+        var conflicting = catalogue.Conflicts.Where(c => c.Kind == ConflictKind.Network).Select(c => c.Network);
+        return
+        [
+            .. aliases
+                .Keys.Concat(aliases.Values)
+                .Concat(conflicting)
+                .Where(n => IsBeginning(text, n.Value) && !catalogue.Tombstones.IsRemoved(n))
+                .Select(catalogue.KeyOf)
+                .Distinct(),
+        ];
+    }
 
     private static bool IsBeginning(string text, string id) =>
         text.Length >= ShortestBeginning && id.StartsWith(text, StringComparison.Ordinal);

@@ -84,7 +84,7 @@ internal sealed class UndeliveredActor(bool isMesh) : UntypedActor
             return;
         if (!isMesh)
             Unanswered.Tell(letter.Sender, Unanswered.InHost(Unanswered.Interrupted));
-        else if (letter.Message is IRegistryRequest or TakeFrom)
+        else if (letter.Message is IRegistryRequest or TakeFrom or CheckedClaim)
             Unanswered.Tell(letter.Sender, Unanswered.ByCluster(Unanswered.Interrupted));
     }
 }

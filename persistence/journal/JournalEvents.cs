@@ -42,6 +42,18 @@ public static class JournalEvents
         Of("AddressLent", Schema.AddressLent.Parser, (AddressLent e) => e.ToProto(), p => p.ToDomain()),
         Of("AddressReturned", Schema.AddressReturned.Parser, (AddressReturned e) => e.ToProto(), p => p.ToDomain()),
         Of("NetworkRemoved", Schema.NetworkRemoved.Parser, (NetworkRemoved e) => e.ToProto(), p => p.ToDomain()),
+        Of(
+            "TombstoneRecorded",
+            Schema.TombstoneRecorded.Parser,
+            (TombstoneRecorded e) => e.ToProto(),
+            p => p.ToDomain()
+        ),
+        Of("VersionsSkipped", Schema.VersionsSkipped.Parser, (VersionsSkipped e) => e.ToProto(), p => p.ToDomain()),
+        Of("ConflictsChanged", Schema.ConflictsChanged.Parser, (ConflictsChanged e) => e.ToProto(), p => p.ToDomain()),
+        Of("ClaimRecovered", Schema.ClaimRecovered.Parser, (ClaimRecovered e) => e.ToProto(), p => p.ToDomain()),
+        Of("ClaimsMerged", Schema.ClaimsMerged.Parser, (ClaimsMerged e) => e.ToProto(), p => p.ToDomain()),
+        Of("BlockContested", Schema.BlockContested.Parser, (BlockContested e) => e.ToProto(), p => p.ToDomain()),
+        Of("ContestResolved", Schema.ContestResolved.Parser, (ContestResolved e) => e.ToProto(), p => p.ToDomain()),
         Of("HostBorn", Schema.HostBorn.Parser, (HostBorn e) => e.ToProto(), p => p.ToDomain()),
         Of("HostStarted", Schema.HostStarted.Parser, (HostStarted e) => e.ToProto(), p => p.ToDomain()),
         Of("HostConfirmed", Schema.HostConfirmed.Parser, (HostConfirmed e) => e.ToProto(), p => p.ToDomain()),

@@ -48,8 +48,9 @@ internal sealed partial record NodeParts
         Stamp now,
         HostNetworkState own,
         CatalogueEntry entry,
-        IEnumerable<Prefix> blocks
-    ) => [.. BlockCheck.Of(now, own, entry, blocks).Where(c => c is not LoseBlock)];
+        IEnumerable<Prefix> blocks,
+        IEnumerable<Ip>? unjournaled
+    ) => [.. BlockCheck.Of(now, own, entry, blocks, unjournaled).Where(c => c is not LoseBlock)];
 
     /// <param name="file">It says at which point, and may say another at any time.</param>
     private static Action<string> DieIfAsked(string? file) =>

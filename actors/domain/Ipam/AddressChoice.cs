@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;
 
@@ -51,6 +52,8 @@ public static class AddressChoice
         {
             var wanted = wish.First;
             var reserved = c.TakesOver && state.ReservationOf(wanted) is not null;
+            if (!reserved && c.ConflictAt(wish) is { } conflict)
+                return (null, conflict.ToRefusal());
             return !reserved && WhyNot(wanted, new(c.Avoid, c.OtherHosts, c.Held), state) is { } refusal
                 ? (null, refusal)
                 : (wanted, null);
@@ -84,12 +87,13 @@ public static class AddressChoice
             ? (last, null)
             : (
                 null,
-                new(
-                    RefusalCodes.AddressesExhausted,
-                    $"no available {wish.Family.Name()} addresses in network {spec.Name} "
-                        + $"({string.Join(", ", subnets.Select(s => s.Prefix))}), and no other host lends one: "
-                        + $"{WayOut(state)}, or create a network with a larger subnet."
-                )
+                c.Conflicts.FirstOrDefault(x => subnets.Exists(s => x.Prefixes.Any(s.Prefix.Overlaps)))?.ToRefusal()
+                    ?? new(
+                        RefusalCodes.AddressesExhausted,
+                        $"no available {wish.Family.Name()} addresses in network {spec.Name} "
+                            + $"({string.Join(", ", subnets.Select(s => s.Prefix))}), and no other host lends one: "
+                            + $"{WayOut(state)}, or create a network with a larger subnet."
+                    )
             );
     }
 
@@ -104,7 +108,10 @@ public static class AddressChoice
         if (wish.IsSingle)
         {
             var wanted = wish.First;
-            return state.BlockOf(wanted) is null && WhyNever(wanted, new(c.Avoid, c.OtherHosts, c.Held), state) is null
+            return
+                state.BlockOf(wanted) is null
+                && c.ConflictAt(wish) is null
+                && WhyNever(wanted, new(c.Avoid, c.OtherHosts, c.Held), state) is null
                 ? new(state.Spec!.SubnetOf(wanted)!.Prefix, wanted)
                 : null;
         }
@@ -114,7 +121,7 @@ public static class AddressChoice
         {
             if (LowestFree(subnet, c, state) is not null)
                 return null;
-            if (!c.Exhausted.Contains(subnet.Prefix))
+            if (!c.Exhausted.Contains(subnet.Prefix) && MayClaim(subnet.Prefix, c))
                 return new(subnet.Prefix, null);
         }
 
@@ -123,6 +130,10 @@ public static class AddressChoice
             : null;
     }
 
+    /// <summary>The registry avoids the conflicts that it knows, but not those with another cluster.</summary>
+    private static bool MayClaim(Prefix subnet, AllocateAddresses c) =>
+        !c.Conflicts.Any(x => x.Kind == ConflictKind.Cluster ? x.Prefixes.Any(subnet.Overlaps) : x.Covers(subnet));
+
     private static BlockNeed? NeedOfOthers(List<SubnetSpec> subnets, AllocateAddresses c, HostNetworkState state)
     {
         foreach (var ip in c.Lendable)
@@ -130,6 +141,7 @@ public static class AddressChoice
             if (
                 subnets.Find(s => s.Prefix.Contains(ip)) is { } subnet
                 && state.BlockOf(ip) is null
+                && c.ConflictAt(Prefix.Single(ip)) is null
                 && WhyNever(ip, new(c.Avoid, c.OtherHosts, c.Held), state) is null
             )
             {
@@ -308,7 +320,11 @@ public static class AddressChoice
         var (first, last) = (prefix.First > from ? prefix.First : from, prefix.Last < to ? prefix.Last : to);
         for (var ip = first; ip <= last; ip = ip.Offset(1))
         {
-            if (
+            if (c.ConflictAt(Prefix.Single(ip)) is { } conflict)
+            {
+                ip = conflict.Prefixes.First(p => p.Contains(ip)).Last;
+            }
+            else if (
                 !block.Used.ContainsKey(ip)
                 && !block.Lent.ContainsKey(ip)
                 && subnet.ReservedFor(ip) is null
@@ -322,7 +338,7 @@ public static class AddressChoice
                 yield return ip;
             }
 
-            if (ip == last)
+            if (ip >= last)
                 break; // the last address of all has no next one
         }
     }

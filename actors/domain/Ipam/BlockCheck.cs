@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;
@@ -11,7 +12,8 @@ public delegate ImmutableArray<HostNetworkCommand> BlockJudge(
     Stamp now,
     HostNetworkState own,
     CatalogueEntry entry,
-    IEnumerable<Prefix> blocks
+    IEnumerable<Prefix> blocks,
+    IEnumerable<Ip>? unjournaled = null
 );
 
 /// <summary>
@@ -28,7 +30,9 @@ public sealed record ComparedBlocks(
 
     /// <summary>Those about which there may be something to be done.</summary>
     public ImmutableSortedSet<Prefix> Doubtful(HostNetworkState own, CatalogueEntry entry) =>
-        Open.Union(own.Blocks.ChangedSince(Own)).Union(entry.Blocks.ChangedSince(Registered));
+        Open.Union(own.Blocks.ChangedSince(Own))
+            .Union(entry.Blocks.ChangedSince(Registered).SelectMany(b => WithBlock(b, entry)))
+            .Union(entry.Contested.Keys);
 
     public static ComparedBlocks After(
         HostId self,
@@ -36,50 +40,80 @@ public sealed record ComparedBlocks(
         CatalogueEntry entry,
         ImmutableSortedSet<Prefix> doubtful
     ) => new(own.Blocks, entry.Blocks, [.. doubtful.Where(b => BlockCheck.IsOpen(self, own, entry, b))]);
+
+    /// <summary>A changed loan also affects the block that it is lent from.</summary>
+    private static Prefix[] WithBlock(Prefix prefix, CatalogueEntry entry) =>
+        prefix.IsSingle && entry.Spec.SubnetOf(prefix.First) is { } subnet
+            ? [prefix, BlockPlan.BlockOf(prefix.First, subnet, entry.Spec.Settings)]
+            : [prefix];
 }
 
 /// <summary>
-/// What the registry's word means for this host's part of a network. A catalogue may be older than a claim: that it
-/// lacks one means something only if it knows of the claim's epoch.
+/// Derives this host's blocks and its loans, in both directions, from the catalogue. A catalogue can be older than a
+/// claim, so a missing claim has ended only if the catalogue knows it (<see cref="CatalogueEntry.Knows"/>).
 /// </summary>
 public static class BlockCheck
 {
     /// <summary>
-    /// What there is to be done about it: take over a higher epoch, give up what is another's or nobody's, take back
-    /// what was lent.
+    /// Returns the commands that align the journal with the catalogue. Claims are added before any is dropped, so an
+    /// endpoint whose address moves between a block and a loan never loses its link.
     /// </summary>
+    /// <param name="unjournaled">Addresses of running containers that the journal does not know.</param>
     public static ImmutableArray<HostNetworkCommand> Of(
         Stamp now,
         HostNetworkState own,
         CatalogueEntry entry,
-        IEnumerable<Prefix> blocks
+        IEnumerable<Prefix> blocks,
+        IEnumerable<Ip>? unjournaled = null
     )
     {
-        var commands = ImmutableArray.CreateBuilder<HostNetworkCommand>();
-        foreach (var block in blocks)
+        var settled = blocks.Where(b => entry.Contested.Around(b) is null).ToList();
+        var ended = settled.FindAll(b =>
+            own.Blocks.TryGetValue(b, out var held)
+            && entry.Blocks.GetValueOrDefault(b).Host != now.Host
+            && entry.Knows(now.Host, held.Epoch)
+        );
+        var needed = ended
+            .SelectMany(b => own.Blocks[b].Used.Keys)
+            .Concat((unjournaled ?? []).Where(a => own.BlockOf(a) is not { } held || ended.Contains(held.Key)))
+            .ToList();
+
+        List<HostNetworkCommand> claims = [],
+            loans = [];
+        foreach (var block in settled.Except(ended))
         {
-            if (!own.Blocks.TryGetValue(block, out var held))
-                continue;
-            var owner = entry.Blocks.GetValueOrDefault(block);
-            if (owner.Epoch > held.Epoch && owner.Host == now.Host)
+            var (held, owner) = (own.Blocks.GetValueOrDefault(block), entry.Blocks.GetValueOrDefault(block));
+            if (held is not null)
             {
-                commands.Add(new ReceiveBlock(now, block, owner.Epoch));
-            }
-            else if (owner.Host != now.Host && entry.LastEpoch >= held.Epoch)
-            {
-                commands.Add(new LoseBlock(now, block, held.Epoch));
-            }
-            else
-            {
-                commands.AddRange(
+                loans.AddRange(
                     held.Lent.Where(l => IsBack(l.Key, l.Value, entry))
                         .Select(l => new TakeBackAddress(now, l.Key, l.Value.Epoch))
                 );
             }
+
+            if (owner.Host != now.Host || owner.IsOffered || owner.Epoch < held?.Epoch)
+                continue;
+
+            var lent = LoansIn(entry, block, now.Host).ToList();
+            if (held is null && !needed.Exists(block.Contains) && !(lent.Count > 0 && owner.Epoch > own.LastEpoch))
+                continue; // unused, so it is released: see Unheld
+            if (owner.Epoch != held?.Epoch)
+                claims.Add(new ReceiveBlock(now, block, owner.Epoch) { IsRecovered = held is null });
+            loans.AddRange(
+                lent.Where(l => !(held?.Lent.GetValueOrDefault(l.Key.First)?.Epoch >= l.Value.Epoch))
+                    .Select(l => new RecordLoan(now, l.Key.First, l.Value.Host, l.Value.Epoch))
+            );
         }
 
-        return commands.ToImmutable();
+        return [.. claims, .. ended.Select(b => new LoseBlock(now, b, own.Blocks[b].Epoch)), .. loans];
     }
+
+    /// <summary>Returns the addresses of a block that other hosts have borrowed.</summary>
+    public static IEnumerable<KeyValuePair<Prefix, BlockOwner>> LoansIn(
+        CatalogueEntry entry,
+        Prefix block,
+        HostId self
+    ) => entry.Blocks.Inside(block).Where(l => l.Value.Host != self && !l.Value.IsOffered);
 
     /// <summary>
     /// What the registry has for this host and the host does not hold: surrendered, and the registry has not heard; or
@@ -90,7 +124,12 @@ public static class BlockCheck
         HostNetworkState own,
         CatalogueEntry entry,
         IEnumerable<Prefix> blocks
-    ) => [.. blocks.Where(b => IsUnheld(self, own, entry, b)).Select(b => new Claim(b, entry.Blocks[b].Epoch))];
+    ) =>
+        [
+            .. blocks
+                .Where(b => IsUnheld(self, own, entry, b) && entry.Contested.Around(b) is null)
+                .Select(b => new Claim(b, entry.Blocks[b].Epoch)),
+        ];
 
     /// <summary>
     /// Whether the next word of the registry may mean something else for this block though it says the same of it, or
@@ -102,6 +141,8 @@ public static class BlockCheck
             own.Blocks.TryGetValue(block, out var held)
             && (
                 !held.Lent.IsEmpty
+                || entry.Contested.Around(block) is not null
+                || entry.Blocks.Inside(block).Any()
                 || held.Epoch > entry.LastEpoch
                 || entry.Blocks.GetValueOrDefault(block) != new BlockOwner(self, held.Epoch)
             )

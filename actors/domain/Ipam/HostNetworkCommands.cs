@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;
 
@@ -22,7 +23,14 @@ public sealed record AttachNetwork(
 ) : HostNetworkCommand(Stamp);
 
 /// <summary>The registry says that the block is this host's.</summary>
-public sealed record ReceiveBlock(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkCommand(Stamp);
+public sealed record ReceiveBlock(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkCommand(Stamp)
+{
+    /// <summary>The block is in use but missing from the journal, so an old epoch does not mean a late reply.</summary>
+    public bool IsRecovered { get; init; }
+}
+
+/// <summary>The catalogue lists a loan from one of this host's blocks that the journal lacks.</summary>
+public sealed record RecordLoan(Stamp Stamp, Ip Address, HostId To, long Epoch) : HostNetworkCommand(Stamp);
 
 /// <summary>Addresses for one endpoint.</summary>
 /// <param name="Wishes">One address for each: see <see cref="RequestedAddresses"/>.</param>
@@ -63,6 +71,12 @@ public sealed record AllocateAddresses(
 
     /// <summary>An endpoint that holds addresses already is a refusal; otherwise it keeps them.</summary>
     public bool MustBeNew { get; init; }
+
+    /// <summary>No address is allocated within the prefixes of these conflicts.</summary>
+    public ImmutableArray<Conflict> Conflicts { get; init; } = [];
+
+    public Conflict? ConflictAt(Prefix prefix) =>
+        Conflicts.IsEmpty ? null : Conflicts.FirstOrDefault(c => c.Covers(prefix));
 
     /// <summary>More than one address of a family: what one wish gets, the next cannot have.</summary>
     public bool HasSeveralOfAFamily =>

@@ -36,13 +36,18 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                 "the network is not attached on this host."
             ),
 
-            (ReceiveBlock c, _) => c.Epoch > (state.Blocks.GetValueOrDefault(c.Block)?.Epoch ?? state.LastEpoch)
+            (ReceiveBlock c, _) => c.Epoch
+            > (state.Blocks.GetValueOrDefault(c.Block)?.Epoch ?? (c.IsRecovered ? 0 : state.LastEpoch))
                 ? Accept(new BlockReceived(c.Stamp, c.Block, c.Epoch))
                 : Accept(), // an answer of the past; the next claim is answered at a higher epoch
             (LoseBlock c, _) => state.Blocks.GetValueOrDefault(c.Block)?.Epoch == c.Epoch
                 ? Accept(new BlockLost(c.Stamp, c.Block, c.Epoch))
                 : Accept(),
 
+            (RecordLoan c, _) => state.BlockOf(c.Address)?.Value.Used.ContainsKey(c.Address) == false
+            && (LentAt(c.Address, state) ?? 0) < c.Epoch
+                ? Accept(new AddressLentOut(c.Stamp, c.Address, c.To, c.Epoch))
+                : Accept(),
             (LendOutAddress c, _) => Lend(c, state),
             (TakeBackAddress c, _) => LentAt(c.Address, state) == c.Epoch
                 ? Accept(new AddressCameBack(c.Stamp, c.Address, c.Epoch))
@@ -99,6 +104,10 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                 Created = e.Created,
             },
             ParentLinkCreated e => state with { Parent = e.Link, OwnsParent = true },
+            BlockReceived e
+                when e.Block.IsSingle
+                    && state.BlockOf(e.Block.First) is { Key.IsSingle: false } around
+                    && around.Value.Used.ContainsKey(e.Block.First) => MovedToLoan(Seen(state, e.Epoch), e, around.Key),
             BlockReceived e => Seen(state, e.Epoch)
                 .WithBlock(
                     e.Block,
@@ -201,6 +210,15 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
 
     private static long? LentAt(Ip address, HostNetworkState state) =>
         state.BlockOf(address)?.Value.Lent.GetValueOrDefault(address)?.Epoch;
+
+    /// <summary>The block goes to another host, and this host borrows an address that it uses in it.</summary>
+    private static HostNetworkState MovedToLoan(HostNetworkState state, BlockReceived e, Prefix from)
+    {
+        var (block, loan, address) = (state.Blocks[from], OwnBlock.Received(e.Epoch), e.Block.First);
+        return state
+            .WithBlock(from, block with { Used = block.Used.Remove(address) })
+            .WithBlock(e.Block, loan with { Used = loan.Used.Add(address, block.Used[address]) });
+    }
 
     /// <summary>A block that comes back after it was lost may have holders still.</summary>
     private static OwnBlock Received(BlockReceived e, HostNetworkState state) =>

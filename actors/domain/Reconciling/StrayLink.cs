@@ -115,6 +115,8 @@ public sealed class StrayLinks
     private StrayLinks(ImmutableArray<StrayLink> all)
     {
         All = all;
+        ByNetwork = all.SelectMany(s => s.Addresses.Where(a => !a.IsLinkLocal).Select(a => (s.Network, Address: a)))
+            .ToLookup(a => a.Network, a => a.Address);
         _aliases = [.. all.Select(s => s.Slave.Link.Alias)];
         _parents = [.. all.Select(s => s.Slave.Link.ParentIndex)];
         _dummies = [.. all.Select(s => Ownership.DummyAlias(s.Network))];
@@ -129,6 +131,8 @@ public sealed class StrayLinks
     public static StrayLinks None { get; } = new([]);
 
     public ImmutableArray<StrayLink> All { get; }
+
+    public ILookup<NetworkId, Ip> ByNetwork { get; }
 
     /// <summary>Addresses that they have, and in which words to say so.</summary>
     public ImmutableDictionary<Ip, string> Addresses { get; }

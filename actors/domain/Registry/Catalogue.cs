@@ -23,11 +23,41 @@ public sealed record Catalogue(
     /// </summary>
     public ImmutableDictionary<string, Stamp> Revoked { get; init; } = [];
 
+    /// <summary>The cluster that the version and all epochs belong to, or default if it is unknown.</summary>
+    public Guid Cluster { get; init; }
+
+    /// <summary>False if a registry of version 0.9 or older published it: those have no tombstones.</summary>
+    public bool RecordsRemovals { get; init; }
+
+    public Tombstones Tombstones { get; init; } = Tombstones.Empty;
+
+    public ImmutableArray<Conflict> Conflicts { get; init; } = [];
+
+    /// <summary>Compares versions. Catalogues of different clusters have no order.</summary>
+    public bool IsOlderThan(Catalogue other) => Cluster == other.Cluster && Version < other.Version;
+
+    /// <summary>Returns whether a host may detach the network.</summary>
+    public bool HasRemoved(NetworkId network) =>
+        !Networks.ContainsKey(network) && (!RecordsRemovals || Tombstones.IsRemoved(network));
+
+    /// <summary>Returns the key in <see cref="Networks"/> for any ID of a unified network.</summary>
+    public NetworkId KeyOf(NetworkId network) =>
+        Tombstones.Aliases.IsEmpty ? network : IdsOf(network).FirstOrDefault(Networks.ContainsKey, network);
+
+    /// <summary>Returns the registry's ID of the network, followed by its aliases.</summary>
+    public IEnumerable<NetworkId> IdsOf(NetworkId network)
+    {
+        var id = Tombstones.Resolve(network);
+        return Tombstones.Aliases.Keys.Where(alias => Tombstones.Resolve(alias) == id).Order().Prepend(id);
+    }
+
     public string HostName(HostId host) => Hosts.GetValueOrDefault(host)?.Name ?? host.ToString();
 
     public bool Equals(Catalogue? other) =>
         other is not null
-        && Version == other.Version
+        && (Cluster, Version, RecordsRemovals) == (other.Cluster, other.Version, other.RecordsRemovals)
+        && Tombstones.Equals(other.Tombstones)
+        && Conflicts.SequenceEqual(other.Conflicts)
         && Revoked.Count == other.Revoked.Count
         && Revoked.All(r => other.Revoked.TryGetValue(r.Key, out var since) && since == r.Value)
         && Hosts.ChangedSince(other.Hosts).IsEmpty
@@ -38,7 +68,11 @@ public sealed record Catalogue(
 
 /// <summary>A host as the registry knows it.</summary>
 /// <param name="Incarnation">Its last start that the registry heard of; 0: it never said.</param>
-public sealed record KnownHost(string Name, long Incarnation);
+public sealed record KnownHost(string Name, long Incarnation)
+{
+    /// <inheritdoc cref="HostRegistered.Machine"/>
+    public string Machine { get; init; } = "";
+}
 
 /// <param name="Blocks">A loan is a longer prefix inside the block that it was lent from.</param>
 /// <param name="LastEpoch">The registry knew of every claim up to this one when it said so; 0: unknown.</param>
@@ -49,6 +83,14 @@ public sealed record CatalogueEntry(
     long LastEpoch = 0
 )
 {
+    /// <summary>See <see cref="NetworkState.Granted"/>. Null if the registry is of version 0.9 or older.</summary>
+    public SortedMap<HostId, long>? Granted { get; init; }
+
+    public PrefixMap<Contest> Contested { get; init; } = PrefixMap<Contest>.Empty;
+
+    /// <summary>Returns whether the registry knew the claim. If so, and it is not listed, it has ended.</summary>
+    public bool Knows(HostId host, long epoch) => epoch <= (Granted?.GetValueOrDefault(host) ?? LastEpoch);
+
     /// <summary>The owner of the smallest block that holds this prefix.</summary>
     public BlockOwner? OwnerOf(Prefix prefix) => Blocks.Around(prefix)?.Value;
 
@@ -61,6 +103,12 @@ public sealed record CatalogueEntry(
         && LastEpoch == other.LastEpoch
         && Blocks.Count == other.Blocks.Count
         && Spec.Equals(other.Spec)
+        && (
+            Granted is null || other.Granted is null
+                ? Granted == other.Granted
+                : Granted.ChangedSince(other.Granted).IsEmpty
+        )
+        && Contested.SequenceEqual(other.Contested)
         && !Blocks.ChangedSince(other.Blocks).Any();
 
     public override int GetHashCode() => Spec.GetHashCode();

@@ -24,7 +24,13 @@ public sealed record CreateNetwork(Stamp Stamp, NetworkId Network, NetworkSpec S
 /// that has not come so far was restored from an older copy of its journal, and knows nothing of who owns what.
 /// </param>
 public sealed record ClaimBlock(Stamp Stamp, Prefix Subnet, Ip? Wanted, TimeSpan Cooldown, long Seen = 0)
-    : NetworkCommand(Stamp);
+    : NetworkCommand(Stamp)
+{
+    /// <summary>Nothing is granted within the prefixes of these conflicts.</summary>
+    public ImmutableArray<Conflict> Conflicts { get; init; } = [];
+
+    public Conflict? ConflictAt(Prefix prefix) => Conflicts.FirstOrDefault(c => c.Covers(prefix));
+}
 
 /// <summary>
 /// The asking host has no use for these any more and has journaled so. One that was claimed again since, by whomever,
@@ -34,11 +40,6 @@ public sealed record ReleaseBlocks(Stamp Stamp, ImmutableArray<Claim> Claims) : 
 
 /// <summary>All blocks of a host: it leaves the cluster, if it is the asking one, or was given up for dead.</summary>
 public sealed record TakeBlocks(Stamp Stamp, HostId Host) : NetworkCommand(Stamp);
-
-/// <summary>
-/// All that one host has is another's from now on: it is the same machine, whose data directory was lost.
-/// </summary>
-public sealed record InheritBlocks(Stamp Stamp, HostId From, HostId To) : NetworkCommand(Stamp);
 
 /// <summary>
 /// A wanted address lies in another host's block: hold it for the asking host, and then ask that owner.
@@ -54,14 +55,9 @@ public sealed record ReturnAddress(Stamp Stamp, Ip Address, long Epoch) : Networ
 /// <summary>After a restart: who was being asked for these addresses has never heard of them.</summary>
 public sealed record CloseOffers(Stamp Stamp) : NetworkCommand(Stamp);
 
-/// <summary>What a host has seen, or holds, and a registry that was restored from a copy may lack.</summary>
-/// <param name="Stamp">Of the host that tells.</param>
-/// <param name="Blocks">Owners as it saw them.</param>
-/// <param name="LastEpoch">It knows of every claim up to this one.</param>
-/// <param name="IsLater">
-/// It has seen more than this network's journal has: what that has and it has not is over.
-/// </param>
-public sealed record AdoptBlocks(Stamp Stamp, PrefixMap<BlockOwner> Blocks, long LastEpoch, bool IsLater)
+/// <summary>Journals a network's part of a recovery merge. Refused if the network has changed since.</summary>
+/// <param name="Basis">The state that the events were computed from.</param>
+public sealed record ApplyNetworkMerge(Stamp Stamp, NetworkState Basis, ImmutableArray<NetworkEvent> Events)
     : NetworkCommand(Stamp);
 
 /// <summary>Asked when every owner has surrendered its blocks.</summary>

@@ -27,19 +27,15 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
     public static Decision<NetworkEvent> Decide(NetworkCommand command, NetworkState state) =>
         (command, state) switch
         {
+            (ApplyNetworkMerge c, _) => ReferenceEquals(c.Basis, state)
+                ? Accept([.. c.Events])
+                : Refuse(RefusalCodes.NotReady, "the network changed during recovery."),
+
             (CreateNetwork, { Spec: not null }) => Accept(),
             (CreateNetwork c, _) => Accept(new NetworkCreated(c.Stamp, c.Network, c.Spec)),
 
-            (
-                RemoveNetwork
-                    or ReleaseBlocks
-                    or TakeBlocks
-                    or InheritBlocks
-                    or ReturnAddress
-                    or CloseOffers
-                    or AdoptBlocks,
-                { Exists: false }
-            ) => Accept(),
+            (RemoveNetwork or ReleaseBlocks or TakeBlocks or ReturnAddress or CloseOffers, { Exists: false }) =>
+                Accept(),
             (_, { Exists: false }) => Refuse(RefusalCodes.NetworkUnknown, "the network has been removed."),
 
             (ClaimBlock c, _) => Claim(c, state),
@@ -47,10 +43,6 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
                 .. c.Claims.Distinct().Select(claim => Released(claim, c.Stamp, state)).OfType<NetworkEvent>(),
             ]),
             (TakeBlocks c, _) => Accept([.. Taken(c, state)]),
-
-            (InheritBlocks c, _) => c.From == c.To ? Accept() : Accept([.. Inherited(c, state)]),
-
-            (AdoptBlocks c, _) => Accept([.. ReportedBlocks.Adopt(c, state)]),
 
             (OfferAddress c, _) => Offer(c, state),
             (LendAddress c, _) => Lend(c, state),
@@ -84,6 +76,10 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             LoanOffered e => Lent(state, new(e.Address, e.From, e.To, e.Epoch, Agreed: false)),
             AddressLent e => Lent(state, new(e.Address, e.From, e.To, e.Epoch, Agreed: true)),
             AddressReturned e => state.WithReturned(e.Address),
+            ClaimRecovered e => Recovered(state, e),
+            ClaimsMerged e => Seen(state, e.Epoch).WithGranted(e.Host, e.Epoch),
+            BlockContested e => state with { Contested = state.Contested.SetItem(e.Block, e.Contest) },
+            ContestResolved e => state with { Contested = state.Contested.Remove(e.Block) },
             NetworkRemoved => state.WithRemoved(),
             _ => state,
         };
@@ -105,11 +101,13 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
 
         if (claim.Wanted is not { } wanted)
         {
-            return state.UnheardOf(claim) is { } lost
+            return state.UnheardOf(claim) is { } lost && claim.ConflictAt(lost) is null
                 ? Accept(Claimed(claim, lost, state))
                 : ClaimAny(subnet, claim, state);
         }
 
+        if (claim.ConflictAt(Prefix.Single(wanted)) is { } conflict)
+            return new Decision<NetworkEvent>.Refused(conflict.ToRefusal());
         return state.Loans.TryGetValue(wanted, out var loan)
             ? ClaimLoan(loan, claim, state.LastEpoch + 1)
             : ClaimAround(wanted, subnet, claim, state);
@@ -185,13 +183,21 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             BlockPlan.FirstFree(
                 subnet,
                 state.Spec!.Settings,
-                b => IsTaken(b) || state.CooldownUntil(b, claim) is not null,
-                state.Blocks.EndOfRow
+                b => IsTaken(b) || state.CooldownUntil(b, claim) is not null || claim.ConflictAt(b) is not null,
+                b => claim.ConflictAt(b)?.Prefixes.First(p => p.Contains(b)) ?? state.Blocks.EndOfRow(b)
             ) is
             { } block
         )
         {
             return Accept(Claimed(claim, block, state));
+        }
+
+        if (
+            claim.Conflicts.FirstOrDefault(c => c.Prefixes.Any(p => !p.IsSingle && p.Overlaps(subnet.Prefix))) is
+            { } conflict
+        )
+        {
+            return Refuse(RefusalCodes.AddressesExhausted, conflict.ToRefusal().Text);
         }
 
         var soonest = state
@@ -233,28 +239,13 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             yield return new AddressReturned(c.Stamp, loan.Address, loan.Epoch);
     }
 
-    /// <summary>
-    /// In one write, so that nobody else can have the blocks in between. What others have borrowed of them stays with
-    /// those, and what the host had borrowed itself goes with it, unless its owner has not agreed yet.
-    /// </summary>
-    private static IEnumerable<NetworkEvent> Inherited(InheritBlocks c, NetworkState state)
-    {
-        var epoch = state.LastEpoch;
-        foreach (var (block, owner) in state.Blocks.Where(b => b.Value.Host == c.From))
-        {
-            yield return new BlockReleased(c.Stamp, block, owner.Epoch);
-            yield return new BlockClaimed(c.Stamp, block, c.To, ++epoch);
-        }
-
-        foreach (var loan in state.Loans.Values.Where(l => l.To == c.From))
-        {
-            yield return new AddressReturned(c.Stamp, loan.Address, loan.Epoch);
-            if (!loan.Agreed || loan.From == c.To)
-                continue;
-            yield return new LoanOffered(c.Stamp, loan.Address, loan.From, c.To, ++epoch);
-            yield return new AddressLent(c.Stamp, loan.Address, loan.From, c.To, epoch);
-        }
-    }
+    private static NetworkState Recovered(NetworkState state, ClaimRecovered e) =>
+        state.Spec is { } spec && BlockPlan.IsLoan(e.Block, spec)
+            ? Lent(
+                state,
+                new(e.Block.First, state.Blocks.Around(e.Block)?.Value.Host ?? default, e.Owner, e.Epoch, Agreed: true)
+            )
+            : Seen(state, e.Epoch).WithClaimed(e.Block, new(e.Owner, e.Epoch));
 
     private static Decision<NetworkEvent> Offer(OfferAddress c, NetworkState state)
     {

@@ -42,3 +42,13 @@ public sealed record AddressLent(Stamp Stamp, Ip Address, HostId From, HostId To
 public sealed record AddressReturned(Stamp Stamp, Ip Address, long Epoch) : NetworkEvent(Stamp);
 
 public sealed record NetworkRemoved(Stamp Stamp) : NetworkEvent(Stamp);
+
+/// <summary>Recovery restored or reassigned a block or a loan. The epoch may be lower than the last one.</summary>
+public sealed record ClaimRecovered(Stamp Stamp, Prefix Block, HostId Owner, long Epoch) : NetworkEvent(Stamp);
+
+/// <summary>Recovery has accounted for all of the host's claims up to this epoch.</summary>
+public sealed record ClaimsMerged(Stamp Stamp, HostId Host, long Epoch) : NetworkEvent(Stamp);
+
+public sealed record BlockContested(Stamp Stamp, Prefix Block, Contest Contest) : NetworkEvent(Stamp);
+
+public sealed record ContestResolved(Stamp Stamp, Prefix Block) : NetworkEvent(Stamp);

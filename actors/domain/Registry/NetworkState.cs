@@ -63,6 +63,16 @@ public sealed record NetworkState(
     /// </summary>
     private ImmutableDictionary<Prefix, HostId> Before { get; init; } = [];
 
+    /// <summary>
+    /// The highest epoch ever granted to each host: a version vector. A claim at or below it that is no longer listed
+    /// was ended by an event. A claim above it comes from history that this journal has lost.
+    /// </summary>
+    [JsonIgnore]
+    public SortedMap<HostId, long> Granted { get; private init; } = SortedMap<HostId, long>.Empty;
+
+    [JsonIgnore]
+    public PrefixMap<Contest> Contested { get; init; } = PrefixMap<Contest>.Empty;
+
     public bool Exists => Spec is not null && !Removed;
 
     /// <summary>Null: nobody else ever had it.</summary>
@@ -104,6 +114,7 @@ public sealed record NetworkState(
         claim.Wanted is { } wanted
         && claim.Subnet.Contains(wanted)
         && !Loans.ContainsKey(wanted)
+        && claim.ConflictAt(Prefix.Single(wanted)) is null
         && BlockAround(wanted) is { IsSingle: false } block
         && Blocks.TryGetValue(block, out var owner)
         && owner.Host != claim.Stamp.Host
@@ -112,6 +123,13 @@ public sealed record NetworkState(
 
     public IEnumerable<Claim> OwnedBy(HostId host) =>
         Owners.Where(b => b.Value.Host == host).Select(b => new Claim(b.Key, b.Value.Epoch));
+
+    /// <summary>Returns every host that may have addresses of the network.</summary>
+    public IEnumerable<HostId> Claimants() =>
+        Owners.Values.Select(o => o.Host).Union(Contested.Values.SelectMany(c => c.Claims).Select(c => c.Host));
+
+    public CatalogueEntry ToEntry() =>
+        new(Spec!, Created.At, Owners, LastEpoch) { Granted = Granted, Contested = Contested };
 
     public bool IsLentFrom(Prefix block) => !Loans.IsEmpty && Loans.Keys.Any(block.Contains);
 
@@ -124,8 +142,11 @@ public sealed record NetworkState(
         return excepted ? null : cooldown.Until(claim.Cooldown);
     }
 
+    internal NetworkState WithGranted(HostId host, long epoch) =>
+        epoch > Granted.GetValueOrDefault(host) ? this with { Granted = Granted.SetItem(host, epoch) } : this;
+
     internal NetworkState WithClaimed(Prefix block, BlockOwner owner) =>
-        this with
+        WithGranted(owner.Host, owner.Epoch) with
         {
             Blocks = Blocks.SetItem(block, owner),
             Owners = Owners.SetItem(block, owner),
@@ -148,7 +169,7 @@ public sealed record NetworkState(
         };
 
     internal NetworkState WithLent(Loan loan) =>
-        this with
+        WithGranted(loan.To, loan.Epoch) with
         {
             Loans = Loans.SetItem(loan.Address, loan),
             Owners = Owners.SetItem(loan.Prefix, Borrower(loan)),
@@ -165,6 +186,7 @@ public sealed record NetworkState(
         this with
         {
             Removed = true,
+            Contested = PrefixMap<Contest>.Empty,
             Blocks = PrefixMap<BlockOwner>.Empty,
             Loans = Loans.Clear(),
             Owners = PrefixMap<BlockOwner>.Empty,

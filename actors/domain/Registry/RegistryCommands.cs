@@ -24,12 +24,19 @@ public sealed record RegisterHost(Stamp Stamp, string Name, long Incarnation = 0
 /// <param name="Version">Of the catalogue, as far as this journal goes.</param>
 public sealed record DoubtRegistry(Stamp Stamp, string Why, long Version) : RegistryCommand(Stamp);
 
-/// <summary>What this host has seen up to that version is in the journals now.</summary>
-public sealed record AdoptHostReport(Stamp Stamp, HostId From, long Version) : RegistryCommand(Stamp);
+/// <summary>Journals the registry's part of a recovery merge. Refused if the registry has changed since.</summary>
+/// <param name="Basis">The state that the events were computed from.</param>
+public sealed record ApplyRegistryMerge(Stamp Stamp, RegistryState Basis, ImmutableArray<RegistryEvent> Events)
+    : RegistryCommand(Stamp);
 
-/// <summary>Every host has been heard.</summary>
-/// <param name="Version">Of the catalogue now.</param>
-public sealed record TrustRegistry(Stamp Stamp, long Version) : RegistryCommand(Stamp);
+/// <summary>
+/// Restores a removed network under a new ID, with the old ID as an alias. The registry then collects reports, because
+/// only the hosts know which of its addresses are still in use.
+/// </summary>
+/// <param name="Spec">The calling host's copy of the definition, or null if it has none.</param>
+/// <param name="Version">The current catalogue version.</param>
+public sealed record RecoverNetwork(Stamp Stamp, NetworkId Removed, NetworkId Network, NetworkSpec? Spec, long Version)
+    : RegistryCommand(Stamp);
 
 /// <summary>The registry starts, on a host that remembers this cluster.</summary>
 /// <param name="New">The id of a new cluster, if there is none yet.</param>

@@ -26,10 +26,10 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
 
             DoubtRegistry when state.IsDoubted => Accept(),
             DoubtRegistry c => Accept(new RegistryDoubted(c.Stamp, c.Why, c.Version)),
-            AdoptHostReport c when !(c.Version > state.Adopted) => Accept(),
-            AdoptHostReport c => Accept(new TestimonyAdopted(c.Stamp, c.From, c.Version)),
-            TrustRegistry when !state.IsDoubted => Accept(),
-            TrustRegistry c => Accept(new RegistryTrusted(c.Stamp, Math.Max(0, state.Adopted!.Value + 1 - c.Version))),
+            ApplyRegistryMerge c when ReferenceEquals(c.Basis, state) => Accept([.. c.Events]),
+            ApplyRegistryMerge => Refuse(RefusalCodes.NotReady, "the registry changed during recovery."),
+            RecoverNetwork c when state.Networks.ContainsKey(state.Tombstones.Resolve(c.Removed)) => Accept(),
+            RecoverNetwork c => Recover(c, state),
 
             FoundCluster c when state.IsOf(c.Remembered, c.Term) => Accept(),
             FoundCluster c => Accept(
@@ -45,6 +45,10 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             AllowAccess => Accept(),
 
             ReserveNetwork c when state.Networks.ContainsKey(c.Network) => Accept(),
+            ReserveNetwork c when state.RemovedNetworks.ContainsKey(c.Network) => Refuse(
+                RefusalCodes.NetworkUnknown,
+                $"network {c.Network} has been removed. Create it with a new ID."
+            ),
             ReserveNetwork c => Reserve(c, state),
 
             FreeNetworkName c when state.Networks.ContainsKey(c.Network) => Accept(
@@ -60,7 +64,13 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
         {
             HostRegistered e => state with
             {
-                Hosts = state.Hosts.SetItem(e.Id, new(e.Name, e.Incarnation)),
+                Hosts = state.Hosts.SetItem(
+                    e.Id,
+                    new(e.Name, e.Incarnation)
+                    {
+                        Machine = e.Machine.Length > 0 ? e.Machine : state.Machines.GetValueOrDefault(e.Id, ""),
+                    }
+                ),
                 Machines = e.Machine.Length > 0 ? state.Machines.SetItem(e.Id, e.Machine) : state.Machines,
                 Forgotten = state.Forgotten.Remove(e.Id),
             },
@@ -68,18 +78,58 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             TestimonyAdopted e => state with { Adopted = Math.Max(state.Adopted ?? 0, e.Version) },
             RegistryTrusted e => state with { Adopted = null, RetiredEvents = state.RetiredEvents + e.Lost },
             ClusterFounded e => state with { Cluster = e.Id, Term = e.Term },
-            HostForgotten e => state with
+            HostForgotten e => state.With(
+                new RemovedHost(e.Id, state.Tombstones.HostRemovals.GetValueOrDefault(e.Id) + 1)
+            ) with
             {
                 Hosts = state.Hosts.Remove(e.Id),
                 Machines = state.Machines.Remove(e.Id),
                 Forgotten = state.Forgotten.Add(e.Id),
             },
             AccessRevoked e => state with { Revoked = state.Revoked.SetItem(e.Holder, e.Stamp) },
-            AccessAllowed e => state with { Revoked = state.Revoked.Remove(e.Holder) },
+            AccessAllowed e when state.Revoked.TryGetValue(e.Holder, out var since) => state.With(
+                new LiftedRevocation(e.Holder, since.At)
+            ) with
+            {
+                Revoked = state.Revoked.Remove(e.Holder),
+            },
             NetworkNameReserved e => state.With(e.Network, e.Spec),
-            NetworkNameFreed e => state.Without(e.Network) with { RetiredEvents = state.RetiredEvents + e.Events },
+            NetworkNameFreed e => Freed(state, e),
+            TombstoneRecorded e => state.With(e.Tombstone),
+            VersionsSkipped e => state with { RetiredEvents = state.RetiredEvents + e.Count },
+            ConflictsChanged e => state with { Conflicts = e.Conflicts },
             _ => state,
         };
+
+    /// <summary>A network without events was never created, so freeing its name is not a removal.</summary>
+    private static RegistryState Freed(RegistryState state, NetworkNameFreed e)
+    {
+        if (e.Events > 0 && state.Networks.TryGetValue(e.Network, out var spec))
+            state = state.With(new RemovedNetwork(e.Network, spec.Name, e.Stamp.At));
+        return state.Without(e.Network) with { RetiredEvents = state.RetiredEvents + e.Events };
+    }
+
+    private static Decision<RegistryEvent> Recover(RecoverNetwork c, RegistryState state)
+    {
+        var removed = state.Tombstones.Resolve(c.Removed);
+        if (!state.RemovedNetworks.TryGetValue(removed, out var recorded) || (recorded ?? c.Spec) is not { } spec)
+        {
+            return Refuse(
+                RefusalCodes.NetworkUnknown,
+                $"the registry's journal has no definition of a removed network {c.Removed.Short}. "
+                    + "Run the command on a host that still has endpoints in it, or create the network again."
+            );
+        }
+
+        var reserved = Reserve(new(c.Stamp, c.Network, spec, []), state);
+        return reserved is Decision<RegistryEvent>.Accepted accepted
+            ? Accept([
+                new RegistryDoubted(c.Stamp, $"network {spec.Name} is being recovered", c.Version),
+                new TombstoneRecorded(c.Stamp, new ReplacedNetwork(removed, c.Network)),
+                .. accepted.Events,
+            ])
+            : reserved;
+    }
 
     private static HostRegistered Registered(RegisterHost c, RegistryState state)
     {
@@ -101,12 +151,27 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
 
         if (OverlappingSubnet(spec, state) is { } overlap)
             return Refuse(RefusalCodes.SubnetTaken, overlap);
+        if (
+            state.Conflicts.FirstOrDefault(c =>
+                c.Kind == ConflictKind.Network && spec.Subnets.Any(s => c.Prefixes.Any(s.Prefix.Overlaps))
+            ) is
+            { } conflict
+        )
+        {
+            return Refuse(RefusalCodes.SubnetTaken, conflict.ToRefusal().Text);
+        }
+
         if (state.AgainstParentOf(command.Network, spec) is { } other)
             return Refuse(RefusalCodes.ParentInUse, ParentUses.Conflict(spec, spec.Parents.Name, other));
         if (!spec.WantsDefaultSubnet)
             return Accept(new NetworkNameReserved(command.Stamp, command.Network, spec));
 
-        ImmutableArray<Prefix> taken = [.. spec.Subnets.Select(s => s.Prefix), .. command.Avoid];
+        ImmutableArray<Prefix> taken =
+        [
+            .. spec.Subnets.Select(s => s.Prefix),
+            .. command.Avoid,
+            .. state.Conflicts.SelectMany(c => c.Prefixes),
+        ];
         return command.Pools.FirstFree(IpFamily.V4, taken, pool => state.SubnetAt(pool) is not null) is { } pool
             ? Accept(new NetworkNameReserved(command.Stamp, command.Network, spec.WithDefaultSubnet(pool)))
             : Refuse(RefusalCodes.PoolsExhausted, command.Pools.Exhausted(IpFamily.V4));

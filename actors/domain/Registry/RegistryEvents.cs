@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
@@ -47,7 +48,7 @@ public sealed record AccessAllowed(Stamp Stamp, string Holder) : RegistryEvent(S
 /// <param name="Version">Of the catalogue, as far as this journal goes.</param>
 public sealed record RegistryDoubted(Stamp Stamp, string Why, long Version) : RegistryEvent(Stamp);
 
-/// <summary>All that this host has seen of the catalogue, and that the registry lacked, is journaled.</summary>
+/// <summary>A host report was adopted. Only version 0.9 and older write this event.</summary>
 /// <param name="Version">Of the catalogue that the host had seen.</param>
 public sealed record TestimonyAdopted(Stamp Stamp, HostId From, long Version) : RegistryEvent(Stamp);
 
@@ -64,3 +65,17 @@ public sealed record NetworkNameReserved(Stamp Stamp, NetworkId Network, Network
 /// How many events the network's own journal ended with, so that the catalogue's version never goes back.
 /// </param>
 public sealed record NetworkNameFreed(Stamp Stamp, NetworkId Network, long Events) : RegistryEvent(Stamp);
+
+/// <summary>Records a removal that recovery found in a report, or that no other event describes.</summary>
+public sealed record TombstoneRecorded(Stamp Stamp, Tombstone Tombstone) : RegistryEvent(Stamp);
+
+/// <summary>Raises the catalogue version by this count, so that it never decreases for any host.</summary>
+public sealed record VersionsSkipped(Stamp Stamp, long Count) : RegistryEvent(Stamp);
+
+/// <param name="Conflicts">All conflicts that are open from now on.</param>
+public sealed record ConflictsChanged(Stamp Stamp, ImmutableArray<Conflict> Conflicts) : RegistryEvent(Stamp)
+{
+    public bool Equals(ConflictsChanged? other) => base.Equals(other) && Conflicts.SequenceEqual(other.Conflicts);
+
+    public override int GetHashCode() => Stamp.GetHashCode();
+}

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
@@ -14,6 +15,9 @@ namespace IpvlanActors.Domain.Registry;
 /// </param>
 public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long RetiredEvents, long? Adopted = null)
 {
+    /// <summary>Bounds the catalogue's size. An older removal is published again if a host needs it.</summary>
+    public const int MaxPublishedRemovals = 4_096;
+
     public SortedMap<NetworkId, NetworkSpec> Networks { get; private init; } = SortedMap<NetworkId, NetworkSpec>.Empty;
 
     /// <summary>Hosts that were given up, and have not registered since: their blocks are taken from them.</summary>
@@ -42,6 +46,27 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
 
     /// <summary>Counts the hosts that took the registry over, from 1.</summary>
     public long Term { get; init; }
+
+    [JsonIgnore]
+    public Tombstones Tombstones { get; private init; } = Tombstones.Empty;
+
+    /// <summary>Every network ever removed, with its definition if the removal is recent and was made here.</summary>
+    [JsonIgnore]
+    public ImmutableDictionary<NetworkId, NetworkSpec?> RemovedNetworks { get; private init; } = [];
+
+    public ImmutableArray<Conflict> Conflicts { get; init; } = [];
+
+    private ImmutableQueue<RemovedNetwork> RemovalOrder { get; init; } = [];
+
+    public Catalogue ToCatalogue(long version, SortedMap<NetworkId, CatalogueEntry> networks) =>
+        new(version, Hosts, networks)
+        {
+            Cluster = Cluster,
+            RecordsRemovals = true,
+            Revoked = Revoked,
+            Tombstones = Tombstones,
+            Conflicts = Conflicts,
+        };
 
     /// <summary>Whether what a host remembers is no later than this.</summary>
     public bool IsOf(Guid cluster, long term) =>
@@ -88,12 +113,36 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     public NetworkSpec? AgainstParentOf(NetworkId network, NetworkSpec spec) =>
         IsOnHostLink(spec) ? Parents.Against(spec.Parents.Name, network, spec) : null;
 
+    internal RegistryState With(Tombstone tombstone)
+    {
+        var next = this with { Tombstones = Tombstones.With(tombstone) };
+        if (tombstone is not RemovedNetwork removed || Tombstones.Networks.ContainsKey(removed.Network))
+            return next;
+        next = next with
+        {
+            RemovedNetworks = RemovedNetworks.SetItem(removed.Network, Networks.GetValueOrDefault(removed.Network)),
+            RemovalOrder = RemovalOrder.Enqueue(removed),
+        };
+        if (next.Tombstones.Networks.Count <= MaxPublishedRemovals)
+            return next;
+        return next with
+        {
+            RemovalOrder = next.RemovalOrder.Dequeue(out var oldest),
+            Tombstones = next.Tombstones.Without(oldest),
+            RemovedNetworks = next.RemovedNetworks.SetItem(oldest.Network, null),
+        };
+    }
+
     internal RegistryState With(NetworkId network, NetworkSpec spec)
     {
         var others = Without(network);
         return others with
         {
             Networks = others.Networks.SetItem(network, spec),
+            RemovedNetworks = RemovedNetworks.Remove(network),
+            Tombstones = Tombstones.Networks.TryGetValue(network, out var removed)
+                ? Tombstones.Without(removed)
+                : Tombstones,
             Names = others.Names.SetItem(spec.Name, network),
             Subnets = others.Subnets.SetItems(spec.Subnets.Select(s => KeyValuePair.Create(s.Prefix, network))),
             Parents = IsOnHostLink(spec) ? others.Parents.With(spec.Parents.Name, network, spec) : others.Parents,

@@ -44,7 +44,7 @@ public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKern
     /// <summary>What may have changed the judgement of routes; none: of any.</summary>
     public IReadOnlyCollection<RouteDoubt>? DoubtsSince(RouteBasis old)
     {
-        if (!old.IsKnown || !SameLinks(old.Kernel))
+        if (!old.IsKnown || !SameLinks(old.Kernel) || old.Catalogue.Tombstones.Aliases != Catalogue.Tombstones.Aliases)
             return null;
         var doubts = new List<RouteDoubt>();
         foreach (var id in Catalogue.Networks.ChangedSince(old.Catalogue.Networks))

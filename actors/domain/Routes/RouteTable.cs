@@ -108,6 +108,7 @@ public sealed class RouteTable(RouteBasis basis)
         }
 
         var step = new Step(Verdicts);
+        var affected = changed.Select(k => k with { Network = Basis.Catalogue.KeyOf(k.Network) }).ToHashSet();
         foreach (var key in changed)
             _judged.Remove((host, key));
         foreach (
@@ -116,7 +117,7 @@ public sealed class RouteTable(RouteBasis basis)
                 : HashMap<Prefix, RouteVerdict>.Empty
         )
         {
-            if (changed.Contains(new(before.Network, block.Family)))
+            if (affected.Contains(new(before.Network, block.Family)))
                 Put(host, before.Network, block, step);
         }
 
@@ -209,12 +210,28 @@ public sealed class RouteTable(RouteBasis basis)
 
     private RouteVerdict Judge(HostId owner, NetworkId network, Prefix block)
     {
-        var key = new HopKey(network, block.Family);
-        if (!_hops.TryGetValue(owner, out var hops) || !hops.TryGetValue(key, out var ad))
+        if (HopOf(owner, new(network, block.Family)) is not { } advertised)
             return new(network, null, RouteRejection.Untold);
-        if (!_judged.TryGetValue((owner, key), out var judged))
-            judged = _judged[(owner, key)] = RouteVerifier.Judge(ad, Basis, _beyond);
+        var ad = advertised with { Network = network };
+        if (!_judged.TryGetValue((owner, advertised.Key), out var judged))
+            judged = _judged[(owner, advertised.Key)] = RouteVerifier.Judge(ad, Basis, _beyond);
         return RouteVerifier.Judge(block, ad, judged, Basis);
+    }
+
+    /// <summary>Finds a peer's next hop. A peer advertises a unified network under the ID that it uses.</summary>
+    private HopAd? HopOf(HostId owner, HopKey key)
+    {
+        if (!_hops.TryGetValue(owner, out var hops))
+            return null;
+        if (hops.TryGetValue(key, out var ad))
+            return ad;
+        foreach (var id in Basis.Catalogue.IdsOf(key.Network))
+        {
+            if (hops.TryGetValue(key with { Network = id }, out ad))
+                return ad;
+        }
+
+        return null;
     }
 
     private void Keep(ObservedKernel kernel)

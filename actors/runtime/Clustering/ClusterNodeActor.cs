@@ -1,11 +1,9 @@
-using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
 using Akka.Remote;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Hosts;
 
 namespace IpvlanActors.Runtime.Clustering;
 
@@ -23,7 +21,8 @@ internal sealed class ClusterNodeActor(
     NodeContext node,
     IActorRef supervisor,
     ClusterListeners host,
-    IActorRef registry
+    IActorRef registry,
+    CatalogueGate gate
 ) : UntypedActor, IWithTimers
 {
     public const string Name = "node";
@@ -52,7 +51,12 @@ internal sealed class ClusterNodeActor(
     private readonly RegistryQuestions _registry = new(registry);
     private readonly HostQuestions _host = new(node, host.Networks);
     private readonly List<ToRegistry> _waiting = [];
-    private ImmutableArray<HostReportPart> _report = [];
+    private readonly OwnReport _report = new(node);
+
+    /// <summary>The registration that is waiting for a reply, or null.</summary>
+    private RegisterHostRequest? _registration;
+
+    private bool _registerAgain;
     private long _registering;
     private bool _leaving;
     private bool _admitted;
@@ -112,16 +116,22 @@ internal sealed class ClusterNodeActor(
                     DownWithoutRegistry(forget.Host);
                 _registry.Ask(request.Request, Patience).PipeTo(request.Asker);
                 break;
-            case Register when _leaving:
+            case Register when _leaving || !_admitted:
+                break;
+            case Register when _registration is not null:
+                _registerAgain = true;
                 break;
             case Register:
                 _registering = node.Clock.GetTimestamp();
-                _registry.Ask(Registration(), RegisterPatience).PipeTo(Self);
+                _registration = _report.Registration(gate.NeedsMerge());
+                _registry.Ask(_registration, RegisterPatience).PipeTo(Self);
                 break;
             case HostKnown known:
                 WaitNoMore();
                 Compare(known.At);
                 host.Host.Tell(known);
+                if (_registration is not null)
+                    gate.OnRegistered(_registration, known);
                 RegisterIn(known.Later > 0 || node.View.Current.Host.MustConfirm ? RegisterEvery : RegisterAgainEvery);
                 break;
             case RegistryRefused refused:
@@ -133,7 +143,7 @@ internal sealed class ClusterNodeActor(
                 _host.Ask(surrender).PipeTo(Sender);
                 break;
             case HostReportRequest request:
-                Sender.Tell(ReportOwn(request.Part));
+                Report(request);
                 break;
             case LendRequest lend:
                 _host.Ask(lend).PipeTo(Sender);
@@ -177,34 +187,14 @@ internal sealed class ClusterNodeActor(
         }
     }
 
-    /// <summary>All parts are of one moment: that of the first.</summary>
-    private HostReportPart ReportOwn(int part)
+    /// <summary>Waits for the first scan of the kernel, without which running containers could be missing.</summary>
+    private void Report(HostReportRequest request)
     {
-        if (part == 0 || part >= _report.Length)
-        {
-            (part, _report) = (
-                0,
-                HostReportParts.Split(node.Host, HostReport.Of(node.View.Current, node.ReadModels.Catalogue.Current))
-            );
-        }
-
-        return _report[part];
-    }
-
-    private RegisterHostRequest Registration()
-    {
-        var self = node.View.Current.Host;
-        return new(
-            node.Now(),
-            node.HostName,
-            self.Incarnation,
-            node.ReadModels.Catalogue.Current.Version,
-            self.MustConfirm,
-            node.InstanceId
-        )
-        {
-            Machine = node.Machine,
-        };
+        var scanned = node.ReadModels.Kernel.NextChange;
+        if (node.ReadModels.Kernel.Current.IsSurveyed)
+            Sender.Tell(_report.Part(request));
+        else
+            scanned.PipeTo(Self, Sender, success: () => request);
     }
 
     /// <summary>
@@ -224,14 +214,18 @@ internal sealed class ClusterNodeActor(
     }
 
     /// <summary>One at a time: the next when this one is answered.</summary>
-    private void RegisterIn(TimeSpan delay) => Timers.StartSingleTimer("register", Register.Instance, delay);
+    private void RegisterIn(TimeSpan delay)
+    {
+        Timers.StartSingleTimer("register", Register.Instance, _registerAgain ? TimeSpan.Zero : delay);
+        (_registration, _registerAgain) = (null, false);
+    }
 
     private sealed class Nobody : INoSerializationVerificationNeeded
     {
         public static readonly Nobody Instance = new();
     }
 
-    private sealed class Register : INoSerializationVerificationNeeded
+    internal sealed class Register : INoSerializationVerificationNeeded
     {
         public static readonly Register Instance = new();
     }

@@ -39,7 +39,19 @@ public sealed record RegisterHostRequest(
 {
     /// <inheritdoc cref="HostRegistered.Machine"/>
     public string Machine { get; init; } = "";
+
+    /// <summary>The cluster that <see cref="Seen"/> belongs to, or default if it is unknown.</summary>
+    public Guid Cluster { get; init; }
+
+    /// <summary>The host knows something that the catalogue lacks. The registry merges its report first.</summary>
+    public bool NeedsMerge { get; init; }
 }
+
+/// <summary>
+/// Restores a removed network: see <see cref="RecoverNetwork"/>. Answered by <see cref="NetworkGranted"/>.
+/// </summary>
+public sealed record RecoverNetworkRequest(Stamp Stamp, NetworkId Removed, NetworkId Network, NetworkSpec? Spec)
+    : IRegistryRequest;
 
 /// <summary>Answered by <see cref="NetworkGranted"/>.</summary>
 public sealed record CreateNetworkRequest(
@@ -162,12 +174,16 @@ public sealed record LendRequest(NetworkId Network, Ip Address, HostId To, long 
 public sealed record AddressLoan(NetworkId Network, Ip Address, long Epoch, Refusal? Refusal) : IClusterMessage;
 
 /// <summary>
-/// The registry was restored from a copy and asks a host for all that it knows: what it has seen, and what it holds.
+/// Requests a host's report for recovery: the catalogue that it has, and what it holds itself.
 /// Part by part, since a large message would hold up heartbeats on the same connection. Answered by
 /// <see cref="HostReportPart"/>.
 /// </summary>
 /// <param name="Part">Counted from 0.</param>
-public sealed record HostReportRequest(int Part) : IClusterMessage;
+public sealed record HostReportRequest(int Part) : IClusterMessage
+{
+    /// <summary>False if the caller runs version 0.9 or older, which reads only a catalogue.</summary>
+    public bool IsDetailed { get; init; }
+}
 
 /// <param name="Part">
 /// Of what leads from nothing to the catalogue as the host saw it last, with what it holds itself by its own journal.

@@ -6,6 +6,7 @@ using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
+using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clients;
 
 namespace IpvlanActors.Runtime.Clustering;
@@ -45,11 +46,17 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
             Props.Create<RegistryProxyActor>(node.Clock, ClusterNodeActor.Patience),
             "registry-proxy"
         );
-        var feeds = system.ActorOf(Props.Create<FeedsActor>(node.Host, host), FeedsActor.Name);
+        var gate = new CatalogueGate(node, host);
         var clusterNode = system.ActorOf(
-            Props.Create<ClusterNodeActor>(node, supervisor, host, proxy),
+            Props.Create<ClusterNodeActor>(node, supervisor, host, proxy, gate),
             ClusterNodeActor.Name
         );
+        Action<Catalogue> onCatalogue = catalogue =>
+        {
+            if (gate.Offer(catalogue))
+                clusterNode.Tell(ClusterNodeActor.Register.Instance);
+        };
+        var feeds = system.ActorOf(Props.Create<FeedsActor>(node.Host, host, onCatalogue), FeedsActor.Name);
         if (Cluster.Get(system).SelfRoles.Contains(MemberRoles.Registry))
             StartRegistry(system, node, feeds);
         if (host.Commands is { } commands)

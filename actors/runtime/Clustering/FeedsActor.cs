@@ -21,7 +21,11 @@ internal sealed record PublishCatalogue(Catalogue Catalogue) : INoSerializationV
 /// notices and asks for it.
 /// </summary>
 /// <param name="host">In the host system: where what others send goes.</param>
-internal sealed class FeedsActor(HostId self, ClusterListeners host) : UntypedActor, IWithTimers, IWithStash
+/// <param name="onCatalogue">Receives each new catalogue.</param>
+internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Catalogue> onCatalogue)
+    : UntypedActor,
+        IWithTimers,
+        IWithStash
 {
     public const string Name = "feeds";
 
@@ -195,9 +199,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host) : UntypedAc
     private void TellHost(Catalogue catalogue)
     {
         _catalogue = catalogue;
-        var update = new CatalogueUpdate(catalogue);
-        host.Networks.Tell(update);
-        host.Routes.Tell(update);
+        onCatalogue(catalogue);
         FollowHosts(catalogue.Hosts);
     }
 

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Networks;
 
@@ -11,9 +12,15 @@ internal sealed class HostQuestions(NodeContext node, IActorRef networks)
 
     public async Task<BlocksSurrendered> Ask(SurrenderRequest surrender)
     {
+        if (WhyNotSurrendered(surrender.Network) is { } refusal)
+            return new(surrender.Network, node.Host, refusal);
+
         try
         {
-            var answer = await networks.Ask<object>(new Surrender(surrender.Network), ClusterNodeActor.Patience);
+            var answer = await networks.Ask<object>(
+                new Surrender(LocalId(surrender.Network)),
+                ClusterNodeActor.Patience
+            );
             return new(surrender.Network, node.Host, answer as Refusal)
             {
                 Claims = answer is BlocksGivenUp given ? given.Claims : [],
@@ -30,7 +37,7 @@ internal sealed class HostQuestions(NodeContext node, IActorRef networks)
         try
         {
             var answer = await networks.Ask<object>(
-                new Lend(lend.Network, lend.Address, lend.To, lend.Epoch),
+                new Lend(LocalId(lend.Network), lend.Address, lend.To, lend.Epoch),
                 ClusterNodeActor.Patience
             );
             return new(lend.Network, lend.Address, lend.Epoch, answer as Refusal);
@@ -39,5 +46,27 @@ internal sealed class HostQuestions(NodeContext node, IActorRef networks)
         {
             return new(lend.Network, lend.Address, lend.Epoch, Late);
         }
+    }
+
+    private NetworkId LocalId(NetworkId network) => node.ReadModels.Catalogue.Current.KeyOf(network);
+
+    /// <summary>The journal alone does not prove that a network is unused while this host is recovering.</summary>
+    private Refusal? WhyNotSurrendered(NetworkId network)
+    {
+        var (catalogue, kernel) = (node.ReadModels.Catalogue.Current, node.ReadModels.Kernel.Current);
+        var isMerging =
+            catalogue.Cluster != default
+            && node.View.Current.Host.Cluster is { } cluster
+            && cluster.Id != default
+            && cluster.Id != catalogue.Cluster;
+        if (isMerging || !kernel.IsSurveyed)
+            return new(RefusalCodes.NotReady, $"host {node.HostName} is still joining the cluster. Retry shortly.");
+        return catalogue.IdsOf(network).Any(kernel.Strays.ByNetwork.Contains)
+            ? new(
+                RefusalCodes.NetworkInUse,
+                $"host {node.HostName} has running containers in the network that are not endpoints yet. "
+                    + "Run 'ipvlanctl status' there."
+            )
+            : null;
     }
 }

@@ -14,21 +14,17 @@ internal sealed class HostRegistration(
     IRegistry registry,
     NodeContext node,
     IHostDirectory hosts,
-    HostReports reports,
-    RegistryDoubt doubt,
-    HostRemoval removal
+    RegistryRecovery recovery
 )
 {
     private readonly Dictionary<HostId, (Guid InstanceId, long Incarnation)> _instances = [];
-
-    /// <summary>Whether the host has registered since the registry started.</summary>
-    public bool Has(HostId host) => _instances.ContainsKey(host);
 
     public void Register(RegisterHostRequest request, IActorRef asker)
     {
         var host = request.Stamp.Host;
         if (hosts.CertificateOf(asker.Path.Address) is { } certificate && !certificate.IsOfHost(request.Name))
         {
+            recovery.Rejected.Add(host);
             asker.Tell(new RegistryRefused(Misnamed(request, asker.Path.Address, certificate)));
             return;
         }
@@ -46,11 +42,16 @@ internal sealed class HostRegistration(
             || (recorded == request.Incarnation && _instances.GetValueOrDefault(host) != instance);
         if (!isBehind)
             _instances[host] = instance;
+        var (later, isKnown) = (isBehind ? recorded : 0, registry.Decided.Hosts.ContainsKey(host));
+        if (isKnown && !recovery.IsAwaiting(host)) // otherwise only its report shows which cluster its version is from
+            recovery.CheckVersion(request);
+        var hasHistory =
+            (!isKnown && request.Seen > 0)
+            || (request.Cluster != default && request.Cluster != registry.Decided.Cluster);
         registry.Decide(
             new RegisterHost(request.Stamp, request.Name, request.Incarnation) { Machine = request.Machine },
-            Written.Then(asker, () => Registered(request, isBehind ? recorded : 0, asker))
+            Written.Then(asker, () => Registered(host, later, request.NeedsMerge || hasHistory, asker))
         );
-        doubt.DoubtIfBehind(request.Name, request.Seen); // after it: the registry must wait for this host, too
     }
 
     /// <summary>
@@ -75,34 +76,37 @@ internal sealed class HostRegistration(
     /// <param name="later">
     /// The start of the host that is on record although its journal has not come so far; or 0.
     /// </param>
-    private void Registered(RegisterHostRequest request, long later, IActorRef asker)
+    private void Registered(HostId host, long later, bool needsMerge, IActorRef asker)
     {
-        var host = request.Stamp.Host;
-        if (registry.Decided.IsDoubted)
-        {
-            reports.AskFor(host);
-            asker.Tell(doubt.Refuse());
-            return;
-        }
-
-        if (later == 0)
-            hosts.DownLost(host, asker.Path.Address);
-        registry.Publish();
-        var lost = registry.State.EarlierIdentities(host).Where(h => hosts.Find(h) is null).ToList();
-        if (later == 0 && lost is [var earlier, ..])
-            removal.Inherit(request.Stamp, earlier, host, _ => Answer(host, later, asker));
+        var isHeir = later == 0 && registry.State.EarlierIdentities(host).Any(h => hosts.Find(h) is null);
+        if (!registry.Decided.IsDoubted && (needsMerge || isHeir || recovery.IsAwaiting(host)))
+            recovery.MergeReportOf(host, () => Answer(host, later, asker));
         else
             Answer(host, later, asker);
     }
 
-    private void Answer(HostId host, long later, IActorRef asker) =>
-        asker.Tell(
-            new HostKnown(host, registry.Version, later, node.Clock.GetUtcNow())
-            {
-                Cluster = registry.State.Cluster,
-                Term = registry.State.Term,
-            }
-        );
+    private void Answer(HostId host, long later, IActorRef asker)
+    {
+        if (registry.Decided.IsDoubted)
+        {
+            asker.Tell(recovery.Refuse());
+        }
+        else
+        {
+            if (later == 0)
+                hosts.DownLost(host, asker.Path.Address);
+            registry.Publish();
+            asker.Tell(
+                new HostKnown(host, registry.Version, later, node.Clock.GetUtcNow())
+                {
+                    Cluster = registry.State.Cluster,
+                    Term = registry.State.Term,
+                }
+            );
+        }
+
+        recovery.Poll(host);
+    }
 
     private static Refusal Misnamed(RegisterHostRequest request, Address at, PeerCertificate certificate) =>
         new(
@@ -117,7 +121,7 @@ internal sealed class HostRegistration(
             RefusalCodes.Fenced,
             $"no new address is given out on {request.Name}: its data directory is a copy of that of the host at "
                 + $"{other.HostPort()}, whose id {request.Stamp.Host} it bears. "
-                + "Stop one of the two; a copy that is to be a host of its own must start with an empty data "
-                + "directory. If the other one is dead, ipvlanctl cluster forget it."
+                + "Stop one of the two. To run the copy as a separate host, give it a new directory with '--data'. "
+                + "If the other host is gone, run 'ipvlanctl cluster forget HOST'."
         );
 }

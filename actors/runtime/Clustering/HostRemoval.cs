@@ -11,7 +11,7 @@ namespace IpvlanActors.Runtime.Clustering;
 /// takes what the host has; cut short between the two, the registry goes on with it when it is back. Lives inside <see
 /// cref="RegistryActor"/>.
 /// </summary>
-internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDirectory hosts)
+internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDirectory hosts, RegistryRecovery recovery)
 {
     private static readonly TimeSpan NetworkTimeout = TimeSpan.FromSeconds(20);
 
@@ -59,39 +59,8 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
                 if (stamp.Host != host)
                     hosts.DownLost(host);
                 registry.Publish();
-                TakeAll(stamp, host).PipeTo(asker, registry.Self);
+                recovery.Reevaluate(() => TakeAll(stamp, host).PipeTo(asker, registry.Self));
             }));
-
-    /// <summary>
-    /// A host whose data directory was lost is back as another. The networks give it the old one's blocks first, and
-    /// then the old one is forgotten: cut short between the two, it goes on when the heir registers again, and nobody
-    /// else has had any of the blocks.
-    /// </summary>
-    public void Inherit(Stamp stamp, HostId from, HostId to, Action<RegistryRefused?> then)
-    {
-        registry.Log.Warning(
-            "host {Heir} is {Lost} after the loss of its data directory: it gets what that had",
-            to,
-            from
-        );
-        hosts.DownLost(from);
-        registry.Then(AskAll(registry.Networks.OwnedBy(from), new GiveTo(stamp, from, to)), isDone =>
-        {
-            if (isDone)
-            {
-                ForgetInherited(new(stamp, from), then);
-            }
-            else
-            {
-                then(
-                    Refuse(
-                        RefusalCodes.NotReady,
-                        $"not every network has given what host {from} had to host {to} yet: ask again."
-                    )
-                );
-            }
-        });
-    }
 
     /// <summary>What was cut short goes on.</summary>
     public void Finish()
@@ -108,18 +77,17 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
     /// </summary>
     private void ForgetLost(Stamp stamp, HostId host, IActorRef asker)
     {
-        if (registry.Decided.Heirs(host).Where(h => hosts.Find(h) is not null).ToList() is [var heir])
-            Inherit(stamp, host, heir, refusal => asker.Tell((IClusterMessage?)refusal ?? new HostGone(host)));
-        else
-            GiveUp(stamp, host, asker);
-    }
-
-    private void ForgetInherited(ForgetHost forget, Action<RegistryRefused?> then) => registry.Decide(forget, refusal =>
+        if (registry.Decided.Heirs(host).Where(h => hosts.Find(h) is not null).ToList() is not [var heir])
         {
-            if (refusal is null)
-                registry.Publish();
-            then(refusal is null ? null : new RegistryRefused(refusal));
-        });
+            GiveUp(stamp, host, asker);
+            return;
+        }
+
+        recovery.DeclareLost(host);
+        recovery.MergeReportOf(heir, () =>
+            asker.Tell(registry.State.Hosts.ContainsKey(host) ? recovery.Refuse() : new HostGone(host))
+        );
+    }
 
     private async Task<IClusterMessage> TakeAll(Stamp stamp, HostId host) =>
         await AskAll(registry.Networks.Ids, new TakeFrom(stamp, host))

@@ -1,27 +1,68 @@
+using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Runtime.Serialization;
+using Google.Protobuf;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering.Mapping;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>A host's report, cut for the wire as feeds are, and put together again.</summary>
+/// <summary>Splits a host report into messages in the format of feeds, and reassembles it.</summary>
 internal static class HostReportParts
 {
-    public static ImmutableArray<HostReportPart> Split(HostId host, Catalogue told)
+    public const int MaxItems = 1_000_000;
+
+    private const byte Holdings = (byte)'o';
+    private const int ChunkBytes = 16 * 1024;
+
+    public static ImmutableArray<HostReportPart> Split(HostReport report) =>
+        Split(
+            report.Host,
+            report.Catalogue,
+            report.ToProto().ToByteArray().Chunk(ChunkBytes).DefaultIfEmpty([]).Select(Item)
+        );
+
+    /// <summary>Splits a report in the format of version 0.9 and older.</summary>
+    public static ImmutableArray<HostReportPart> Split(HostId host, Catalogue catalogue) => Split(host, catalogue, []);
+
+    /// <exception cref="SerializationException">The report is not readable by this version.</exception>
+    public static HostReport Whole(HostId host, FeedDelta delta)
     {
-        var items = CatalogueItems.Changes(Catalogue.Empty, told);
-        var digest = new FeedDigest(new(0, told.Version), items.Length, FeedContent.Empty.With(items).Hash);
+        var catalogue = CatalogueItems.Apply(Catalogue.Empty, delta.To, delta.Changes);
+        var chunks = delta
+            .Changes.Where(c => c.Key.Span is [Holdings, _, _, _, _])
+            .OrderBy(c => BinaryPrimitives.ReadInt32BigEndian(c.Key.Span[1..]))
+            .ToList();
+        return chunks.Count == 0
+            ? HostReport.FromLegacy(host, catalogue)
+            : CatalogueItems
+                .Parse(Wire.Holdings.Parser, Octets.Of([.. chunks.SelectMany(c => c.Value?.Span.ToArray() ?? [])]))
+                .ToDomain(host, catalogue);
+    }
+
+    private static FeedChange Item(byte[] chunk, int index)
+    {
+        Span<byte> key = [Holdings, 0, 0, 0, 0];
+        BinaryPrimitives.WriteInt32BigEndian(key[1..], index);
+        return new(Octets.Of(key), Octets.Of(chunk));
+    }
+
+    private static ImmutableArray<HostReportPart> Split(
+        HostId host,
+        Catalogue catalogue,
+        IEnumerable<FeedChange> holdings
+    )
+    {
+        var items = CatalogueItems.Changes(Catalogue.Empty, catalogue).AddRange(holdings);
+        var digest = new FeedDigest(new(0, catalogue.Version), items.Length, FeedContent.Empty.With(items).Hash);
         return
         [
             .. FeedPart
-                .Split(FeedId.Catalogue, digest, new(0, 0, told.Version, items))
+                .Split(FeedId.Catalogue, digest, new(0, 0, catalogue.Version, items))
                 .Select(part => new HostReportPart(host, part)),
         ];
     }
-
-    /// <exception cref="SerializationException">There is something in it that this version cannot read.</exception>
-    public static Catalogue Whole(FeedDelta told) => CatalogueItems.Apply(Catalogue.Empty, told.To, told.Changes);
 }

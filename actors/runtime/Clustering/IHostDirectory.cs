@@ -10,6 +10,9 @@ public interface IHostDirectory
     /// <returns>None: the host is not a member of the cluster now.</returns>
     ICanTell? Find(HostId host);
 
+    /// <summary>The hosts that are reachable members, whether or not they have registered.</summary>
+    IEnumerable<HostId> Members => [];
+
     /// <param name="asker">Where somebody says that it is the host.</param>
     /// <param name="mustConfirm">It says so on a journal that was copied, moved or restored.</param>
     /// <returns>Where another member says the same, and is to be believed more; null: nowhere.</returns>

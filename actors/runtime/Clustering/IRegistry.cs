@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime.Clustering;
@@ -24,6 +25,8 @@ internal interface IRegistry
     /// <summary>What the networks' own actors have reported.</summary>
     ReportedNetworks Networks { get; }
 
+    RegistrySnapshot Snapshot { get; }
+
     IActorRef Self { get; }
 
     ILoggingAdapter Log { get; }
@@ -36,12 +39,9 @@ internal interface IRegistry
     /// </summary>
     void Decide(RegistryCommand command, Action<Refusal?> then);
 
-    /// <summary>Goes on in the actor when the task has ended, and does not block until then.</summary>
-    void Then<T>(Task<T> task, Action<T> next);
-
     /// <summary>Sends the catalogue to every host, if there is something new.</summary>
     void Publish();
 
-    /// <summary>The network's journal has been read. When all have been, the registry serves.</summary>
-    void HasRecovered(NetworkId network);
+    /// <summary>Publishes the catalogue and handles the requests that were deferred during a merge.</summary>
+    void Resume();
 }

@@ -148,6 +148,8 @@ public static class MemberRoles
 /// <summary>Finds hosts among the members that are not known to be out of reach.</summary>
 internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
 {
+    public IEnumerable<HostId> Members => MemberRoles.Speakers(Cluster.Get(system).State).Keys;
+
     public ICanTell? Find(HostId host)
     {
         var member = MemberRoles.Speakers(Cluster.Get(system).State).GetValueOrDefault(host);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Persistence;
 using IpvlanActors.Domain.Addressing;
@@ -66,8 +67,8 @@ internal sealed class NetworkActor
             case CreateNetworkRequest create:
                 Create(create, Sender);
                 break;
-            case ClaimBlockRequest claim:
-                Claim(claim, Sender);
+            case CheckedClaim claim:
+                Claim(claim.Request, claim.Conflicts, Sender);
                 break;
             case ReleaseBlocksRequest release:
                 Change(
@@ -79,17 +80,11 @@ internal sealed class NetworkActor
             case TakeFrom take:
                 Change(new TakeBlocks(Timed(take.Stamp), take.Host), "host-forget.taken", Done.Instance);
                 break;
-            case GiveTo give:
-                Change(new InheritBlocks(Timed(give.Stamp), give.From, give.To), "host-inherit.given", Done.Instance);
-                break;
             case RemoveNetworkRequest remove:
                 _deletion.Begin(remove, Sender);
                 break;
-            case AdoptNetwork { Entry: { } entry } adopt:
-                Adopt(adopt.Reporter, entry, adopt.IsLater);
-                break;
-            case AdoptNetwork:
-                AdoptRemoval();
+            case WriteNetworkMerge merge:
+                Write(merge.Command);
                 break;
             default:
                 Unhandled(message);
@@ -106,7 +101,7 @@ internal sealed class NetworkActor
                 Context.Parent.Tell(new NetworkReady(_network, asker), asker);
             }));
 
-    private void Claim(ClaimBlockRequest request, IActorRef asker)
+    private void Claim(ClaimBlockRequest request, ImmutableArray<Conflict> conflicts, IActorRef asker)
     {
         if (_deletion.HasBegun)
         {
@@ -120,7 +115,10 @@ internal sealed class NetworkActor
             request.Wanted,
             _node.BlockCooldown,
             request.Seen
-        );
+        )
+        {
+            Conflicts = conflicts,
+        };
         if (Decided.LenderFor(claim) is not null)
             _loans.Borrow(claim, asker);
         else
@@ -161,35 +159,14 @@ internal sealed class NetworkActor
     /// <summary>How long blocks cool down is told by the registry's clock, and no asker's.</summary>
     private Stamp Timed(Stamp stamp) => new(_node.Now().At, stamp.Host) { Asker = stamp.Asker };
 
-    /// <summary>What a host has seen and this journal, which was restored from a copy, may lack.</summary>
-    private void Adopt(HostId reporter, CatalogueEntry entry, bool isLater)
-    {
-        var now = _node.Now();
-        Decide(new CreateNetwork(new(entry.Created, now.Host), _network, entry.Spec), _ => { });
-        Decide(
-            new AdoptBlocks(new(now.At, reporter), entry.Blocks, entry.LastEpoch, isLater),
-            Written.Then(() =>
-            {
-                TellRegistry();
-                Context.Parent.Tell(new NetworkAdopted(_network));
-            })
-        );
-    }
-
-    /// <summary>It was removed in a later history than this journal has, so nobody holds anything of it.</summary>
-    private void AdoptRemoval()
-    {
-        var now = _node.Now();
-        Decide(new AdoptBlocks(now, NetworkDecider.Initial.Blocks, Decided.LastEpoch, IsLater: true), _ => { });
-        Decide(
-            new RemoveNetwork(now),
-            Written.Then(() =>
-            {
-                TellRegistry();
-                End(ActorRefs.Nobody);
-            })
-        );
-    }
+    private void Write(ApplyNetworkMerge merge) => Decide(merge, refusal =>
+        {
+            if (RefusalCodes.HasStopped(refusal?.Code))
+                return;
+            _node.CrashPoint("merge.network-written");
+            TellRegistry();
+            Context.Parent.Tell(new NetworkMergeWritten(_network, IsAccepted: refusal is null));
+        });
 
     private void TellRegistry() => Context.Parent.Tell(new NetworkChanged(_network, State, LastSequenceNr));
 

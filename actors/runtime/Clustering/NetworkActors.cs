@@ -25,5 +25,9 @@ internal sealed class NetworkActors(IActorContext context, NodeContext node, IHo
             : child;
     }
 
-    public void Stop(NetworkId network) => context.Stop(context.Unwatch(context.Child(network.Value)));
+    public void Stop(NetworkId network)
+    {
+        if (context.Child(network.Value) is var child && !child.IsNobody())
+            context.Stop(context.Unwatch(child));
+    }
 }

@@ -23,7 +23,7 @@ internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node,
         }
 
         HasBegun = true;
-        var owners = network.State.Owners.Values.Select(o => o.Host).Distinct().ToList();
+        var owners = network.State.Claimants().ToList();
         network.Then(Task.WhenAll(owners.Select(AskToGiveUp)), replies => Delete(request.Stamp, replies, asker));
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
@@ -22,18 +23,12 @@ internal sealed record NetworkDeleted(NetworkId Network, long Events, IActorRef 
 /// <param name="Stamp">By the host itself, if it gave everything up.</param>
 internal sealed record TakeFrom(Stamp Stamp, HostId Host) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// From the registry to a network: all that one host has is the other's. Answered by <see cref="Done"/>.
-/// </summary>
-internal sealed record GiveTo(Stamp Stamp, HostId From, HostId To) : INoSerializationVerificationNeeded;
-
-/// <summary>
-/// From the registry to a network: this is what a host has seen of you, or holds. Answered by
-/// <see cref="NetworkAdopted"/>.
-/// </summary>
-/// <param name="Entry">None: the network was removed in a history that is later than yours.</param>
-internal sealed record AdoptNetwork(NetworkId Network, HostId Reporter, CatalogueEntry? Entry, bool IsLater)
+/// <summary>A host's claim, with the conflicts that the registry currently has.</summary>
+internal sealed record CheckedClaim(ClaimBlockRequest Request, ImmutableArray<Conflict> Conflicts)
     : INoSerializationVerificationNeeded;
 
-/// <summary>From a network to the registry: it is journaled.</summary>
-internal sealed record NetworkAdopted(NetworkId Network) : INoSerializationVerificationNeeded;
+/// <summary>From the registry to a network. Answered by <see cref="NetworkMergeWritten"/>.</summary>
+internal sealed record WriteNetworkMerge(ApplyNetworkMerge Command) : INoSerializationVerificationNeeded;
+
+/// <param name="IsAccepted">False if the network changed after the merge was computed.</param>
+internal sealed record NetworkMergeWritten(NetworkId Network, bool IsAccepted) : INoSerializationVerificationNeeded;

@@ -15,11 +15,15 @@ internal sealed class RegisteredNetworks(
     NodeContext node,
     NetworkActors actors,
     HostRegistration hosts,
-    HostReports reports,
-    UnnamedNetworks unnamed,
+    RegistryRecovery recovery,
     Action recovered
 )
 {
+    /// <summary>Hosts retry this code automatically.</summary>
+    private static readonly RegistryRefused MergeInProgress = new(
+        new Refusal(RefusalCodes.RegistryUnreachable, "the registry is merging this host's report. Retry shortly.")
+    );
+
     /// <summary>
     /// Networks whose journals are being read; and none, while it is not known whether there are more.
     /// </summary>
@@ -42,7 +46,7 @@ internal sealed class RegisteredNetworks(
         HasRecovered(default);
     }
 
-    public void HasRecovered(NetworkId network)
+    private void HasRecovered(NetworkId network)
     {
         if (_recovering.Remove(network) && _recovering.Count == 0)
             recovered();
@@ -52,22 +56,14 @@ internal sealed class RegisteredNetworks(
     public void Changed(NetworkChanged changed)
     {
         var (network, state) = (changed.Network, changed.State);
-        if (unnamed.Has(network))
-        {
-            unnamed.Update(changed);
-            return;
-        }
-
-        if (_recovering.Contains(network) && state.Exists && !registry.Decided.Networks.ContainsKey(network))
-        {
-            unnamed.NameAgain(changed);
-            return;
-        }
-
-        if (registry.State.Networks.ContainsKey(network))
+        var isNamed = registry.State.Networks.ContainsKey(network);
+        if (isNamed || state.Exists || (state.Removed && !registry.State.RemovedNetworks.ContainsKey(network)))
             registry.Networks.Put(changed);
+        if (isNamed)
+            registry.Networks.List(network);
+
         // a crash fell between the registry's journal and the network's: nobody was told yet, so the name is freed
-        if (_recovering.Contains(network) && !state.Exists)
+        if (isNamed && _recovering.Contains(network) && !state.Exists && !IsBeingRecovered(changed))
             Free(new(network, changed.Events, ActorRefs.Nobody));
         HasRecovered(network);
         registry.Publish();
@@ -84,25 +80,15 @@ internal sealed class RegisteredNetworks(
                 Create(create, asker);
                 break;
             case ClaimBlockRequest claim:
-                if (
-                    registry.State.Networks.GetValueOrDefault(claim.Network) is { } spec
-                    && unnamed.RefuseShared(claim.Network, spec) is { } shared
-                )
-                {
-                    asker.Tell(shared);
-                }
-                else
-                {
-                    Forward(claim.Network, claim, asker);
-                }
+                Claim(claim, asker);
+                break;
+            case RecoverNetworkRequest recover:
+                Recover(recover, asker);
                 break;
             case ReleaseBlocksRequest release:
                 Forward(release.Network, release, asker);
                 break;
-            case RemoveNetworkRequest remove when unnamed.Has(remove.Network):
-                unnamed.Remove(remove, asker);
-                break;
-            case RemoveNetworkRequest remove when !registry.State.Networks.ContainsKey(remove.Network):
+            case RemoveNetworkRequest remove when Find(remove.Network) is null:
                 asker.Tell(new NetworkGone(remove.Network));
                 break;
             case RemoveNetworkRequest remove:
@@ -132,28 +118,51 @@ internal sealed class RegisteredNetworks(
         var (network, events, asker) = deleted;
         registry.Decide(new FreeNetworkName(node.Now(), network, events), Written.Then(asker, () =>
             {
-                actors.Stop(network);
                 node.CrashPoint("network-rm.freed");
                 registry.Publish();
-                asker.Tell(new NetworkGone(network));
-                reports.Adopted(network);
-                unnamed.NameOthersAgain(network);
+                if (_recovering.Count == 0) // a merge needs all networks, and no caller waits during startup
+                    recovery.Reevaluate(() => asker.Tell(new NetworkGone(network)));
             }));
     }
 
+    /// <summary>Returns whether <see cref="RecoverNetwork"/> reserved the name, and the merge is still due.</summary>
+    private bool IsBeingRecovered(NetworkChanged changed) =>
+        changed.Events == 0 && registry.State.Tombstones.Aliases.ContainsValue(changed.Network);
+
+    private void Claim(ClaimBlockRequest claim, IActorRef asker)
+    {
+        var host = claim.Stamp.Host;
+        var state = registry
+            .Networks.Journals.GetValueOrDefault(registry.State.Tombstones.Resolve(claim.Network))
+            ?.State;
+        if (state is { Exists: true } && claim.Seen > state.Granted.GetValueOrDefault(host))
+            recovery.MergeReportOf(host); // a new grant would mark the claim that this journal lacks as ended
+        if (recovery.IsAwaiting(host))
+            asker.Tell(MergeInProgress);
+        else
+            Forward(claim.Network, new CheckedClaim(claim, registry.State.Conflicts), asker);
+    }
+
+    private void Recover(RecoverNetworkRequest request, IActorRef asker) =>
+        registry.Decide(
+            new RecoverNetwork(request.Stamp, request.Removed, request.Network, request.Spec, registry.Version),
+            Written.Then(asker, () =>
+            {
+                var network = registry.State.Tombstones.Resolve(request.Removed);
+                asker.Tell(
+                    new NetworkGranted(network, registry.State.Networks[network], request.Stamp.At, registry.Version)
+                );
+                foreach (var host in registry.State.Hosts.Keys)
+                    recovery.Poll(host);
+            })
+        );
+
     private void Create(CreateNetworkRequest request, IActorRef asker)
     {
-        if (
-            !registry.Decided.Networks.ContainsKey(request.Network)
-            && unnamed.RefuseShared(request.Network, request.Spec) is { } shared
-        )
+        var reserve = new ReserveNetwork(request.Stamp, request.Network, request.Spec, request.Avoid)
         {
-            asker.Tell(shared);
-            return;
-        }
-
-        var avoid = request.Avoid.AddRange(unnamed.Subnets);
-        var reserve = new ReserveNetwork(request.Stamp, request.Network, request.Spec, avoid) { Pools = request.Pools };
+            Pools = request.Pools,
+        };
         registry.Decide(reserve, refusal =>
         {
             node.CrashPoint("network-create.reserved");
@@ -169,10 +178,17 @@ internal sealed class RegisteredNetworks(
         });
     }
 
-    private void Forward(NetworkId network, IRegistryRequest request, IActorRef asker)
+    /// <summary>Resolves aliases. Returns null if the network does not exist.</summary>
+    private NetworkId? Find(NetworkId network) =>
+        registry.State.Tombstones.Resolve(network) is var id
+        && (registry.State.Networks.ContainsKey(id) || registry.Networks.Journals.ContainsKey(id))
+            ? id
+            : null;
+
+    private void Forward(NetworkId network, object request, IActorRef asker)
     {
-        if (registry.State.Networks.ContainsKey(network))
-            actors.Get(network).Tell(request, asker);
+        if (Find(network) is { } id)
+            actors.Get(id).Tell(request, asker);
         else
             asker.Tell(Unknown($"the registry knows no network {network}: it has been removed."));
     }

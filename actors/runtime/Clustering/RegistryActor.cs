@@ -5,6 +5,7 @@ using Akka.Persistence;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.EventSourcing;
 
@@ -26,8 +27,7 @@ internal sealed class RegistryActor
 
     private readonly HostRegistration _registration;
     private readonly HostRemoval _removal;
-    private readonly HostReports _reports;
-    private readonly RegistryDoubt _doubt;
+    private readonly RegistryRecovery _recovery;
     private readonly RegisteredNetworks _networks;
     private readonly ReportedNetworks _reported = new();
     private long _published = -1;
@@ -38,11 +38,10 @@ internal sealed class RegistryActor
     {
         (_node, _publisher) = (node, publisher);
         _actors = new(Context, node, hosts);
-        _removal = new(this, node, hosts);
-        _reports = new(this, node, hosts, h => _registration!.Has(h), () => _doubt!.TrustIfAllAreHeard());
-        _doubt = new(this, node, _reports, Trusted);
-        _registration = new(this, node, hosts, _reports, _doubt, _removal);
-        _networks = new(this, node, _actors, _registration, _reports, new(this, node), Ready);
+        _recovery = new(this, node, hosts);
+        _removal = new(this, node, hosts, _recovery);
+        _registration = new(this, node, hosts, _recovery);
+        _networks = new(this, node, _actors, _registration, _recovery, Ready);
     }
 
     /// <summary>
@@ -71,6 +70,8 @@ internal sealed class RegistryActor
 
     ReportedNetworks IRegistry.Networks => _reported;
 
+    RegistrySnapshot IRegistry.Snapshot => new(State, LastSequenceNr, _reported.Journals);
+
     IActorRef IRegistry.Self => Self;
 
     ILoggingAdapter IRegistry.Log => Log;
@@ -79,11 +80,9 @@ internal sealed class RegistryActor
 
     void IRegistry.Decide(RegistryCommand command, Action<Refusal?> then) => Decide(command, then);
 
-    void IRegistry.Then<T>(Task<T> task, Action<T> next) => Step.After(task, Self, Asker, next);
-
     void IRegistry.Publish() => Publish();
 
-    void IRegistry.HasRecovered(NetworkId network) => _networks.HasRecovered(network);
+    void IRegistry.Resume() => Resume();
 
     private long Version => LastSequenceNr + State.RetiredEvents + _reported.Events;
 
@@ -102,25 +101,21 @@ internal sealed class RegistryActor
 
     protected override void Happened(RegistryEvent @event)
     {
-        if (@event is NetworkNameFreed freed)
-            _reported.Remove(freed.Network); // its events are among those retired now
-        if (@event is HostForgotten)
-            _doubt.TrustIfAllAreHeard();
-    }
+        if (RegistrySnapshot.RetiredBy(@event) is { } retired)
+        {
+            _reported.Remove(retired);
+            _actors.Stop(retired);
+        }
 
-    protected override void PostStop()
-    {
-        _node.ReadModels.Unnamed.Current = _node.ReadModels.Unnamed.Current.Clear();
-        base.PostStop();
+        if (@event is NetworkNameReserved reserved)
+            _reported.List(reserved.Network);
+        _recovery.OnEventPersisted(@event);
     }
 
     protected override void OnCommand(object message)
     {
         switch (message)
         {
-            case Step step:
-                step.Next();
-                break;
             case Found found:
                 if (found.Failure is { } failure)
                     Log.Error(failure, "the journal could not be searched for networks that have lost their names");
@@ -139,7 +134,7 @@ internal sealed class RegistryActor
             case Stop:
                 Context.Stop(Self);
                 break;
-            case IClusterMessage when !_isReady:
+            case IClusterMessage when !_isReady || _recovery.Writer.IsBusy:
                 Stash.Stash();
                 break;
 
@@ -158,15 +153,15 @@ internal sealed class RegistryActor
                 break;
 
             case HostReportPart part:
-                _reports.Hear(part);
+                _recovery.Receive(part);
                 break;
-            case NetworkAdopted adopted:
-                _reports.Adopted(adopted.Network);
+            case NetworkMergeWritten written:
+                _recovery.Writer.OnNetworkWritten(written);
                 break;
             case CatalogueRequest when Decided.IsDoubted:
                 break; // one that lacks something is worse than none
             case IRegistryRequest when Decided.IsDoubted:
-                Sender.Tell(_doubt.Refuse());
+                Sender.Tell(_recovery.Refuse());
                 break;
             case CatalogueRequest:
                 Sender.Tell(new CatalogueUpdate(Catalogue()));
@@ -202,55 +197,52 @@ internal sealed class RegistryActor
     /// <summary>All networks have been recovered.</summary>
     private void Ready()
     {
-        _isReady = true;
         Log.Info(
             "registry ready: {Networks} networks, {Hosts} hosts, version {Version}",
             State.Networks.Count,
             State.Hosts.Count,
             Version
         );
-        FoundCluster();
+
+        // A journal that is new, or that another registry has superseded, continues the host's cluster in a new term.
+        var known = _node.View.Current.Host.Cluster ?? ClusterMemory.Empty;
+        Together(() =>
+        {
+            _recovery.CheckJournal(isTakeover: known.Id != default && !State.IsOf(known.Id, known.Term));
+            Decide(new FoundCluster(_node.Now(), known.Id, known.Term, Guid.NewGuid()), Written.Then(Serve));
+        });
+    }
+
+    private void Serve()
+    {
+        _isReady = true;
+        Log.Info("this is the registry of cluster {Cluster:N}, term {Term}", State.Cluster, State.Term);
         _removal.Finish();
-        _doubt.DoubtIfRestored();
+        var isUnsettled = _reported.Journals.Any(n =>
+            !State.Networks.ContainsKey(n.Key) || !n.Value.State.Contested.IsEmpty
+        );
+        if (isUnsettled || !State.Conflicts.IsEmpty)
+            _recovery.Merge();
+        else
+            Resume();
+    }
+
+    private void Resume()
+    {
         Publish();
         Stash.UnstashAll();
     }
 
-    /// <summary>
-    /// Which cluster this registry is of. Where its journal begins anew, or goes on after another host had it, the term
-    /// counts on.
-    /// </summary>
-    private void FoundCluster()
-    {
-        var (known, before) = (_node.View.Current.Host.Cluster ?? ClusterMemory.Empty, State.Term);
-        Decide(
-            new FoundCluster(_node.Now(), known.Id, known.Term, Guid.NewGuid()),
-            Written.Then(() =>
-            {
-                if (State.Term != before)
-                    Log.Info("this is the registry of cluster {Cluster:N}, term {Term}", State.Cluster, State.Term);
-            })
-        );
-    }
-
-    private void Trusted()
-    {
-        _removal.Finish(); // others may have reported what a forgotten host had
-        Publish();
-    }
-
-    /// <summary>
-    /// Before all networks are recovered those that lack would be taken for removed.
-    /// </summary>
+    /// <summary>Publishes only complete catalogues: not during startup, a merge or a full recovery.</summary>
     private void Publish()
     {
-        if (!_isReady || _published == Version || State.IsDoubted || Decided.IsDoubted)
+        if (!_isReady || _recovery.Writer.IsBusy || _published == Version || State.IsDoubted || Decided.IsDoubted)
             return;
         _published = Version;
         _publisher.Tell(new PublishCatalogue(Catalogue()));
     }
 
-    private Catalogue Catalogue() => new(Version, State.Hosts, _reported.Entries) { Revoked = State.Revoked };
+    private Catalogue Catalogue() => State.ToCatalogue(Version, _reported.Entries);
 
     private sealed record Found(ImmutableArray<NetworkId> Networks, Exception? Failure)
         : INoSerializationVerificationNeeded;

@@ -1,45 +1,47 @@
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// What the networks' actors have reported to the registry, as everybody is to know it. Kept up to date report by
-/// report, so that a change of one network costs the same however many others there are.
+/// The registry's view of its networks' journals. It is updated incrementally, so that a change to one network costs
+/// the same however many others there are.
 /// </summary>
 internal sealed class ReportedNetworks
 {
-    private readonly Dictionary<NetworkId, NetworkChanged> _reported = [];
+    public SortedMap<NetworkId, NetworkJournal> Journals { get; private set; } =
+        SortedMap<NetworkId, NetworkJournal>.Empty;
 
-    /// <summary>How many events their journals hold in all.</summary>
+    /// <summary>The total length of the journals.</summary>
     public long Events { get; private set; }
 
-    /// <summary>Of those that exist.</summary>
+    /// <summary>The networks of the catalogue. A removed one stays until its tombstone has been journaled.</summary>
     public SortedMap<NetworkId, CatalogueEntry> Entries { get; private set; } =
         SortedMap<NetworkId, CatalogueEntry>.Empty;
 
-    public IEnumerable<NetworkId> Ids => _reported.Keys;
+    public IEnumerable<NetworkId> Ids => Journals.Keys;
 
     public IEnumerable<NetworkId> OwnedBy(HostId host) =>
-        _reported.Values.Where(n => n.State.OwnedBy(host).Any()).Select(n => n.Network);
+        Journals.Where(n => n.Value.State.OwnedBy(host).Any()).Select(n => n.Key);
 
     public void Put(NetworkChanged changed)
     {
-        Remove(changed.Network);
-        _reported[changed.Network] = changed;
-        Events += changed.Events;
-        if (changed.State.Exists)
-            Entries = Entries.SetItem(changed.Network, EntryOf(changed.State));
+        Events += changed.Events - (Journals.GetValueOrDefault(changed.Network)?.Events ?? 0);
+        Journals = Journals.SetItem(changed.Network, new(changed.State, changed.Events));
+    }
+
+    /// <summary>Updates the catalogue entry of a network whose name is reserved.</summary>
+    public void List(NetworkId network)
+    {
+        if (Journals.GetValueOrDefault(network)?.State is { Exists: true } state)
+            Entries = Entries.SetItem(network, state.ToEntry());
     }
 
     public void Remove(NetworkId network)
     {
-        if (!_reported.Remove(network, out var before))
-            return;
-        Events -= before.Events;
+        Events -= Journals.GetValueOrDefault(network)?.Events ?? 0;
+        Journals = Journals.Remove(network);
         Entries = Entries.Remove(network);
     }
-
-    private static CatalogueEntry EntryOf(NetworkState state) =>
-        new(state.Spec!, state.Created.At, state.Owners, state.LastEpoch);
 }

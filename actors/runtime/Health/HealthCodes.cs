@@ -35,7 +35,7 @@ public static class HealthCodes
     public const string ReconcileFailed = "reconcile-failed";
     public const string Link = "link";
     public const string KernelRefused = "kernel-refused";
-    public const string NetworkUnnamed = "network-unnamed";
+    public const string Conflict = "conflict";
     public const string NetworkWaiting = "network-waiting";
     public const string BlockLost = "block-lost";
     public const string AddressInUse = "address-in-use";

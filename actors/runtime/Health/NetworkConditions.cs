@@ -46,8 +46,8 @@ internal static class NetworkConditions
 
     private static IEnumerable<HealthCondition> OfNetworks(ReadModels models)
     {
-        foreach (var (_, why) in models.Unnamed.Current)
-            yield return Error(HealthCodes.NetworkUnnamed, why.Text);
+        foreach (var conflict in models.Conflicts)
+            yield return Error(HealthCodes.Conflict, conflict.Text, conflict.Advice);
         foreach (var (network, why) in models.Waiting.Current)
         {
             var name = models.Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec.Name ?? network.Short;

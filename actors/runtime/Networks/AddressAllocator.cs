@@ -17,6 +17,7 @@ internal sealed class AddressAllocator(
     NodeContext node,
     BlockClaims claims,
     BlockReserve reserve,
+    BlockOwnership ownership,
     EndpointActors endpoints
 )
 {
@@ -50,17 +51,26 @@ internal sealed class AddressAllocator(
             return;
         }
 
+        // Read the conflicts first: the catalogue that ends one may also take a block away.
+        var conflicts = node.ReadModels.Conflicts;
+        ownership.CompareIfChanged();
         var command = allocation.Command();
         command = command with
         {
             Exhausted = allocation.Shortage.Exhausted,
             Lendable = allocation.Shortage.Lendable,
+            Conflicts = conflicts,
             OtherHosts = node.ReadModels.OtherHosts.Current,
             Held = node.ReadModels.Kernel.Current.Strays.AddressesOfOthers(command.Endpoint),
         };
         var isKnown = network.Decided.Holders.ContainsKey(command.Endpoint);
-        if (!isKnown && (node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.SurveyRefusal) is { } fence)
+        if (
+            !isKnown
+            && (node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.SurveyRefusal ?? WhyRemoved()) is { } fence
+        )
+        {
             allocation.Asker.Tell(fence);
+        }
         else if (!isKnown && node.ReadModels.Confirmation.Current is { IsCompleted: false } confirmation)
             network.Then(confirmation, _ => Try(allocation), e => allocation.Asker.Tell(NetworkServices.NoAnswer(e)));
         else if (AddressChoice.Need(command, network.Decided) is { } need)
@@ -68,6 +78,15 @@ internal sealed class AddressAllocator(
         else
             Decide(command, isNew: !command.IsReservation && !isKnown, allocation);
     }
+
+    private Refusal? WhyRemoved() =>
+        node.ReadModels.Catalogue.Current.Tombstones.IsRemoved(network.Id)
+            ? new(
+                RefusalCodes.NetworkUnknown,
+                $"network {network.Decided.Spec!.Name} has been removed from the cluster. "
+                    + $"Restore it with 'ipvlanctl network recover {network.Id.Short}'."
+            )
+            : null;
 
     private void Decide(AllocateAddresses command, bool isNew, Allocation allocation)
     {

@@ -31,16 +31,29 @@ internal sealed class BlockOwnership(
     private long? _firstCompared;
     private ComparedBlocks _compared = ComparedBlocks.Never;
 
+    private CatalogueEntry? _comparedEntry;
+
+    /// <summary>Catches up with a catalogue whose notification is still in the mailbox.</summary>
+    public void CompareIfChanged()
+    {
+        if (!ReferenceEquals(_comparedEntry, network.Entry))
+            Compare();
+    }
+
     public void Compare()
     {
         if (!network.Decided.IsAttached || network.Entry is not { } entry)
             return;
+        _comparedEntry = entry;
         _firstCompared ??= node.Clock.GetTimestamp();
         var doubtful = _compared.Doubtful(network.Decided, entry);
         _compared = ComparedBlocks.After(node.Host, network.Decided, entry, doubtful);
-        foreach (var command in node.CheckBlocks(node.Now(), network.Decided, entry, doubtful))
+        var unjournaled = node.ReadModels.Kernel.Current.Strays.ByNetwork[network.Id];
+        foreach (var command in node.CheckBlocks(node.Now(), network.Decided, entry, doubtful, unjournaled))
         {
-            if (command is not LoseBlock lose)
+            if (command is ReceiveBlock { IsRecovered: true })
+                network.Decide(command, _ => services.Reconciler.Tell(new Reconcile(WithSandboxes: false)));
+            else if (command is not LoseBlock lose)
                 network.Decide(command, static _ => { });
             else if (!IsToComeBack(lose.Block, entry))
                 network.Decide(lose, refusal => Lost(lose, refusal));
@@ -82,6 +95,17 @@ internal sealed class BlockOwnership(
         if (refusal is not null)
             return; // by a journal that failed; the actor that comes after this one compares again
         node.CrashPoint("block-lost.journaled");
+        if (!network.State.Lost.ContainsKey(lose.Block))
+        {
+            network.Log.Info(
+                "{Block} of network {Network} no longer belongs to this host; no endpoint is affected",
+                lose.Block,
+                network.State.Spec?.Name
+            );
+            services.Reconciler.Tell(new Reconcile(WithSandboxes: false));
+            return;
+        }
+
         network.Log.Error(
             "fenced: the registry took {Block} of network {Network} from this host "
                 + "(its claim of epoch {Epoch} is over): no address of it is given out here, "

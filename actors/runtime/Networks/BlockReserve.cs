@@ -49,7 +49,10 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
             return;
         var now = node.Now();
         var exhausted = ExhaustedSubnets();
-        var idle = IdleBlocks.Of(network.Decided, now.At, node.AddressCooldown, exhausted).ToHashSet();
+        var idle = IdleBlocks
+            .Of(network.Decided, now.At, node.AddressCooldown, exhausted)
+            .Where(b => !node.ReadModels.Kernel.Current.Strays.AreIn(network.Id, b))
+            .ToHashSet();
         foreach (var busy in _idleSince.Keys.Where(b => !idle.Contains(b)).ToList())
             _idleSince.Remove(busy);
         foreach (var block in idle)

@@ -37,10 +37,7 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
 
     protected override void OnRecover(object message)
     {
-        if (
-            message is SnapshotOffer { Snapshot: Catalogue kept }
-            && kept.Version > node.ReadModels.Catalogue.Current.Version
-        )
+        if (message is SnapshotOffer { Snapshot: Catalogue kept } && node.ReadModels.Catalogue.Current.Version == 0)
         {
             node.ReadModels.Catalogue.Current = kept;
         }
@@ -51,6 +48,7 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
         switch (message)
         {
             case Load:
+                NameCluster();
                 Sender.Tell(Done.Instance);
                 break;
             case CatalogueCompared when !Timers.IsTimerActive(Keep.Instance):
@@ -58,7 +56,7 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
                 break;
             case Keep:
                 var catalogue = node.ReadModels.Catalogue.Current;
-                var items = catalogue.Networks.Values.Sum(n => 1 + n.Blocks.Count);
+                var items = catalogue.Tombstones.All.Count + catalogue.Networks.Values.Sum(n => 1 + n.Blocks.Count);
                 _rest = Settle + TimeSpan.FromSeconds(items / ItemsASecond);
                 SaveSnapshot(catalogue);
                 break;
@@ -71,6 +69,16 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
                 Unhandled(message);
                 break;
         }
+    }
+
+    /// <summary>
+    /// Version 0.9 stored the catalogue without its cluster ID. Add the ID before the host can join another cluster.
+    /// </summary>
+    private void NameCluster()
+    {
+        var (kept, cluster) = (node.ReadModels.Catalogue.Current, node.View.Current.Host.Cluster?.Id ?? default);
+        if (kept.Version > 0 && kept.Cluster == default && cluster != default)
+            SaveSnapshot(node.ReadModels.Catalogue.Current = kept with { Cluster = cluster });
     }
 
     /// <summary>Answered by <see cref="Done"/> when what was kept is in the read model.</summary>

@@ -50,7 +50,7 @@ internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggi
             .PipeTo(networks, success: refusals => new Ended(asker, refusals.FirstOrDefault(r => r is not null)));
     }
 
-    public void Remember(Catalogue catalogue) => _newest = catalogue.Version < _newest.Version ? _newest : catalogue;
+    public void Remember(Catalogue catalogue) => _newest = catalogue.IsOlderThan(_newest) ? _newest : catalogue;
 
     /// <returns>Null: the host has left. Otherwise it stays, and this is the catalogue to follow.</returns>
     public Catalogue? End(Ended ended)

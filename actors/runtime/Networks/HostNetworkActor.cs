@@ -57,7 +57,7 @@ internal sealed class HostNetworkActor
         _lending = new(this, node, _ownership);
         _release = new(this, node, _endpoints);
 
-        var addresses = new AddressAllocator(this, node, _claims, _reserve, _endpoints);
+        var addresses = new AddressAllocator(this, node, _claims, _reserve, _ownership, _endpoints);
         _join = new(this, node, services, addresses, _endpoints);
         _adoption = new(this, node, addresses, _endpoints);
         _reservations = new(this, node, addresses, _endpoints);
@@ -165,6 +165,7 @@ internal sealed class HostNetworkActor
                 _join.Join(join, Sender);
                 break;
             case Adopt adopt:
+                _ownership.Compare(); // takes the container's block from the catalogue
                 _adoption.Adopt(adopt.Link, Sender);
                 break;
             case Reserve reserve:

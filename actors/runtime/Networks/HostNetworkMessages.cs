@@ -35,7 +35,14 @@ public interface IToEndpoint : IToNetwork
 /// <summary>
 /// On the event stream: this host has taken in a catalogue, and what its journal says against it is journaled.
 /// </summary>
-public sealed record CatalogueCompared(long Version) : INoSerializationVerificationNeeded;
+public sealed record CatalogueCompared(long Version) : INoSerializationVerificationNeeded
+{
+    /// <summary>The cluster that the version belongs to, or default if it is unknown.</summary>
+    public Guid Cluster { get; init; }
+
+    public bool Includes(Guid cluster, long version) =>
+        Version >= version && (Cluster == cluster || Cluster == default || cluster == default);
+}
 
 /// <summary>
 /// Bring the network to this host; answered by <see cref="AttachResult"/> once its parent link stands.

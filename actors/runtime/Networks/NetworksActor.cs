@@ -10,7 +10,7 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// All networks on this host: attaches those that the registry's catalogue has, detaches those that it has no more,
+/// All networks on this host: attaches those that the registry's catalogue has, detaches those that were removed,
 /// and tries again when a parent link may have come back. Parent of one <see cref="HostNetworkActor"/> per network.
 /// </summary>
 /// <param name="heard">Outlives this actor.</param>
@@ -125,7 +125,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
 
     private void Follow(Catalogue catalogue)
     {
-        if (catalogue.Version < node.ReadModels.Catalogue.Current.Version)
+        if (catalogue.IsOlderThan(node.ReadModels.Catalogue.Current))
             return;
         node.ReadModels.Catalogue.Current = heard.Shown(catalogue);
         var attached = node.View.Current.Networks;
@@ -134,8 +134,13 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             var isHere = attached.ContainsKey(id);
             if (!catalogue.Networks.TryGetValue(id, out var entry))
             {
-                if ((isHere || _waiting.ContainsKey(id)) && heard.Granted.GetValueOrDefault(id) <= catalogue.Version)
+                if (
+                    (isHere ? catalogue.HasRemoved(id) : _waiting.ContainsKey(id))
+                    && heard.Granted.GetValueOrDefault(id) <= catalogue.Version
+                )
+                {
                     Self.Tell(new Detach(id));
+                }
             }
             else if (isHere)
             {
@@ -150,7 +155,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         _compared = catalogue;
         foreach (var known in heard.Granted.Where(s => s.Value <= catalogue.Version).ToList())
             heard.Granted.Remove(known.Key);
-        node.ReadModels.Compared.Current = new(catalogue.Version);
+        node.ReadModels.Compared.Current = new(catalogue.Version) { Cluster = catalogue.Cluster };
         Context.System.EventStream.Publish(node.ReadModels.Compared.Current);
     }
 
@@ -161,7 +166,10 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     private IEnumerable<NetworkId> Doubtful(Catalogue catalogue, SortedMap<NetworkId, HostNetworkState> attached)
     {
         var differ = catalogue.Networks.ChangedSince(_compared.Networks).Union(heard.Granted.Keys);
-        var isFirst = ReferenceEquals(_compared, Catalogue.Empty);
+        var isFirst =
+            ReferenceEquals(_compared, Catalogue.Empty)
+            || _compared.Cluster != catalogue.Cluster
+            || !_compared.Conflicts.SequenceEqual(catalogue.Conflicts);
         return [.. isFirst ? differ.Union(attached.Keys).Union(_waiting.Keys) : differ];
     }
 
@@ -208,19 +216,8 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         if (heard.IsLeaving)
             return;
         TryAgain();
-        var endpoints = node.View.Current.Endpoints;
-        // what was handed over before the machine was started anew is in no namespace any more, wherever its path leads
-        // now
-        var before = endpoints
-            .Values.Where(e => e is { IsHandedOver: true, IsJoined: true } && e.Sandbox!.BootId != node.BootId)
-            .Select(e => e.Endpoint);
-        // and since the kernel was looked at, an endpoint may have gone to another namespace
-        var missing = report.Observed.Sandboxes.Where(s => !s.Exists).Select(s => s.Sandbox).ToHashSet();
-        var gone = report.Gone.Where(e =>
-            endpoints.GetValueOrDefault(e)?.Sandbox is { } sandbox && missing.Contains(sandbox)
-        );
-        foreach (var endpoint in gone.Concat(before))
-            Self.Tell(new SandboxGone(endpoints[endpoint].Network, endpoint, endpoints[endpoint].Sandbox!));
+        foreach (var gone in VanishedSandboxes.In(report, node))
+            Self.Tell(gone);
     }
 
     /// <summary>
@@ -242,7 +239,8 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         foreach (var (id, here) in node.View.Current.Networks)
         {
             var isGone =
-                !node.ReadModels.Catalogue.Current.Networks.ContainsKey(id) && (heard.IsRemoved(id) || IsCompared(id));
+                !node.ReadModels.Catalogue.Current.Networks.ContainsKey(id)
+                && (heard.IsRemoved(id) || (IsCompared(id) && _compared.HasRemoved(id)));
             if (isGone && here.Holders.IsEmpty && !_detachments.Has(id))
                 Self.Tell(new Detach(id));
             else

@@ -91,7 +91,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
                 _rejects.Refused(refused);
                 Show();
                 break;
-            case CatalogueUpdate update when update.Catalogue.Version >= _basis.Catalogue.Version:
+            case CatalogueUpdate update when !update.Catalogue.IsOlderThan(_basis.Catalogue):
                 _basis = _basis with { IsKept = false };
                 Rebase(update.Catalogue);
                 break;

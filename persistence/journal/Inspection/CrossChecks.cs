@@ -122,10 +122,17 @@ internal sealed class CrossChecks
     /// <summary>Only where the registry's journal lies in the same file.</summary>
     private IEnumerable<string> Blocks()
     {
-        foreach (var (network, state) in _attached.Where(a => _networks.ContainsKey(a.Key)))
+        // After a merge or a takeover the registry runs elsewhere, and its journal in this file is only history.
+        if (_host.Cluster is { } cluster && cluster.Id != default && _registry?.IsOf(cluster.Id, cluster.Term) == false)
+            yield break;
+        foreach (
+            var (network, state) in _attached.Where(a =>
+                _networks.ContainsKey(a.Key) && _registry?.Tombstones.Aliases.ContainsKey(a.Key) != true
+            )
+        )
         {
             var owners = _networks[network].Owners;
-            foreach (var (block, own) in state.Blocks)
+            foreach (var (block, own) in state.Blocks.Where(b => _networks[network].Contested.Around(b.Key) is null))
             {
                 if (!owners.TryGetValue(block, out var owner))
                 {
@@ -143,7 +150,11 @@ internal sealed class CrossChecks
 
     private IEnumerable<string> Names()
     {
-        foreach (var (network, state) in _networks.Where(n => n.Value.Exists))
+        foreach (
+            var (network, state) in _networks.Where(n =>
+                n.Value.Exists && _registry?.Conflicts.Any(c => c.Network == n.Key) != true
+            )
+        )
         {
             if (_registry is null || !_registry.Networks.TryGetValue(network, out var reserved))
                 yield return $"network {state.Spec!.Name} ({network}) exists without a reserved name";

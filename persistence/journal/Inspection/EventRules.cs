@@ -84,6 +84,11 @@ internal static class EventRules
             : owner.Epoch == e.Epoch ? []
             : [$"{e.Block} was claimed with epoch {owner.Epoch}, and is released with {e.Epoch}"],
             (EpochsSkipped e, _) when e.To <= state.LastEpoch => [$"epochs up to {state.LastEpoch} were used before"],
+            (ClaimRecovered e, _) when state.Owners.TryGetValue(e.Block, out var other) && other.Host != e.Owner =>
+            [
+                $"{e.Block} goes to host {e.Owner}, but belonged to host {other.Host}",
+            ],
+            (ContestResolved e, _) when !state.Contested.ContainsKey(e.Block) => [$"{e.Block} was not contested"],
             (BlockFenced e, _) => OfFence(state, e),
             (LoanOffered e, _) => OfOffer(state, e),
             (AddressLent e, _) => OfLoan(state, e),

@@ -9,6 +9,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Journal.Inspection;
 
@@ -29,6 +30,7 @@ public static class JournalJson
             new ByName<LeaveReason>(),
             new ByName<Families>(),
             new ByName<AddressKind>(),
+            new ByName<ConflictKind>(),
             new ByName<ParentKind>(),
             new ByName<IpvlanMode>(),
             new ByName<IpvlanFlag>(),

@@ -61,6 +61,10 @@ public static class JournalText
             TestimonyAdopted e => $"what host {Short(e.From)} had seen up to version {e.Version} is taken over",
             RegistryTrusted e => $"every host has been heard; {e.Lost} events are lost",
             NetworkNameReserved e => $"network {e.Network.Short}, asked on host {Short(e.Stamp.Host)}: {Words(e.Spec)}",
+            TombstoneRecorded e => Describe(e.Tombstone),
+            VersionsSkipped e => $"the catalogue version advances by {e.Count}",
+            ConflictsChanged { Conflicts.IsEmpty: true } => "all conflicts are resolved",
+            ConflictsChanged e => string.Join(" ", e.Conflicts.Select(c => c.Text)),
             NetworkNameFreed e => $"network {e.Network.Short} is gone; its journal ended with {e.Events} events",
             _ => @event.ToString(),
         };
@@ -80,6 +84,11 @@ public static class JournalText
                 $"host {Short(e.From)} is asked to lend {e.Address} to host {Short(e.To)}, epoch {e.Epoch}",
             AddressLent e => $"host {Short(e.From)} lends {e.Address} to host {Short(e.To)}, epoch {e.Epoch}",
             AddressReturned e => $"{e.Address} is its owner's again, epoch {e.Epoch}",
+            ClaimRecovered e => $"{e.Block} belongs to host {Short(e.Owner)} after recovery, epoch {e.Epoch}",
+            ClaimsMerged e => $"claims of host {Short(e.Host)} are known up to epoch {e.Epoch}",
+            BlockContested e => $"{e.Block} is claimed by hosts "
+                + string.Join(", ", e.Contest.Claims.Select(c => Short(c.Host)).Distinct()),
+            ContestResolved e => $"{e.Block} is no longer contested",
             NetworkRemoved e => $"asked on host {Short(e.Stamp.Host)}",
             _ => @event.ToString(),
         };
@@ -155,6 +164,16 @@ public static class JournalText
             },
             EndpointRemoved => "its name and addresses are to be had again",
             _ => @event.ToString(),
+        };
+
+    private static string Describe(Tombstone tombstone) =>
+        tombstone switch
+        {
+            RemovedNetwork t => $"network {t.Name} ({t.Network.Short}) was removed",
+            ReplacedNetwork t => $"network {t.Network.Short} continues as {t.By.Short}",
+            RemovedHost t => $"host {Short(t.Host)} was removed {t.Count} time(s)",
+            LiftedRevocation t => $"the revocation of {t.Holder} from {Time(t.RevokedAt)} was lifted",
+            _ => $"cluster {((MergedCluster)tombstone).Cluster:N} was merged into this one",
         };
 
     private static string Words(AddressKind kind) =>

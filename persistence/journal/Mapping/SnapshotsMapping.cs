@@ -10,6 +10,10 @@ internal static class SnapshotsMapping
         new()
         {
             Version = catalogue.Version,
+            Cluster = catalogue.Cluster.ToBytes(),
+            RecordsRemovals = catalogue.RecordsRemovals,
+            Tombstones = { catalogue.Tombstones.ToProto() },
+            Conflicts = { catalogue.Conflicts.Select(c => c.ToProto()) },
             Revoked =
             {
                 catalogue
@@ -23,6 +27,7 @@ internal static class SnapshotsMapping
                     Id = h.Key.ToBytes(),
                     Name = h.Value.Name,
                     Incarnation = h.Value.Incarnation,
+                    Machine = h.Value.Machine,
                 }),
             },
             Networks =
@@ -33,6 +38,8 @@ internal static class SnapshotsMapping
                     Spec = n.Value.Spec.ToProto(),
                     CreatedUnixMs = n.Value.Created.ToUnixTimeMilliseconds(),
                     LastEpoch = n.Value.LastEpoch,
+                    Granted = n.Value.Granted?.ToProto(),
+                    Contested = { n.Value.Contested.Select(c => c.Value.ToProto(c.Key)) },
                     Blocks =
                     {
                         n.Value.Blocks.Select(b => new Schema.OwnedBlock
@@ -50,7 +57,10 @@ internal static class SnapshotsMapping
     public static Catalogue ToDomain(this Schema.Catalogue proto) =>
         new(
             proto.Version,
-            proto.Hosts.ToSortedMap(h => h.Id.ToHostId(), h => new KnownHost(h.Name, h.Incarnation)),
+            proto.Hosts.ToSortedMap(
+                h => h.Id.ToHostId(),
+                h => new KnownHost(h.Name, h.Incarnation) { Machine = h.Machine }
+            ),
             proto.Networks.ToSortedMap(
                 n => n.Network.ToNetworkId(),
                 n => new CatalogueEntry(
@@ -62,9 +72,17 @@ internal static class SnapshotsMapping
                     ),
                     n.LastEpoch
                 )
+                {
+                    Granted = n.Granted?.ToDomain(),
+                    Contested = n.Contested.Select(c => c.ToDomain()).ToPrefixMap(),
+                }
             )
         )
         {
+            Cluster = proto.Cluster.ToClusterId(),
+            RecordsRemovals = proto.RecordsRemovals,
+            Tombstones = proto.Tombstones.ToDomain(),
+            Conflicts = [.. proto.Conflicts.Select(c => c.ToDomain())],
             Revoked = proto.Revoked.ToImmutableDictionary(r => r.Holder, r => r.Stamp.ToDomain()),
         };
 }

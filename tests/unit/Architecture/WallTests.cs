@@ -45,6 +45,7 @@ public class WallTests
             "Ipam",
             "Clustering",
             "Hosts",
+            "Recovery",
             "Reconciling",
             "Routes",
         ];

@@ -50,7 +50,8 @@ public sealed class AdmissionTests : TestKit
                     _node,
                     TestActor,
                     new ClusterListeners(TestActor, TestActor, TestActor),
-                    _registry.Ref
+                    _registry.Ref,
+                    new CatalogueGate(_node, new ClusterListeners(TestActor, TestActor, TestActor))
                 )
             )
         );

@@ -58,5 +58,9 @@ internal static partial class ClusterSamples
         AR1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf12036f70731801
         AC1 0807
         CN1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1210c0c1c2c3c4c5c6c7c8c9cacbcccdcecf1a070a016e100118012a090a050a0900001010182a150a11fd000000000000000000000000000000301040
+        NR1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1210c0c1c2c3c4c5c6c7c8c9cacbcccdcecf1a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf
+        WQ1 08011001
+        RH1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf120268314210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf4801
+        CU1 2a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf30013a200a1e0a10c0c1c2c3c4c5c6c7c8c9cacbcccdcecf120377656218f6c1e285e3683a2612240a10c0c1c2c3c4c5c6c7c8c9cacbcccdcecf1210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf3a161a140a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf10023a0e220c0a036f707310f6c1e285e3683a122a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf423b08011210c0c1c2c3c4c5c6c7c8c9cacbcccdcecf1a050a0100001a2210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf2a04746578743206616476696365
         """.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

@@ -212,6 +212,24 @@ internal static partial class ClusterSamples
         {
             Pools = new([new(Prefix.Parse("10.9.0.0/16"), 24), new(Prefix.Parse("fd00::/48"), 64)]),
         },
+        new RecoverNetworkRequest(At, Network, NetworkId.From(Host.Value), null),
+        new HostReportRequest(1) { IsDetailed = true },
+        new RegisterHostRequest(At, "h1") { Cluster = Host.Value, NeedsMerge = true },
+        new CatalogueUpdate(
+            Catalogue.Empty with
+            {
+                Cluster = Host.Value,
+                RecordsRemovals = true,
+                Tombstones = Tombstones.Of([
+                    new RemovedNetwork(Network, "web", At.At),
+                    new ReplacedNetwork(Network, NetworkId.From(Host.Value)),
+                    new RemovedHost(Host, 2),
+                    new LiftedRevocation("ops", At.At),
+                    new MergedCluster(Host.Value),
+                ]),
+                Conflicts = [new(ConflictKind.Block, Network, [Prefix.Parse("10.1.0.0/26")], [Host], "text", "advice")],
+            }
+        ),
     ];
 
     private static ImmutableSortedDictionary<string, string> Texts(params (string Key, string Value)[] pairs) =>

@@ -31,7 +31,9 @@ public sealed class FeedsActorTests : TestKit
     {
         _feeds = Sys.ActorOf(
             Props.Create(() =>
-                new FeedsActor(Host('e'), new ClusterListeners(Sys.DeadLetters, TestActor, Sys.DeadLetters))
+                new FeedsActor(Host('e'), new ClusterListeners(Sys.DeadLetters, TestActor, Sys.DeadLetters), c =>
+                    TestActor.Tell(new CatalogueUpdate(c))
+                )
             )
         );
         _feeds.Tell(Admitted.Instance);

@@ -82,8 +82,10 @@ internal static class Any
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryCommand (s, h) => new RevokeAccess(s, h)),
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryCommand (s, h) => new AllowAccess(s, h)),
         Gen.Select(Stamp, Epoch, RegistryCommand (s, v) => new DoubtRegistry(s, "restored", v)),
-        Gen.Select(Stamp, Epoch, RegistryCommand (s, v) => new AdoptHostReport(s, HostB, v)),
-        Gen.Select(Stamp, Epoch, RegistryCommand (s, v) => new TrustRegistry(s, v)),
+        Stamp.Select(RegistryCommand (s) => new ApplyRegistryMerge(s, RegistryDecider.Initial, [])),
+        Gen.Select(Stamp, Network, Spec, RegistryCommand (s, n, spec) =>
+            new RecoverNetwork(s, n, NetworkId.From(Guid.NewGuid()), spec, 1)
+        ),
         Gen.Select(Stamp, Network, Spec, Block.Array[0, 2], RegistryCommand (s, n, spec, avoid) =>
             new ReserveNetwork(s, n, spec, [.. avoid])
         ),
@@ -91,6 +93,11 @@ internal static class Any
     );
 
     public static readonly Gen<RegistryEvent> RegistryEvent = Gen.OneOf(
+        Gen.Select(Stamp, Network, Network, RegistryEvent (s, n, by) =>
+            new TombstoneRecorded(s, new ReplacedNetwork(n, by))
+        ),
+        Gen.Select(Stamp, Epoch, RegistryEvent (s, n) => new VersionsSkipped(s, n)),
+        Stamp.Select(RegistryEvent (s) => new ConflictsChanged(s, [])),
         Gen.Select(Stamp, OneOf(HostA, HostB), RegistryEvent (s, h) => new HostRegistered(s, h, "h1")),
         Gen.Select(Stamp, OneOf(HostA, HostB), RegistryEvent (s, h) => new HostForgotten(s, h)),
         Gen.Select(Stamp, OneOf(HostA.Value, HostB.Value), Epoch, RegistryEvent (s, c, t) =>
@@ -117,18 +124,17 @@ internal static class Any
         Gen.Select(Stamp, OneOf(HostA, HostB), NetworkCommand (s, h) => new TakeBlocks(s, h)),
         Gen.Select(Stamp, Subnet, Address, NetworkCommand (s, p, a) => new OfferAddress(s, Claim(s, p, a, 0))),
         Gen.Select(Stamp, Address, Epoch, NetworkCommand (s, a, e) => new LendAddress(s, a, e)),
-        Gen.Select(Stamp, OneOf(HostA, HostB), OneOf(HostA, HostB), NetworkCommand (s, from, to) =>
-            new InheritBlocks(s, from, to)
-        ),
         Gen.Select(Stamp, Address, Epoch, NetworkCommand (s, a, e) => new ReturnAddress(s, a, e)),
         Stamp.Select(NetworkCommand (s) => new CloseOffers(s)),
-        Gen.Select(Stamp, Block.Array[0, 4], Epoch, Epoch, Gen.Bool, NetworkCommand (s, b, e, last, later) =>
-            new AdoptBlocks(s, b.Distinct().ToPrefixMap(p => p, _ => new BlockOwner(s.Host, e)), last, later)
-        ),
+        Stamp.Select(NetworkCommand (s) => new ApplyNetworkMerge(s, NetworkDecider.Initial, [])),
         Stamp.Select(NetworkCommand (s) => new RemoveNetwork(s))
     );
 
     public static readonly Gen<NetworkEvent> NetworkEvent = Gen.OneOf(
+        Gen.Select(Stamp, Block, Epoch, NetworkEvent (s, b, e) => new ClaimRecovered(s, b, s.Host, e)),
+        Gen.Select(Stamp, Epoch, NetworkEvent (s, e) => new ClaimsMerged(s, s.Host, e)),
+        Gen.Select(Stamp, Block, Epoch, NetworkEvent (s, b, e) => new BlockContested(s, b, new([new(b, s.Host, e)]))),
+        Gen.Select(Stamp, Block, NetworkEvent (s, b) => new ContestResolved(s, b)),
         Gen.Select(Stamp, Network, Spec, NetworkEvent (s, n, spec) => new NetworkCreated(s, n, spec)),
         Gen.Select(Stamp, Block, Epoch, NetworkEvent (s, b, e) => new BlockClaimed(s, b, s.Host, e)),
         Gen.Select(Stamp, Block, Epoch, NetworkEvent (s, b, e) => new BlockReleased(s, b, e)),
@@ -141,6 +147,7 @@ internal static class Any
     );
 
     public static readonly Gen<HostNetworkCommand> HostNetworkCommand = Gen.OneOf(
+        Gen.Select(Stamp, Address, Epoch, HostNetworkCommand (s, a, e) => new RecordLoan(s, a, HostB, e)),
         Gen.Select(Stamp, Network, Spec, Parent, HostNetworkCommand (s, n, spec, p) =>
             new AttachNetwork(s, n, spec, p, Noon)
         ),

@@ -392,7 +392,7 @@ internal sealed partial class OwnershipWorld
         }
     }
 
-    private CatalogueEntry Catalogue() => new(Spec, Noon, _registry.Owners, _registry.LastEpoch);
+    private CatalogueEntry Catalogue() => _registry.ToEntry();
 
     private Stamp Stamp(HostModel host) => At(_now, host.Id);
 }

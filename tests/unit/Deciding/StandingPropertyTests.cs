@@ -92,8 +92,7 @@ public class StandingPropertyTests
                 commands =>
                 {
                     var (state, claims, last) = (NetworkDecider.Initial, new HashSet<(Prefix, long)>(), 0L);
-                    // which takes epochs as others gave them
-                    foreach (var command in commands.Where(c => c is not AdoptBlocks))
+                    foreach (var command in commands)
                     {
                         if (NetworkDecider.Decide(command, state) is not Decision<NetworkEvent>.Accepted accepted)
                             continue;

@@ -196,6 +196,20 @@ internal static partial class EventSamples
         {
             Bandwidth = new(null, new(20_000, 1_000_000)),
         },
+        new TombstoneRecorded(At, new RemovedNetwork(Network, "web", At.At)),
+        new TombstoneRecorded(At, new ReplacedNetwork(Network, NetworkId.From(Host.Value))),
+        new TombstoneRecorded(At, new RemovedHost(Host, 2)),
+        new TombstoneRecorded(At, new LiftedRevocation("ops", At.At)),
+        new TombstoneRecorded(At, new MergedCluster(Host.Value)),
+        new VersionsSkipped(At, 7),
+        new ConflictsChanged(
+            At,
+            [new(ConflictKind.Block, Network, [Prefix.Parse("10.1.0.0/26")], [Host], "text", "advice")]
+        ),
+        new ClaimRecovered(At, Prefix.Parse("10.1.0.0/26"), Host, 7),
+        new ClaimsMerged(At, Host, 7),
+        new BlockContested(At, Prefix.Parse("10.1.0.0/26"), new([new(Prefix.Parse("10.1.0.0/26"), Host, 7)])),
+        new ContestResolved(At, Prefix.Parse("10.1.0.0/26")),
     ];
 
     private static VlanId Vlan(int number) =>

@@ -65,7 +65,11 @@ public class ManyNetworksTests
 
                     var spec = Spec(subnet, options, name: $"n{name}");
                     var isFree =
-                        state.Networks.ContainsKey(network) || !state.Networks.Values.Any(n => Excludes(n, spec));
+                        state.Networks.ContainsKey(network)
+                        || (
+                            !state.RemovedNetworks.ContainsKey(network)
+                            && !state.Networks.Values.Any(n => Excludes(n, spec))
+                        );
                     var decision = RegistryDecider.Decide(new ReserveNetwork(At(), network, spec, []), state);
                     Assert.Equal(isFree, decision is Decision<RegistryEvent>.Accepted);
                     if (decision is Decision<RegistryEvent>.Accepted accepted)
@@ -99,7 +103,10 @@ public class ManyNetworksTests
                             new NetworkCreated(At(), network, Spec($"10.{id}.0.0/16"))
                         );
                         var changed = new NetworkChanged(network, kind == 1 ? NetworkDecider.Initial : created, events);
+                        if (kind == 1 && plain.ContainsKey(network))
+                            continue; // a journal never becomes empty again
                         told.Put(changed);
+                        told.List(network);
                         plain[network] = changed;
                     }
 
@@ -228,6 +235,7 @@ public class ManyNetworksTests
         told.Put(
             new(Id(n), NetworkDecider.Evolve(NetworkDecider.Initial, new NetworkCreated(At(), Id(n), SpecOf(n))), 1)
         );
+        told.List(Id(n));
         return told.Entries;
     }
 

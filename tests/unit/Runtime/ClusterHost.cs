@@ -96,6 +96,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         {
             Journal = $"{Journal} copy {SqliteJournalFile.CopyNumber(Journal)}",
             Machine = Machine,
+            FindNetworks = isKnown => Task.FromResult(Database is null ? JournaledNetworks.In(Journal, isKnown) : []),
             Remembered = endpoints => HostJournal.Remembered(Journal, endpoints),
         };
         var persistence = SqlitePersistence.ConfigFor(Journal);

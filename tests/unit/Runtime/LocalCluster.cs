@@ -1,7 +1,6 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Networks;
@@ -13,6 +12,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// <param name="isAlone">The registry is on a host that is down.</param>
 internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActor, IWithTimers
 {
+    private readonly OwnReport _report = new(node);
     private ClusterListeners? _listeners;
     private IActorRef _registry = ActorRefs.Nobody;
 
@@ -66,12 +66,7 @@ internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActo
                 Register();
                 break;
             case HostReportRequest request:
-                Sender.Tell(
-                    HostReportParts.Split(
-                        node.Host,
-                        HostReport.Of(node.View.Current, node.ReadModels.Catalogue.Current)
-                    )[request.Part]
-                );
+                Sender.Tell(_report.Part(request));
                 break;
             case OwnRoutes or EndMembership or BlocksReleased:
                 break;
@@ -81,20 +76,7 @@ internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActo
         }
     }
 
-    private void Register()
-    {
-        var self = node.View.Current.Host;
-        _registry.Tell(
-            new RegisterHostRequest(
-                node.Now(),
-                node.HostName,
-                self.Incarnation,
-                node.ReadModels.Catalogue.Current.Version,
-                self.MustConfirm,
-                node.InstanceId
-            )
-        );
-    }
+    private void Register() => _registry.Tell(_report.Registration(needsMerge: false));
 
     private sealed class Directory(HostId self, IActorRef mesh) : IHostDirectory
     {

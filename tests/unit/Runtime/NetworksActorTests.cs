@@ -44,7 +44,7 @@ public sealed class NetworksActorTests : TestKit
             static _ => { }
         )
         {
-            CheckBlocks = (now, own, entry, blocks) =>
+            CheckBlocks = (now, own, entry, blocks, _) =>
             {
                 _compared.Enqueue(entry.Spec.Name);
                 return BlockCheck.Of(now, own, entry, blocks);

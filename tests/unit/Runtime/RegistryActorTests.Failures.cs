@@ -1,3 +1,4 @@
+using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
@@ -77,7 +78,10 @@ public sealed partial class RegistryActorTests
         _hosts.Known[Two] = two;
         Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 20)));
         await two.ExpectMsgAsync<HostReportRequest>(Patience);
-        Gate.Of(Sys).Refused = typeof(BlockClaimed);
+        Gate.Of(Sys).Refused = typeof(ClaimRecovered);
+        _hosts.Known[One] = Sys.ActorOf(Props.Create<Willing>(One));
+        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(One), "h1", 1)));
+
         var blocks = PrefixMap<BlockOwner>.Empty.Add(Prefix.Parse("10.1.0.0/28"), new(Two, 4));
         var seen = Seen(version: 20);
         two.Reply(
@@ -94,7 +98,10 @@ public sealed partial class RegistryActorTests
                 )
                 .Single()
         );
-        await StartsAgain();
+        await HasStopped();
+        _hosts.Known.Remove(One);
+        Gate.Of(Sys).Refused = null;
+        Start();
         Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 20)));
     }
 

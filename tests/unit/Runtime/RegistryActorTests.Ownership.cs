@@ -85,6 +85,7 @@ public sealed partial class RegistryActorTests
         Assert.Equal(new(Two, had.Epoch), (await Catalogue()).Networks[Id('a')].Blocks[had.Block]);
         _hosts.Known.Remove(Two);
         _hosts.Known[clone] = CreateTestProbe();
+        _hosts.Known[heir] = Sys.ActorOf(Props.Create<Willing>(heir));
 
         Assert.IsType<HostKnown>(await Ask(new RegisterHostRequest(At(heir), "h2") { Machine = "m2" }));
 
@@ -105,7 +106,7 @@ public sealed partial class RegistryActorTests
         var had = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
         var heir = HostId.Parse(new string('9', 32));
         await Ask(new RegisterHostRequest(At(heir), "h2") { Machine = "m2" });
-        _hosts.Known[heir] = CreateTestProbe();
+        _hosts.Known[heir] = Sys.ActorOf(Props.Create<Willing>(heir));
 
         Assert.Equal(new HostGone(Two), await Ask(new ForgetHostRequest(At(One), Two)));
 
@@ -118,9 +119,10 @@ public sealed partial class RegistryActorTests
         await Create(Id('a'), "web");
         await Ask(new RegisterHostRequest(At(Two), "h2") { Machine = "m2" });
         await Claim(Two, Id('a'));
-        _crashAt = "host-inherit.given";
+        _crashAt = "merge.network-written";
         Watch(_registry);
         var heir = new RegisterHostRequest(At(HostId.Parse(new string('9', 32))), "h2") { Machine = "m2" };
+        _hosts.Known[heir.Stamp.Host] = Sys.ActorOf(Props.Create<Willing>(heir.Stamp.Host));
         _registry.Tell(heir, ActorRefs.NoSender);
         await ExpectTerminatedAsync(_registry, Patience);
         _crashAt = "";

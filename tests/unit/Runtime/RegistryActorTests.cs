@@ -121,13 +121,13 @@ public sealed partial class RegistryActorTests : TestKit
         await Create(Id('a'), "web");
         var granted = new List<BlockGranted>();
         foreach (var host in new[] { One, Two, One })
-            granted.Add(Assert.IsType<BlockGranted>(await Claim(host, Id('a'), seen: granted.Count)));
+            granted.Add(Assert.IsType<BlockGranted>(await Claim(host, Id('a'), seen: granted.Count / 2)));
         Assert.Equal(3, granted.Select(g => g.Block).Distinct().Count());
         Assert.Equal([1, 2, 3], granted.Select(g => g.Epoch));
-        Assert.Equal(granted[2] with { Epoch = 4 }, await Claim(One, Id('a'), seen: 2));
+        Assert.Equal(granted[2] with { Epoch = 4 }, await Claim(One, Id('a'), seen: 1));
         await Stop();
         Start();
-        Assert.Equal(granted[2] with { Epoch = 5 }, await Claim(One, Id('a'), seen: 2));
+        Assert.Equal(granted[2] with { Epoch = 5 }, await Claim(One, Id('a'), seen: 1));
         Assert.Equal(granted[1] with { Epoch = 6 }, await Claim(Two, Id('a')));
     }
 
@@ -266,7 +266,8 @@ public sealed partial class RegistryActorTests : TestKit
         );
         var catalogue = await Catalogue();
         Assert.True(catalogue.Version > 20);
-        var entry = Assert.Single(catalogue.Networks).Value;
+        Assert.Equal([Id('a'), Id('c')], catalogue.Networks.Keys); // no host recorded a removal of "old"
+        var entry = catalogue.Networks[Id('a')];
         Assert.Equal((DateTimeOffset.UnixEpoch, 7L), (entry.Created, entry.LastEpoch));
         Assert.Equal(
             [(first, new(Two, 4)), (second, new BlockOwner(One, 7))],
@@ -387,6 +388,8 @@ public sealed partial class RegistryActorTests : TestKit
         {
             if (message is SurrenderRequest request)
                 Sender.Tell(new BlocksSurrendered(request.Network, self, null));
+            else if (message is HostReportRequest)
+                Sender.Tell(HostReportParts.Split(self, Domain.Registry.Catalogue.Empty).Single());
         }
     }
 }

@@ -63,7 +63,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
         );
 
         node = await _host.Start();
-        await Eventually.True(() => node.Context.ReadModels.Unnamed.Current.ContainsKey(web), "it is known");
+        await Eventually.True(() => node.Context.ReadModels.Conflicts.Any(c => c.Network == web), "it is known");
 
         Assert.Contains(NodeProblems.Of(node.Context.ReadModels), p =>
             p.Contains($"ipvlanctl network rm {web}", StringComparison.Ordinal)
@@ -80,7 +80,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
         );
         await node.Granted<NetworkReply>(new RemoveNetworkCommand(Newer.Value));
         await Eventually.True(async () => (await node.Catalogue()).Networks.ContainsKey(web), "it has its name again");
-        Assert.Empty(node.Context.ReadModels.Unnamed.Current);
+        await Eventually.True(() => node.Context.ReadModels.Conflicts.IsEmpty, "the conflict is resolved");
         await _host.Stop();
         Assert.Empty(Problems());
     }

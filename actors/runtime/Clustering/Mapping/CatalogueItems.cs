@@ -19,6 +19,9 @@ internal static class CatalogueItems
     private const byte Network = (byte)'n';
     private const byte Block = (byte)'b';
     private const byte Revoked = (byte)'r';
+    private const byte Granted = (byte)'g';
+    private const byte Tombstone = (byte)'t';
+    private const byte Header = (byte)'c';
     private const int IdBytes = 16;
 
     /// <summary>What leads from one catalogue to the next. Costs as much as has changed.</summary>
@@ -36,10 +39,12 @@ internal static class CatalogueItems
         foreach (var holder in from.Revoked.Keys.Except(to.Revoked.Keys))
             changes.Add(new(Key(Revoked, ByteString.CopyFromUtf8(holder)), null));
 
+        CompareRecovery(from, to, changes);
         foreach (var id in to.Networks.ChangedSince(from.Networks))
         {
             var (old, entry) = (from.Networks.GetValueOrDefault(id), to.Networks.GetValueOrDefault(id));
             Compare(id, old?.Blocks ?? None, entry?.Blocks ?? None, changes);
+            CompareGranted(id, old?.Granted ?? NoGrants, entry?.Granted ?? NoGrants, changes);
             var (before, now) = (WithoutBlocks(old), WithoutBlocks(entry));
             if (before != now)
                 changes.Add(new(Key(Network, id.ToBytes()), Write(now, n => StateMapping.ToProto(id, n))));
@@ -59,7 +64,8 @@ internal static class CatalogueItems
     {
         var (hosts, networks, revoked) = (catalogue.Hosts, catalogue.Networks, catalogue.Revoked);
         var blocks = new Dictionary<NetworkId, PrefixMap<BlockOwner>>();
-        foreach (var change in changes.OrderByDescending(c => Kind(c.Key))) // networks before their blocks
+        // Networks come before their blocks, and a tombstone is dropped before its successor is added.
+        foreach (var change in changes.OrderByDescending(c => (Kind(c.Key), c.Value is null)))
         {
             var id =
                 change.Key.Length > IdBytes ? ByteString.CopyFrom(change.Key.Span[1..(1 + IdBytes)]) : ByteString.Empty;
@@ -80,11 +86,23 @@ internal static class CatalogueItems
                         entry with
                         {
                             Blocks = networks.GetValueOrDefault(id.ToNetworkId())?.Blocks ?? None,
+                            Granted = entry.Granted is null
+                                ? null
+                                : networks.GetValueOrDefault(id.ToNetworkId())?.Granted ?? NoGrants,
                         }
                     );
                     break;
                 case Network:
                     networks = networks.Remove(id.ToNetworkId());
+                    break;
+                case Granted when networks.TryGetValue(id.ToNetworkId(), out var granting):
+                    networks = networks.SetItem(id.ToNetworkId(), WithGranted(granting, rest.ToHostId(), change.Value));
+                    break;
+                case Tombstone:
+                    catalogue = catalogue with { Tombstones = WithTombstone(catalogue.Tombstones, change) };
+                    break;
+                case Header:
+                    catalogue = WithHeader(catalogue, change.Value);
                     break;
                 case Revoked when change.Value is { } value:
                     revoked = revoked.SetItem(Holder(change.Key), Parse(Wire.Stamp.Parser, value).ToDomain());
@@ -110,7 +128,13 @@ internal static class CatalogueItems
                 throw new SerializationException($"blocks of network {id} without the network");
         }
 
-        return new(version, hosts, networks) { Revoked = revoked };
+        return catalogue with
+        {
+            Version = version,
+            Hosts = hosts,
+            Networks = networks,
+            Revoked = revoked,
+        };
 
         PrefixMap<BlockOwner> BlocksOf(NetworkId id) =>
             blocks.TryGetValue(id, out var changed)
@@ -121,7 +145,75 @@ internal static class CatalogueItems
     private static PrefixMap<BlockOwner> None => PrefixMap<BlockOwner>.Empty;
 
     private static CatalogueEntry? WithoutBlocks(CatalogueEntry? entry) =>
-        entry is null ? null : entry with { Blocks = None };
+        entry is null ? null : entry with { Blocks = None, Granted = entry.Granted is null ? null : NoGrants };
+
+    private static SortedMap<HostId, long> NoGrants => SortedMap<HostId, long>.Empty;
+
+    private static Wire.CatalogueUpdate HeaderOf(Catalogue catalogue) =>
+        new()
+        {
+            Cluster = catalogue.Cluster.ToBytes(),
+            RecordsRemovals = catalogue.RecordsRemovals,
+            Conflicts = { catalogue.Conflicts.Select(c => c.ToProto()) },
+        };
+
+    private static void CompareRecovery(Catalogue from, Catalogue to, ImmutableArray<FeedChange>.Builder changes)
+    {
+        if (
+            (from.Cluster, from.RecordsRemovals) != (to.Cluster, to.RecordsRemovals)
+            || !from.Conflicts.SequenceEqual(to.Conflicts)
+        )
+        {
+            changes.Add(new(Key(Header, ByteString.Empty), HeaderOf(to).ToOctets()));
+        }
+
+        if (ReferenceEquals(from.Tombstones, to.Tombstones))
+            return;
+        foreach (var tombstone in from.Tombstones.All.Where(t => !to.Tombstones.All.Contains(t)))
+            changes.Add(new(Key(Tombstone, tombstone.ToProto().ToByteString()), null));
+        foreach (var tombstone in to.Tombstones.All.Where(t => !from.Tombstones.All.Contains(t)))
+            changes.Add(new(Key(Tombstone, tombstone.ToProto().ToByteString()), Octets.Of([1])));
+    }
+
+    private static void CompareGranted(
+        NetworkId network,
+        SortedMap<HostId, long> from,
+        SortedMap<HostId, long> to,
+        ImmutableArray<FeedChange>.Builder changes
+    )
+    {
+        foreach (var host in to.ChangedSince(from))
+        {
+            Octets? value = to.TryGetValue(host, out var epoch)
+                ? new Wire.GrantedEpoch { Epoch = epoch }.ToOctets()
+                : null;
+            changes.Add(new(Key(Granted, network.ToBytes(), host.ToBytes()), value));
+        }
+    }
+
+    private static Catalogue WithHeader(Catalogue catalogue, Octets? value)
+    {
+        var header = value is { } bytes ? Parse(Wire.CatalogueUpdate.Parser, bytes) : new();
+        return catalogue with
+        {
+            Cluster = header.Cluster.ToGuid(),
+            RecordsRemovals = header.RecordsRemovals,
+            Conflicts = [.. header.Conflicts.Select(c => c.ToDomain())],
+        };
+    }
+
+    private static Tombstones WithTombstone(Tombstones tombstones, FeedChange change) =>
+        Parse(Wire.Tombstone.Parser, Octets.Of(change.Key.Span[1..])).ToDomain() is not { } tombstone ? tombstones
+        : change.Value is null ? tombstones.Without(tombstone)
+        : tombstones.With(tombstone);
+
+    private static CatalogueEntry WithGranted(CatalogueEntry entry, HostId host, Octets? value) =>
+        entry with
+        {
+            Granted = value is { } bytes
+                ? entry.Granted?.SetItem(host, Parse(Wire.GrantedEpoch.Parser, bytes).Epoch)
+                : entry.Granted?.Remove(host),
+        };
 
     /// <returns>Null: it is gone.</returns>
     private static Octets? Write<T>(T? value, Func<T, IMessage> write)
@@ -165,7 +257,7 @@ internal static class CatalogueItems
 
     private static Octets ToOctets(this IMessage message) => Octets.Of(message.ToByteArray());
 
-    private static T Parse<T>(MessageParser<T> parser, Octets value)
+    internal static T Parse<T>(MessageParser<T> parser, Octets value)
         where T : IMessage<T>
     {
         try

@@ -17,6 +17,8 @@ internal static class RegistryMapping
             MustConfirm = m.MustConfirm,
             InstanceId = m.InstanceId.ToBytes(),
             Machine = m.Machine,
+            Cluster = m.Cluster.ToBytes(),
+            NeedsMerge = m.NeedsMerge,
         };
 
     public static RegisterHostRequest ToDomain(Wire.RegisterHostRequest p) =>
@@ -30,6 +32,8 @@ internal static class RegistryMapping
         )
         {
             Machine = p.Machine,
+            Cluster = p.Cluster.ToGuid(),
+            NeedsMerge = p.NeedsMerge,
         };
 
     public static Wire.CreateNetworkRequest ToProto(CreateNetworkRequest m) =>

@@ -17,6 +17,10 @@ internal static class StateMapping
         new()
         {
             Version = Counter(m.Catalogue.Version, "version"),
+            Cluster = m.Catalogue.Cluster.ToBytes(),
+            RecordsRemovals = m.Catalogue.RecordsRemovals,
+            Tombstones = { m.Catalogue.Tombstones.ToProto() },
+            Conflicts = { m.Catalogue.Conflicts.Select(c => c.ToProto()) },
             Hosts = { m.Catalogue.Hosts.OrderBy(h => h.Key).Select(h => ToProto(h.Key, h.Value)) },
             Networks = { m.Catalogue.Networks.OrderBy(n => n.Key).Select(n => ToProto(n.Key, n.Value)) },
             Revoked =
@@ -39,6 +43,10 @@ internal static class StateMapping
                     .ToSortedMap()
             )
             {
+                Cluster = p.Cluster.ToGuid(),
+                RecordsRemovals = p.RecordsRemovals,
+                Tombstones = p.Tombstones.ToDomain(),
+                Conflicts = [.. p.Conflicts.Select(c => c.ToDomain())],
                 Revoked = p
                     .Revoked.Select(r => KeyValuePair.Create(r.Holder, r.Stamp.ToDomain()))
                     .Sorted(StringComparer.Ordinal, "revoked")
@@ -46,10 +54,14 @@ internal static class StateMapping
             }
         );
 
-    public static Wire.HostReportRequest ToProto(HostReportRequest m) => new() { Part = checked((uint)m.Part) };
+    public static Wire.HostReportRequest ToProto(HostReportRequest m) =>
+        new() { Part = checked((uint)m.Part), Detailed = m.IsDetailed };
 
     public static HostReportRequest ToDomain(Wire.HostReportRequest p) =>
-        new(p.Part <= int.MaxValue ? (int)p.Part : throw new SerializationException($"{p.Part} is no part"));
+        new(p.Part <= int.MaxValue ? (int)p.Part : throw new SerializationException($"{p.Part} is no part"))
+        {
+            IsDetailed = p.Detailed,
+        };
 
     public static Wire.HostReportPart ToProto(HostReportPart m) =>
         new() { Host = m.Host.ToBytes(), Part = FeedMapping.ToProto(new FeedTold(m.Part)) };
@@ -62,10 +74,12 @@ internal static class StateMapping
         {
             Id = id.ToBytes(),
             Name = host.Name,
+            Machine = host.Machine,
             Incarnation = Counter(host.Incarnation, "incarnation"),
         };
 
-    public static KnownHost ToDomain(Wire.Host host) => new(host.Name, Counter(host.Incarnation, "incarnation"));
+    public static KnownHost ToDomain(Wire.Host host) =>
+        new(host.Name, Counter(host.Incarnation, "incarnation")) { Machine = host.Machine };
 
     public static Wire.Network ToProto(NetworkId id, CatalogueEntry entry) =>
         new()
@@ -75,6 +89,8 @@ internal static class StateMapping
             CreatedUnixMs = entry.Created.ToMilliseconds(),
             Owners = { entry.Blocks.GroupBy(b => b.Value.Host).OrderBy(o => o.Key).Select(ToProto) },
             LastEpoch = Counter(entry.LastEpoch, "epoch"),
+            Granted = entry.Granted?.ToProto(),
+            Contested = { entry.Contested.Select(c => c.Value.ToProto(c.Key)) },
         };
 
     public static CatalogueEntry ToDomain(Wire.Network network) =>
@@ -83,7 +99,11 @@ internal static class StateMapping
             network.CreatedUnixMs.ToTime(),
             Blocks(network),
             Counter(network.LastEpoch, "epoch")
-        );
+        )
+        {
+            Granted = network.Granted?.ToDomain(),
+            Contested = network.Contested.Select(c => c.ToDomain()).ToPrefixMap(),
+        };
 
     private static Wire.Owner ToProto(IGrouping<HostId, KeyValuePair<Prefix, BlockOwner>> owner) =>
         new() { Host = owner.Key.ToBytes(), Blocks = { owner.OrderBy(b => b.Key).Select(b => Block(b.Key, b.Value)) } };

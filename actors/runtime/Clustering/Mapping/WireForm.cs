@@ -34,6 +34,7 @@ internal sealed record WireForm(string Manifest, Type Type, Func<object, IMessag
         Of("HG1", Wire.HostGone.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
         Of("LR1", Wire.LendRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
         Of("AL1", Wire.AddressLoan.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Of("NR1", Wire.RecoverNetworkRequest.Parser, RecoveryMapping.Write, RecoveryMapping.Read),
         Of("CQ1", Wire.CatalogueRequest.Parser, StateMapping.ToProto, StateMapping.ToDomain),
         Of("CU1", Wire.CatalogueUpdate.Parser, StateMapping.ToProto, StateMapping.ToDomain),
         Of("WQ1", Wire.HostReportRequest.Parser, StateMapping.ToProto, StateMapping.ToDomain),

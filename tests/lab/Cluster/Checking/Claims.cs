@@ -91,6 +91,7 @@ internal sealed class Claims
         entry.Event switch
         {
             BlockClaimed c => new(network, c.Block, c.Owner, c.Epoch, entry.At),
+            ClaimRecovered c => new(network, c.Block, c.Owner, c.Epoch, entry.At),
             AddressLent l => new(network, Prefix.Single(l.Address), l.To, l.Epoch, entry.At),
             _ => null,
         };
@@ -122,6 +123,7 @@ internal sealed class Claims
         e switch
         {
             BlockClaimed c => blocks.SetItem(c.Block, new(c.Owner, c.Epoch)),
+            ClaimRecovered c => blocks.SetItem(c.Block, new(c.Owner, c.Epoch)),
             BlockReleased r => blocks.Remove(r.Block),
             BlockFenced f => blocks.Remove(f.Block),
             AddressLent l => blocks.SetItem(Prefix.Single(l.Address), new(l.To, l.Epoch)),

@@ -1,0 +1,92 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>The host's side of recovery: detects that the registry lacks something that this host knows.</summary>
+public static class CatalogueCheck
+{
+    /// <summary>
+    /// Returns whether replacing the host's catalogue loses nothing: both belong to one cluster, and everything that is
+    /// missing from the new one has a recorded removal. Otherwise the host must report first.
+    /// </summary>
+    public static bool CanReplace(Catalogue current, Catalogue next, HostView view)
+    {
+        if (current.Version == 0)
+            return view.Networks.Keys.All(n => next.Networks.ContainsKey(n) || next.HasRemoved(n));
+        if (current.Cluster != next.Cluster)
+            return false;
+        return !next.RecordsRemovals
+            || (
+                current.Revoked.All(r =>
+                    next.Revoked.ContainsKey(r.Key)
+                    || next.Tombstones.All.Contains(new LiftedRevocation(r.Key, r.Value.At))
+                )
+                && next.Hosts.ChangedSince(current.Hosts)
+                    .All(h => next.Hosts.ContainsKey(h) || next.Tombstones.HostRemovals.ContainsKey(h))
+                && next.Networks.ChangedSince(current.Networks).All(n => IsPreserved(n, current, next))
+            );
+    }
+
+    /// <summary>
+    /// Lists each unified network under the ID that this host already uses in its journal and in its link marks.
+    /// </summary>
+    public static Catalogue Localize(Catalogue catalogue, HostView view, ILookup<NetworkId, Ip> unjournaled)
+    {
+        var networks = catalogue.Networks;
+        var local = catalogue.Tombstones.Aliases.Keys.Where(a =>
+            view.Networks.ContainsKey(a) || unjournaled.Contains(a)
+        );
+        foreach (var alias in local.OrderByDescending(a => (view.Networks.ContainsKey(a), a)))
+        {
+            var id = catalogue.Tombstones.Resolve(alias);
+            if (!view.Networks.ContainsKey(id) && networks.TryGetValue(id, out var entry))
+                networks = networks.Remove(id).SetItem(alias, entry);
+        }
+
+        return ReferenceEquals(networks, catalogue.Networks) ? catalogue : catalogue with { Networks = networks };
+    }
+
+    /// <summary>Returns the networks in which the host has something that the catalogue does not explain.</summary>
+    public static IEnumerable<NetworkId> Unexplained(
+        Catalogue catalogue,
+        HostView view,
+        ILookup<NetworkId, Ip> unjournaled
+    )
+    {
+        if (!catalogue.RecordsRemovals || view.Host.Id is not { } self)
+            return [];
+        var journaled = view.Networks.Where(n => !Explains(catalogue, self, n.Value)).Select(n => n.Key);
+        return catalogue.Hosts.Count > 1 ? journaled.Union(unjournaled.Select(n => n.Key)) : journaled;
+    }
+
+    private static bool Explains(Catalogue catalogue, HostId self, HostNetworkState network)
+    {
+        if (!catalogue.Networks.TryGetValue(network.Network, out var entry))
+        {
+            return IsInConflict(catalogue, network.Network)
+                || (catalogue.HasRemoved(network.Network) && network.Blocks.Values.All(b => b.Used.IsEmpty));
+        }
+
+        return entry.Knows(self, network.LastEpoch)
+            && !network.Blocks.Any(b =>
+                !b.Value.Used.IsEmpty
+                && BlockCheck.LoansIn(entry, b.Key, self).Any(l => b.Value.Used.ContainsKey(l.Key.First))
+            );
+    }
+
+    private static bool IsPreserved(NetworkId network, Catalogue current, Catalogue next)
+    {
+        if (!next.Networks.TryGetValue(next.KeyOf(network), out var entry))
+            return next.Tombstones.IsRemoved(network) || IsInConflict(next, network);
+        return current.Networks.GetValueOrDefault(network)?.Granted is not { } before
+            || entry.Granted?.ChangedSince(before).All(h => entry.Knows(h, before.GetValueOrDefault(h))) != false;
+    }
+
+    private static bool IsInConflict(Catalogue catalogue, NetworkId network) =>
+        catalogue.Conflicts.Any(c =>
+            c.Kind == ConflictKind.Network && c.Network == catalogue.Tombstones.Resolve(network)
+        );
+}

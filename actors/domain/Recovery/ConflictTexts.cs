@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>Describes conflicts for operators.</summary>
+internal static class ConflictTexts
+{
+    private const int MaxListed = 5;
+
+    /// <summary>Returns why the network cannot be listed next to the registry's networks, or null if it can.</summary>
+    public static Conflict? Clash(RegistryState state, NetworkId id, NetworkSpec spec)
+    {
+        var overlap = spec.Subnets.Select(s => state.SubnetAt(s.Prefix)).FirstOrDefault(o => o is not null);
+        var namesake = state.Named(spec.Name) is { } named ? state.Networks[named] : null;
+        if ((namesake ?? overlap?.Network ?? state.AgainstParentOf(id, spec)) is not { } other)
+            return null;
+
+        var otherId = state.Named(other.Name)!.Value;
+        var differences = string.Join("; ", NetworkDifferences.Between(spec, other));
+        var reason =
+            namesake is not null
+                ? "have the same name" + (differences.Length > 0 ? $" but differ in {differences}" : "")
+            : overlap is not null ? "have overlapping subnets"
+            : $"use parent {spec.Parents.Name} with different modes or flags";
+        return new(
+            ConflictKind.Network,
+            id,
+            [.. spec.Subnets.Select(s => s.Prefix)],
+            [],
+            $"networks {Describe(id, spec)} and {Describe(otherId, other)} {reason}.",
+            $"Remove one of them with 'ipvlanctl network rm {id}' or 'ipvlanctl network rm {otherId}'."
+        );
+    }
+
+    /// <param name="duplicates">Addresses that are in use on more than one host, with those hosts.</param>
+    public static Conflict Duplicates(
+        MergeDraft draft,
+        NetworkId id,
+        Prefix block,
+        ImmutableArray<HostId> hosts,
+        List<IGrouping<Ip, HostId>> duplicates
+    ) =>
+        new(
+            ConflictKind.Block,
+            id,
+            [block],
+            hosts,
+            $"in block {block} of network {NameOf(draft, id)}, "
+                + List(duplicates.Select(d => $"{d.Key} is in use on {Names(draft, d)}"))
+                + ".",
+            "On one of the hosts, find the container with 'ipvlanctl endpoint ls', then stop it or run "
+                + "'ipvlanctl endpoint rm NAME'."
+        );
+
+    public static Conflict Contested(MergeDraft draft, NetworkId id, Prefix block, ImmutableArray<HostId> hosts) =>
+        new(
+            ConflictKind.Block,
+            id,
+            [block],
+            hosts,
+            $"block {block} of network {NameOf(draft, id)} is claimed by {Names(draft, hosts)}.",
+            "This resolves automatically once these hosts are up and run the current version. "
+                + "If one is gone for good, run 'ipvlanctl cluster forget HOST'."
+        );
+
+    public static Conflict Orphan(MergeDraft draft, NetworkId id, HostId host, ImmutableArray<Ip> addresses)
+    {
+        var removed = draft.State.Tombstones.Networks.GetValueOrDefault(draft.Resolve(id));
+        var network = removed is null
+            ? $"{id.Short}, which no host knows"
+            : $"{removed.Name} ({id.Short}), which was removed";
+        return new(
+            ConflictKind.Orphan,
+            id,
+            [.. addresses.Select(Prefix.Single)],
+            [host],
+            $"host {draft.NameOf(host)} uses {List(addresses.Select(a => a.ToString()))} in network {network}.",
+            removed is null
+                ? "Stop those containers, or restore a backup with 'ipvland journal restore FILE'."
+                : $"Restore the network with 'ipvlanctl network recover {id.Short}', or remove the endpoints "
+                    + "on that host with 'ipvlanctl endpoint rm NAME'."
+        );
+    }
+
+    private static string NameOf(MergeDraft draft, NetworkId id) => draft.Registry.Journal(id).State.Spec!.Name;
+
+    private static string Names(MergeDraft draft, IEnumerable<HostId> hosts) =>
+        string.Join(" and ", hosts.Select(draft.NameOf).Order(StringComparer.Ordinal));
+
+    private static string Describe(NetworkId id, NetworkSpec spec) =>
+        $"{spec.Name} ({id.Short}, {List(spec.Subnets.Select(s => s.Prefix.ToString()))})";
+
+    private static string List(IEnumerable<string> items)
+    {
+        var all = items.ToList();
+        return string.Join(", ", all.Take(MaxListed))
+            + (all.Count > MaxListed ? $" and {all.Count - MaxListed} more" : "");
+    }
+}

@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>Merges the lists of hosts, and finds machines that returned under a new identity.</summary>
+internal static class HostMerge
+{
+    /// <summary>A host stays if it is listed by a source that knows of all its removals.</summary>
+    public static void MergeHosts(MergeDraft draft, MergeContext context)
+    {
+        var sources = draft
+            .Catalogues.Select(c => (c.Hosts, Removals: c.Tombstones.HostRemovals))
+            .Prepend((draft.State.Hosts, Removals: draft.State.Tombstones.HostRemovals))
+            .ToList();
+        foreach (var host in sources.SelectMany(s => s.Hosts.Keys.Concat(s.Removals.Keys)).Distinct().Order())
+        {
+            var removals = sources.Max(s => s.Removals.GetValueOrDefault(host));
+            var listed = sources
+                .Where(s => s.Removals.GetValueOrDefault(host) == removals)
+                .Select(s => s.Hosts.GetValueOrDefault(host))
+                .OfType<KnownHost>()
+                .MaxBy(h => h.Incarnation);
+            var known = draft.State.Hosts.GetValueOrDefault(host);
+            var isPresent = draft.Reports.ContainsKey(host) || context.Reachable.Contains(host);
+            if (listed is not null && (known is null || listed.Incarnation > known.Incarnation))
+            {
+                var identity = known ?? listed;
+                draft.Emit(
+                    new HostRegistered(draft.Now, host, identity.Name, listed.Incarnation)
+                    {
+                        Machine = identity.Machine,
+                    }
+                );
+            }
+            else if (listed is null && known is not null && !isPresent)
+            {
+                draft.Emit(new HostForgotten(draft.Now, host));
+            }
+
+            draft.Record(new RemovedHost(host, removals));
+        }
+    }
+
+    /// <summary>Returns the hosts that have not reported. A machine's new identity reports for its old one.</summary>
+    public static ImmutableArray<HostId> Missing(MergeDraft draft, MergeContext context) =>
+        [
+            .. draft
+                .State.Hosts.Keys.Union(context.Reachable)
+                .Where(h => !draft.Reports.ContainsKey(h) && !Candidates(draft, context, h).Any())
+                .Order(),
+        ];
+
+    /// <summary>
+    /// The same name and machine ID prove that two hosts are one machine. Without a recorded machine ID, the name needs
+    /// support from an operator, or from containers that run in the lost host's blocks.
+    /// </summary>
+    public static void FindHeirs(MergeDraft draft, MergeContext context)
+    {
+        foreach (var lost in draft.State.Hosts.Keys)
+        {
+            if (
+                Candidates(draft, context, lost).ToList() is [var heir]
+                && (
+                    draft.State.Machines.ContainsKey(lost)
+                    || context.DeclaredLost.Contains(lost)
+                    || RunsContainersOf(draft, heir, lost)
+                )
+            )
+            {
+                draft.Heirs[lost] = heir;
+            }
+        }
+    }
+
+    private static IEnumerable<HostId> Candidates(MergeDraft draft, MergeContext context, HostId lost) =>
+        context.Reachable.Contains(lost)
+            ? []
+            : draft.State.Heirs(lost).Where(h => draft.Reports.ContainsKey(h) && context.Reachable.Contains(h));
+
+    private static bool RunsContainersOf(MergeDraft draft, HostId heir, HostId lost)
+    {
+        var owners =
+            from network in draft.Reports[heir].Holdings
+            from address in network.Value.Unjournaled
+            from blocks in draft
+                .Catalogues.Select(c => c.Networks.GetValueOrDefault(network.Key)?.Blocks)
+                .Append(draft.Registry.Journal(network.Key).State.Owners)
+            select blocks?.Around(Prefix.Single(address))?.Value.Host;
+        return owners.Contains(lost);
+    }
+}

@@ -1,0 +1,94 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>What one host holds of one network, according to its journal and its kernel.</summary>
+/// <param name="Spec">Null if the network is known only from the marks on container links.</param>
+/// <param name="LastEpoch">The highest epoch that the host has seen in a grant.</param>
+public sealed record Holding(NetworkSpec? Spec, DateTimeOffset Created, long LastEpoch)
+{
+    /// <summary>Blocks and borrowed addresses, with their epochs.</summary>
+    public PrefixMap<long> Claims { get; init; } = PrefixMap<long>.Empty;
+
+    /// <summary>Addresses of endpoints in the journal.</summary>
+    public ImmutableArray<Ip> Used { get; init; } = [];
+
+    /// <summary>Addresses of running containers that the journal does not know.</summary>
+    public ImmutableArray<Ip> Unjournaled { get; init; } = [];
+
+    /// <summary>Addresses lent to other hosts, with the epochs of the loans.</summary>
+    public PrefixMap<long> Lent { get; init; } = PrefixMap<long>.Empty;
+}
+
+/// <summary>A host's evidence for recovery: the last catalogue that it accepted, and what it holds itself.</summary>
+public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<NetworkId, Holding> Holdings)
+{
+    /// <summary>The host runs version 0.9 or older, which reports its blocks but not the addresses in use.</summary>
+    public bool IsLegacy { get; private init; }
+
+    /// <summary>Where the hosts of its cluster can be reached.</summary>
+    public ImmutableArray<KnownMember> Members { get; init; } = [];
+
+    /// <param name="unjournaled">See <see cref="Holding.Unjournaled"/>.</param>
+    public static HostReport Of(HostView view, Catalogue catalogue, ILookup<NetworkId, Ip> unjournaled)
+    {
+        var holdings = view.Networks.ToSortedMap(n => n.Key, n => HoldingOf(n.Value));
+        foreach (var addresses in unjournaled)
+        {
+            var holding = holdings.GetValueOrDefault(addresses.Key) ?? new(null, DateTimeOffset.UnixEpoch, 0);
+            holdings = holdings.SetItem(addresses.Key, holding with { Unjournaled = [.. addresses.Order()] });
+        }
+
+        return new(view.Host.Id!.Value, catalogue, holdings) { Members = view.Host.Cluster?.Members ?? [] };
+    }
+
+    /// <summary>Reads the format of version 0.9 and older: a catalogue with the host's own blocks added.</summary>
+    public static HostReport FromLegacy(HostId host, Catalogue catalogue) =>
+        new(host, catalogue, catalogue.Networks.ToSortedMap(n => n.Key, n => HoldingOf(host, n.Value)))
+        {
+            IsLegacy = true,
+        };
+
+    /// <summary>Writes the format that a registry of version 0.9 or older expects.</summary>
+    public Catalogue ToLegacy()
+    {
+        var networks = Catalogue.Networks;
+        foreach (var (id, holding) in Holdings.Where(h => !h.Value.Claims.IsEmpty))
+        {
+            var entry = networks.GetValueOrDefault(id)
+                ?? new(holding.Spec!, holding.Created, PrefixMap<BlockOwner>.Empty);
+            var unlisted = holding
+                .Claims.Where(c => c.Value > entry.LastEpoch)
+                .Select(c => KeyValuePair.Create(c.Key, new BlockOwner(Host, c.Value)));
+            networks = networks.SetItem(id, entry with { Blocks = entry.Blocks.SetItems(unlisted) });
+        }
+
+        return Catalogue with
+        {
+            Networks = networks,
+        };
+    }
+
+    private static Holding HoldingOf(HostNetworkState network) =>
+        new(network.Spec, network.Created, network.LastEpoch)
+        {
+            Claims = network.Blocks.ToPrefixMap(b => b.Key, b => b.Value.Epoch),
+            Used = [.. network.Blocks.Values.SelectMany(b => b.Used.Keys)],
+            Lent = network
+                .Blocks.Values.SelectMany(b => b.Lent)
+                .Where(l => !l.Value.IsInUse)
+                .ToPrefixMap(l => Prefix.Single(l.Key), l => l.Value.Epoch),
+        };
+
+    private static Holding HoldingOf(HostId host, CatalogueEntry entry)
+    {
+        var claims = entry.Blocks.Where(b => b.Value.Host == host).ToPrefixMap(b => b.Key, b => b.Value.Epoch);
+        return new(entry.Spec, entry.Created, claims.Values.DefaultIfEmpty().Max()) { Claims = claims };
+    }
+}

@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>The working state of one merge: its input, the events so far, and the state that they lead to.</summary>
+internal sealed class MergeDraft
+{
+    private readonly List<RegistryEvent> _registryEvents = [];
+    private readonly List<(NetworkId Network, NetworkEvent Event)> _networkEvents = [];
+    private readonly HashSet<HostId> _foreign;
+
+    public MergeDraft(Stamp now, RegistrySnapshot registry, IEnumerable<HostReport> reports)
+    {
+        (Now, Registry) = (now, registry);
+        Reports = reports.ToSortedMap(r => r.Host, r => r);
+        _foreign = [.. Reports.Values.Where(r => !BelongsTo(r, registry.State)).Select(r => r.Host)];
+    }
+
+    public Stamp Now { get; }
+
+    public RegistrySnapshot Registry { get; private set; }
+
+    public RegistryState State => Registry.State;
+
+    public SortedMap<HostId, HostReport> Reports { get; }
+
+    public IEnumerable<Catalogue> Catalogues => Reports.Values.Select(r => r.Catalogue);
+
+    /// <summary>Maps a host that lost its data to the new identity of its machine.</summary>
+    public SortedDictionary<HostId, HostId> Heirs { get; } = [];
+
+    public List<Conflict> Conflicts { get; } = [];
+
+    /// <summary>Returns whether the report's version and epochs belong to another cluster.</summary>
+    public bool IsForeign(HostReport report) => _foreign.Contains(report.Host);
+
+    public NetworkId Resolve(NetworkId network) => State.Tombstones.Resolve(network);
+
+    public string NameOf(HostId host) => State.Hosts.GetValueOrDefault(host)?.Name ?? host.ToString();
+
+    public void Emit(RegistryEvent @event)
+    {
+        _registryEvents.Add(@event);
+        Registry = Registry.Apply(@event);
+    }
+
+    public void Emit(NetworkId network, NetworkEvent @event)
+    {
+        _networkEvents.Add((network, @event));
+        Registry = Registry.Apply(network, @event);
+    }
+
+    /// <summary>Journals the tombstone unless the registry already has it.</summary>
+    public void Record(Tombstone tombstone)
+    {
+        if (!ReferenceEquals(State.Tombstones.With(tombstone), State.Tombstones))
+            Emit(new TombstoneRecorded(Now, tombstone));
+    }
+
+    public MergeResult ToResult(ImmutableArray<HostId> missing) =>
+        new(_networkEvents.ToLookup(e => e.Network, e => e.Event), [.. _registryEvents], missing, Registry);
+
+    /// <summary>A report without a cluster ID belongs here if it shares a network or another host.</summary>
+    private static bool BelongsTo(HostReport report, RegistryState state) =>
+        report.Catalogue.Cluster != default
+            ? report.Catalogue.Cluster == state.Cluster
+            : report.Catalogue.Hosts.Keys.Any(h => h != report.Host && state.Hosts.ContainsKey(h))
+                || report.Holdings.Keys.Any(state.Networks.ContainsKey);
+}

@@ -1,0 +1,122 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>What joining another cluster would do. Computed by the real merge, on a registry in memory.</summary>
+/// <param name="Imported">Names of the networks that the other cluster gains.</param>
+/// <param name="Unified">Names of the networks that both have, and that become one.</param>
+/// <param name="Hosts">Names of the hosts that join.</param>
+/// <param name="Conflicts">The merge must be refused unless this is empty.</param>
+/// <param name="Shared">Subnets that both clusters allocate from for as long as they stay apart.</param>
+public sealed record MergePreview(
+    ImmutableArray<string> Imported,
+    ImmutableArray<string> Unified,
+    ImmutableArray<string> Hosts,
+    ImmutableArray<Conflict> Conflicts,
+    ImmutableArray<Prefix> Shared
+)
+{
+    /// <param name="target">Reports from the reachable hosts of the cluster to join.</param>
+    /// <param name="joining">Reports from the reachable hosts of the joining cluster.</param>
+    public static MergePreview Of(
+        Stamp now,
+        IReadOnlyCollection<HostReport> target,
+        IReadOnlyCollection<HostReport> joining
+    )
+    {
+        List<HostReport> all = [.. target, .. joining];
+        var (before, own) = (
+            Rebuild(now, RegistrySnapshot.Empty, target),
+            Rebuild(now, RegistrySnapshot.Empty, joining)
+        );
+        var after = Rebuild(now, before, all);
+        var conflicts = after
+            .State.Conflicts.Except(before.State.Conflicts)
+            .Except(own.State.Conflicts)
+            .Where(c => !ResolvesItself(c, after.State, all));
+        var networks = own
+            .State.Networks.Where(n => after.State.Networks.ContainsKey(after.State.Tombstones.Resolve(n.Key)))
+            .ToLookup(n => before.State.Networks.ContainsKey(after.State.Tombstones.Resolve(n.Key)), n => n.Value.Name);
+        var shared =
+            from subnet in own.State.Networks.Values.SelectMany(n => n.Subnets).Select(s => s.Prefix)
+            where before.State.SubnetAt(subnet) is not null
+            from other in before.State.Networks.Values.SelectMany(n => n.Subnets).Select(s => s.Prefix)
+            where other.Overlaps(subnet)
+            select other.Contains(subnet) ? subnet : other;
+        return new(
+            [.. networks[false].Order(StringComparer.Ordinal)],
+            [.. networks[true].Order(StringComparer.Ordinal)],
+            [.. own.State.Hosts.Values.Select(h => h.Name).Order(StringComparer.Ordinal)],
+            [.. conflicts.Select(c => c with { Kind = ConflictKind.Cluster }), .. HostConflicts(after.State, all)],
+            [.. shared]
+        );
+    }
+
+    /// <summary>The registry in memory belongs to no real cluster, so it treats every report as foreign.</summary>
+    private static RegistrySnapshot Rebuild(
+        Stamp now,
+        RegistrySnapshot registry,
+        IReadOnlyCollection<HostReport> reports
+    )
+    {
+        var identified = reports.Select(r =>
+            r.Catalogue.Cluster != default ? r : r with { Catalogue = r.Catalogue with { Cluster = r.Host.Value } }
+        );
+        return RegistryMerge.Run(now, registry, identified, new([.. reports.Select(r => r.Host)])).After;
+    }
+
+    /// <summary>A contested block is divided automatically if its hosts all use different addresses.</summary>
+    private static bool ResolvesItself(Conflict conflict, RegistryState state, List<HostReport> reports)
+    {
+        var parties = reports.FindAll(r => conflict.Hosts.Contains(r.Host) && !r.IsLegacy);
+        var used = parties
+            .SelectMany(r => r.Holdings)
+            .Where(h => state.Tombstones.Resolve(h.Key) == conflict.Network)
+            .SelectMany(h => h.Value.Used.Union(h.Value.Unjournaled))
+            .Where(a => conflict.Covers(Prefix.Single(a)))
+            .ToList();
+        return conflict.Kind == ConflictKind.Block
+            && parties.Count == conflict.Hosts.Length
+            && used.Distinct().Count() == used.Count;
+    }
+
+    private static IEnumerable<Conflict> HostConflicts(RegistryState state, List<HostReport> reports)
+    {
+        foreach (
+            var hosts in reports
+                .Select(r => r.Host)
+                .Distinct()
+                .Order()
+                .Where(state.Hosts.ContainsKey)
+                .GroupBy(h => state.Hosts[h].Name)
+        )
+        {
+            if (hosts.Count() > 1)
+            {
+                yield return new(
+                    ConflictKind.Cluster,
+                    default,
+                    [],
+                    [.. hosts],
+                    $"hosts {string.Join(" and ", hosts)} are both named {hosts.Key}.",
+                    "Change ipvland.host.name on one of them, then run 'systemctl restart ipvland' there."
+                );
+            }
+
+            if (state.Revoked.ContainsKey(hosts.Key))
+            {
+                yield return new(
+                    ConflictKind.Cluster,
+                    default,
+                    [],
+                    [.. hosts],
+                    $"host {hosts.Key} is a member of one cluster, and its name is revoked in the other.",
+                    $"Run 'ipvlanctl access allow {hosts.Key}' in the cluster that revoked it."
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,30 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>What one source says about one network.</summary>
+/// <param name="Report">Null if the source is the registry's own journal.</param>
+/// <param name="Entry">The network as the source's catalogue lists it, or null.</param>
+/// <param name="Holding">What the reporting host holds itself, or null.</param>
+internal sealed record NetworkEvidence(NetworkId Network, HostReport? Report, CatalogueEntry? Entry, Holding? Holding)
+{
+    public NetworkSpec? Spec => Entry?.Spec ?? Holding?.Spec;
+
+    public DateTimeOffset Created => Entry?.Created ?? Holding!.Created;
+
+    public IEnumerable<Ip> InUse => Holding is null ? [] : Holding.Used.Concat(Holding.Unjournaled);
+
+    public static IEnumerable<NetworkEvidence> Collect(MergeDraft draft)
+    {
+        foreach (var (id, journal) in draft.Registry.Networks.Where(n => n.Value.State.Exists))
+            yield return new(id, null, journal.State.ToEntry(), null);
+        foreach (var report in draft.Reports.Values)
+        {
+            var listed = report.Catalogue.Networks;
+            foreach (var id in listed.Keys.Union(report.Holdings.Keys))
+                yield return new(id, report, listed.GetValueOrDefault(id), report.Holdings.GetValueOrDefault(id));
+        }
+    }
+}

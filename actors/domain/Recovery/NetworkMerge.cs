@@ -1,0 +1,163 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>Decides which networks exist: applies recorded removals, then imports or unifies all others.</summary>
+internal static class NetworkMerge
+{
+    public static void Run(MergeDraft draft)
+    {
+        var evidence = NetworkEvidence.Collect(draft).ToList();
+        ApplyTombstones(draft);
+        CreateRecovered(draft);
+
+        // If two networks clash, the first one is listed in the catalogue. Prefer one that is in use.
+        var unlisted = evidence
+            .Where(e => e.Spec is not null)
+            .GroupBy(e => draft.Resolve(e.Network))
+            .Where(n => !draft.State.Networks.ContainsKey(n.Key) || !Exists(draft, n.Key))
+            .Where(n => Exists(draft, n.Key) || !draft.State.RemovedNetworks.ContainsKey(n.Key))
+            .OrderByDescending(n => n.Any(e => e.InUse.Any()))
+            .ThenBy(n => n.Key)
+            .ToList();
+        foreach (var network in unlisted)
+            Import(draft, network.Key, [.. network], evidence);
+
+        foreach (var network in evidence.GroupBy(e => draft.Resolve(e.Network)).OrderBy(n => n.Key))
+        {
+            if (Exists(draft, network.Key))
+                new OwnershipMerge(draft, network.Key, [.. network]).Run();
+        }
+
+        ReportOrphans(draft, evidence);
+    }
+
+    private static bool Exists(MergeDraft draft, NetworkId network) => draft.Registry.Journal(network).State.Exists;
+
+    private static void ApplyTombstones(MergeDraft draft)
+    {
+        var tombstones = draft.Catalogues.SelectMany(c => c.Tombstones.All).Distinct().ToList();
+        foreach (var replaced in tombstones.OfType<ReplacedNetwork>().OrderBy(t => (t.Network, t.By)))
+            draft.Record(replaced);
+
+        var removals = tombstones.OfType<RemovedNetwork>().OrderBy(t => (t.At, t.Network)).ToList();
+        var removed = removals.Select(t => t.Network).ToHashSet();
+        foreach (var (id, journal) in draft.Registry.Networks.Where(n => n.Value.State.Spec is not null))
+        {
+            if (removed.Contains(id) || journal.State.Removed || draft.Resolve(id) != id)
+                Retire(draft, id);
+        }
+
+        foreach (var removal in removals.Where(t => !draft.State.RemovedNetworks.ContainsKey(t.Network)))
+        {
+            if (draft.State.Networks.ContainsKey(removal.Network))
+                draft.Emit(new NetworkNameFreed(draft.Now, removal.Network, 0));
+            draft.Record(removal);
+        }
+    }
+
+    private static void Retire(MergeDraft draft, NetworkId id)
+    {
+        var state = draft.Registry.Journal(id).State;
+        foreach (var loan in state.Loans.Values)
+            draft.Emit(id, new AddressReturned(draft.Now, loan.Address, loan.Epoch));
+        foreach (var (block, owner) in state.Blocks)
+            draft.Emit(id, new BlockReleased(draft.Now, block, owner.Epoch));
+        if (state.Exists)
+            draft.Emit(id, new NetworkRemoved(draft.Now));
+
+        var events = draft.Registry.Journal(id).Events;
+        if (draft.State.Networks.ContainsKey(id))
+        {
+            draft.Emit(new NetworkNameFreed(draft.Now, id, events));
+            return;
+        }
+
+        draft.Emit(new VersionsSkipped(draft.Now, events));
+        draft.Emit(new TombstoneRecorded(draft.Now, new RemovedNetwork(id, state.Spec!.Name, draft.Now.At)));
+    }
+
+    /// <summary>Starts the journal of each network whose name <see cref="RecoverNetwork"/> has reserved.</summary>
+    private static void CreateRecovered(MergeDraft draft)
+    {
+        foreach (var id in draft.State.Tombstones.Aliases.Values.Order())
+        {
+            if (draft.State.Networks.TryGetValue(id, out var spec) && !Exists(draft, id))
+                draft.Emit(id, new NetworkCreated(draft.Now, id, spec));
+        }
+    }
+
+    private static void Import(MergeDraft draft, NetworkId id, List<NetworkEvidence> sources, List<NetworkEvidence> all)
+    {
+        var spec = draft.Registry.Journal(id).State.Spec ?? sources[0].Spec!;
+        if (draft.State.Named(spec.Name) is { } twin && twin != id && CanUnify(draft, sources, twin, all))
+        {
+            draft.Record(new ReplacedNetwork(id, twin));
+            if (Exists(draft, id))
+                Retire(draft, id);
+            return;
+        }
+
+        if (!Exists(draft, id))
+        {
+            draft.Emit(
+                id,
+                new NetworkCreated(new(sources[0].Created, draft.Now.Host) { Asker = draft.Now.Asker }, id, spec)
+            );
+        }
+
+        if (draft.State.Networks.ContainsKey(id))
+            return;
+        if (ConflictTexts.Clash(draft.State, id, spec) is { } conflict)
+            draft.Conflicts.Add(conflict);
+        else
+            draft.Emit(new NetworkNameReserved(draft.Now, id, spec));
+    }
+
+    /// <summary>
+    /// Each host keeps its own ID for a unified network, so no host may have both. Only networks from different
+    /// clusters guarantee that, and hosts of version 0.9 or older do not understand aliases.
+    /// </summary>
+    private static bool CanUnify(
+        MergeDraft draft,
+        List<NetworkEvidence> sources,
+        NetworkId twin,
+        List<NetworkEvidence> all
+    )
+    {
+        var reports = sources
+            .Concat(all.Where(e => draft.Resolve(e.Network) == twin))
+            .Select(e => e.Report)
+            .OfType<HostReport>()
+            .ToList();
+        return Exists(draft, twin)
+            && !NetworkDifferences.Between(sources[0].Spec!, draft.State.Networks[twin]).Any()
+            && reports.Exists(draft.IsForeign)
+            && !reports.Exists(r => r.IsLegacy)
+            && reports.DistinctBy(r => r.Host).Count() == reports.Count;
+    }
+
+    /// <summary>Protects the addresses of containers whose network is gone.</summary>
+    private static void ReportOrphans(MergeDraft draft, List<NetworkEvidence> evidence)
+    {
+        var orphans = draft
+            .State.Conflicts.Where(c =>
+                c is { Kind: ConflictKind.Orphan, Hosts: [var host] }
+                && draft.State.Hosts.ContainsKey(host)
+                && !draft.Heirs.ContainsKey(host)
+                && !draft.Reports.ContainsKey(host)
+            )
+            .ToList();
+        foreach (var source in evidence.Where(e => e.Report is not null && !Exists(draft, draft.Resolve(e.Network))))
+        {
+            var (id, host) = (draft.Resolve(source.Network), source.Report!.Host);
+            if (source.Spec is { } spec) // publishes the removal again if it has aged out of the catalogue
+                draft.Record(new RemovedNetwork(id, spec.Name, draft.Now.At));
+            if (source.InUse.Any() && !draft.Heirs.ContainsKey(host))
+                orphans.Add(ConflictTexts.Orphan(draft, source.Network, host, [.. source.InUse.Order()]));
+        }
+
+        draft.Conflicts.AddRange(orphans.OrderBy(c => (c.Network, c.Hosts[0])));
+    }
+}

@@ -1,0 +1,210 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>Merges the ownership of one network's blocks and loans.</summary>
+/// <remarks>
+/// Hosts keep allocating after they report, so competing claims are settled in two steps. First the block is published
+/// as contested, which stops allocation in it. Once every party reports that it has seen this, the addresses in use are
+/// final: one host gets the block and the others borrow their addresses.
+/// </remarks>
+internal sealed class OwnershipMerge
+{
+    /// <summary>Marks a claim that still needs an epoch.</summary>
+    private const long NewEpoch = long.MaxValue;
+
+    private readonly MergeDraft _draft;
+    private readonly NetworkId _id;
+    private readonly List<NetworkEvidence> _sources;
+    private readonly CatalogueEntry _before;
+    private readonly ClaimEvidence _evidence;
+    private long _lastEpoch;
+
+    public OwnershipMerge(MergeDraft draft, NetworkId id, List<NetworkEvidence> sources)
+    {
+        (_draft, _id, _sources) = (draft, id, sources);
+        _before = State.ToEntry();
+        _evidence = new(draft, _before, sources);
+        _lastEpoch = _evidence.LastEpoch();
+    }
+
+    private NetworkState State => _draft.Registry.Journal(_id).State;
+
+    public void Run()
+    {
+        var claims = _evidence.ValidClaims().Select(Inherit).ToLookup(c => BlockOf(c.Block.First));
+        var journaled = UsesByBlock(h => h.Used);
+        var unjournaled = UsesByBlock(h => h.Unjournaled);
+        var blocks = claims
+            .Select(g => g.Key)
+            .Union(unjournaled.Select(g => g.Key))
+            .Union(_before.Blocks.Keys.Concat(_before.Contested.Keys).Select(b => BlockOf(b.First)));
+        foreach (var block in blocks.OfType<Prefix>().Order())
+        {
+            var valid = WithoutRemovedRivals([.. claims[block]], unjournaled[block].Any());
+            foreach (var use in unjournaled[block].Where(u => !valid.Exists(u.IsWithin)))
+            {
+                valid.Add(
+                    new(valid.Exists(c => c.Block == block) ? Prefix.Single(use.Address) : block, use.Host, NewEpoch)
+                );
+            }
+
+            MergeBlock(
+                block,
+                Normalize(block, valid),
+                [.. journaled[block].Where(u => valid.Exists(u.IsWithin)).Union(unjournaled[block])]
+            );
+        }
+
+        var contested = State.Contested.Values.SelectMany(c => c.Claims).Select(c => (c.Host, c.Epoch));
+        foreach (var (host, epoch) in _evidence.Epochs().Concat(contested))
+        {
+            if (epoch > State.Granted.GetValueOrDefault(host))
+                _draft.Emit(_id, new ClaimsMerged(_draft.Now, host, epoch));
+        }
+
+        if (_lastEpoch > State.LastEpoch)
+            _draft.Emit(_id, new EpochsSkipped(_draft.Now, _lastEpoch));
+    }
+
+    private void MergeBlock(Prefix block, List<HostClaim> claims, List<Use> uses)
+    {
+        ImmutableArray<HostId> hosts = [.. claims.Select(c => c.Host).Where(IsMember).Distinct().Order()];
+        var previous = _before.Contested.GetValueOrDefault(block);
+        var contest = new Contest([.. claims]);
+        var duplicates = uses.GroupBy(u => u.Address, u => u.Host)
+            .Where(g => g.Count() > 1)
+            .OrderBy(g => g.Key)
+            .ToList();
+        if (hosts.Length <= 1 || (previous is null && AreCompatible(block, claims, uses)))
+        {
+            Settle(block, claims);
+        }
+        else if (
+            duplicates.Count == 0
+            && contest.Equals(previous)
+            && hosts.All(h => _evidence.HasAcknowledged(h, block, contest))
+        )
+        {
+            Settle(block, Divide(block, claims, uses));
+        }
+        else
+        {
+            SetOwners(block, claims, keepOffers: false);
+            if (!contest.Equals(previous))
+                _draft.Emit(_id, new BlockContested(_draft.Now, block, contest));
+            _draft.Conflicts.Add(
+                duplicates.Count > 0
+                    ? ConflictTexts.Duplicates(_draft, _id, block, hosts, duplicates)
+                    : ConflictTexts.Contested(_draft, _id, block, hosts)
+            );
+        }
+    }
+
+    private bool AreCompatible(Prefix block, List<HostClaim> claims, List<Use> uses)
+    {
+        var loans = claims.Where(c => c.Block != block).ToList();
+        return claims.DistinctBy(c => c.Block).Count() == claims.Count
+            && !uses.Exists(u => loans.Exists(l => l.Block.First == u.Address && l.Host != u.Host))
+            && claims
+                .Where(c => c.Block == block && IsMember(c.Host))
+                .All(owner => loans.TrueForAll(l => IsInheritedLoan(owner, l) || _evidence.Honours(owner, l)));
+    }
+
+    /// <summary>Returns whether only the borrower's identity changes, which does not affect the lender.</summary>
+    private bool IsInheritedLoan(HostClaim owner, HostClaim loan) =>
+        _before.Blocks.TryGetValue(loan.Block, out var before)
+        && !before.IsOffered
+        && _draft.Heirs.GetValueOrDefault(before.Host) == loan.Host
+        && _evidence.Honours(owner, loan with { Host = before.Host });
+
+    /// <summary>Gives the block to the claimant that uses most of it, and lends the others their addresses.</summary>
+    private List<HostClaim> Divide(Prefix block, List<HostClaim> claims, List<Use> uses)
+    {
+        var owner = claims
+            .Where(c => c.Block == block)
+            .OrderByDescending(c => (uses.Count(u => u.Host == c.Host), IsListed(c)))
+            .Take(1);
+        var loans = uses.Select(u => new HostClaim(Prefix.Single(u.Address), u.Host, NewEpoch));
+        return Normalize(block, [.. owner.Select(o => o with { Epoch = NewEpoch }), .. loans]);
+    }
+
+    private void Settle(Prefix block, List<HostClaim> claims)
+    {
+        SetOwners(block, claims, keepOffers: claims.TrueForAll(IsListed));
+        if (_before.Contested.ContainsKey(block))
+            _draft.Emit(_id, new ContestResolved(_draft.Now, block));
+    }
+
+    /// <summary>Lists one owner per prefix. Among rivals the current owner stays, so that its routes do too.</summary>
+    private void SetOwners(Prefix block, List<HostClaim> claims, bool keepOffers)
+    {
+        var owners = claims
+            .OrderByDescending(IsListed)
+            .DistinctBy(c => c.Block)
+            .ToPrefixMap(c => c.Block, c => new BlockOwner(c.Host, c.Epoch));
+        foreach (var (loan, borrower) in _before.Blocks.Inside(block))
+        {
+            if (owners.GetValueOrDefault(loan).Host != borrower.Host && !(borrower.IsOffered && keepOffers))
+                _draft.Emit(_id, new AddressReturned(_draft.Now, loan.First, borrower.Epoch));
+        }
+
+        if (_before.Blocks.TryGetValue(block, out var before) && owners.GetValueOrDefault(block).Host != before.Host)
+            _draft.Emit(_id, new BlockReleased(_draft.Now, block, before.Epoch));
+        foreach (var (prefix, owner) in owners.Where(o => o.Value != _before.Blocks.GetValueOrDefault(o.Key)))
+            _draft.Emit(_id, new ClaimRecovered(_draft.Now, prefix, owner.Host, owner.Epoch));
+
+        // The containers of a removed host may still run, so its block needs a cooldown and a probe before reuse.
+        foreach (var (prefix, owner) in owners.Where(o => !IsMember(o.Value.Host)))
+        {
+            _draft.Emit(
+                _id,
+                prefix == block
+                    ? new BlockFenced(_draft.Now, block, owner.Host, ++_lastEpoch)
+                    : new AddressReturned(_draft.Now, prefix.First, owner.Epoch)
+            );
+        }
+    }
+
+    /// <summary>Keeps one claim per prefix and host, drops loans to the block's owner, and assigns epochs.</summary>
+    private List<HostClaim> Normalize(Prefix block, List<HostClaim> claims) =>
+        [
+            .. claims
+                .Where(c => c.Block == block || !claims.Exists(o => o.Block == block && o.Host == c.Host))
+                .GroupBy(c => (c.Block, c.Host))
+                .OrderBy(g => g.Key)
+                .Select(g => g.MaxBy(c => c.Epoch))
+                .Select(c => c.Epoch == NewEpoch ? c with { Epoch = ++_lastEpoch } : c),
+        ];
+
+    /// <summary>A removed host never competes with a member.</summary>
+    private List<HostClaim> WithoutRemovedRivals(List<HostClaim> claims, bool hasContainers) =>
+        claims.FindAll(c =>
+            IsMember(c.Host) || (!hasContainers && !claims.Exists(o => IsMember(o.Host) && o.Block.Contains(c.Block)))
+        );
+
+    private HostClaim Inherit(HostClaim claim) =>
+        _draft.Heirs.TryGetValue(claim.Host, out var heir) ? new(claim.Block, heir, NewEpoch) : claim;
+
+    private bool IsMember(HostId host) =>
+        _draft.State.Hosts.ContainsKey(host) || !_draft.State.Tombstones.HostRemovals.ContainsKey(host);
+
+    private bool IsListed(HostClaim claim) => _before.Blocks.GetValueOrDefault(claim.Block).Host == claim.Host;
+
+    private Prefix? BlockOf(Ip address) =>
+        _before.Spec.SubnetOf(address) is { } subnet ? BlockPlan.BlockOf(address, subnet, _before.Spec.Settings) : null;
+
+    private ILookup<Prefix?, Use> UsesByBlock(Func<Holding, ImmutableArray<Ip>> addresses) =>
+        _sources
+            .Where(s => s.Holding is not null && IsMember(s.Report!.Host) && !_draft.Heirs.ContainsKey(s.Report.Host))
+            .SelectMany(s => addresses(s.Holding!).Select(a => new Use(a, s.Report!.Host)))
+            .ToLookup(u => BlockOf(u.Address));
+
+    private sealed record Use(Ip Address, HostId Host)
+    {
+        public bool IsWithin(HostClaim claim) => claim.Host == Host && claim.Block.Contains(Address);
+    }
+}

@@ -1,0 +1,117 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>
+/// Merges host reports into the registry. Every kind of recovery uses this one pure function: a restored backup, lost
+/// data, a database failover, a registry takeover and a cluster merge. See actors/design/recovery.md.
+/// </summary>
+public static class RegistryMerge
+{
+    /// <param name="reports">The current report of any number of hosts. Order and repetition do not matter.</param>
+    public static MergeResult Run(
+        Stamp now,
+        RegistrySnapshot registry,
+        IEnumerable<HostReport> reports,
+        MergeContext context
+    )
+    {
+        var draft = new MergeDraft(now, registry, reports);
+        if (!draft.State.IsDoubted && draft.Reports.Values.FirstOrDefault(r => IsAhead(r, draft)) is { } ahead)
+        {
+            // Reports that were taken while the registry was still granting are incomplete, so collect new ones.
+            draft.Emit(
+                new RegistryDoubted(
+                    now,
+                    $"host {draft.NameOf(ahead.Host)} knows of changes that its journal lacks",
+                    registry.Version
+                )
+            );
+            return draft.ToResult([.. draft.State.Hosts.Keys]);
+        }
+
+        HostMerge.MergeHosts(draft, context);
+        if (draft.State.IsDoubted && HostMerge.Missing(draft, context) is { IsEmpty: false } missing)
+            return draft.ToResult(missing);
+
+        HostMerge.FindHeirs(draft, context);
+        MergeRevocations(draft);
+        NetworkMerge.Run(draft);
+        foreach (var lost in draft.Heirs.Keys)
+            draft.Emit(new HostForgotten(now, lost));
+        RecordMergedClusters(draft);
+        if (!draft.Conflicts.SequenceEqual(draft.State.Conflicts))
+            draft.Emit(new ConflictsChanged(now, [.. draft.Conflicts]));
+        RaiseVersion(draft);
+        return draft.ToResult([]);
+    }
+
+    /// <summary>Returns whether a report of this cluster proves that the registry has lost history.</summary>
+    private static bool IsAhead(HostReport report, MergeDraft draft)
+    {
+        var (catalogue, state) = (report.Catalogue, draft.State);
+        return !draft.IsForeign(report)
+            && (
+                catalogue.Version > draft.Registry.Version
+                || catalogue.Hosts.Keys.Any(h =>
+                    !state.Hosts.ContainsKey(h) && !state.Tombstones.HostRemovals.ContainsKey(h)
+                )
+                || catalogue.Networks.Any(n => n.Value.Granted?.Any(g => IsUnknown(n.Key, g.Key, g.Value)) == true)
+                || report.Holdings.Any(n =>
+                    n.Value.Spec is not null && IsUnknown(n.Key, report.Host, n.Value.LastEpoch)
+                )
+            );
+
+        bool IsUnknown(NetworkId network, HostId host, long epoch) =>
+            draft.Registry.Networks.TryGetValue(draft.Resolve(network), out var journal)
+                ? epoch > journal.State.Granted.GetValueOrDefault(host)
+                : !state.RemovedNetworks.ContainsKey(draft.Resolve(network));
+    }
+
+    private static void MergeRevocations(MergeDraft draft)
+    {
+        var lifted = draft.Catalogues.SelectMany(c => c.Tombstones.All).OfType<LiftedRevocation>().Distinct();
+        foreach (var tombstone in lifted.OrderBy(t => t.Holder, StringComparer.Ordinal).ThenBy(t => t.RevokedAt))
+        {
+            if (draft.State.Revoked.TryGetValue(tombstone.Holder, out var since) && since.At == tombstone.RevokedAt)
+                draft.Emit(new AccessAllowed(draft.Now, tombstone.Holder));
+            draft.Record(tombstone);
+        }
+
+        var revoked = draft.Catalogues.SelectMany(c => c.Revoked);
+        foreach (
+            var (holder, since) in revoked.OrderBy(r => r.Key, StringComparer.Ordinal).ThenByDescending(r => r.Value.At)
+        )
+        {
+            var isLifted = draft.State.Tombstones.All.Contains(new LiftedRevocation(holder, since.At));
+            if (!isLifted && !draft.State.Revoked.ContainsKey(holder))
+                draft.Emit(new AccessRevoked(since, holder));
+        }
+    }
+
+    private static void RecordMergedClusters(MergeDraft draft)
+    {
+        var clusters = draft.Catalogues.SelectMany(c =>
+            c.Tombstones.All.OfType<MergedCluster>().Select(m => m.Cluster).Append(c.Cluster)
+        );
+        foreach (var cluster in clusters.Except([default, draft.State.Cluster]).Order())
+            draft.Record(new MergedCluster(cluster));
+    }
+
+    /// <summary>
+    /// Hosts ignore catalogues older than their own. A host of version 0.9 or older does so even if its catalogue is
+    /// from another cluster.
+    /// </summary>
+    private static void RaiseVersion(MergeDraft draft)
+    {
+        var seen = draft.Reports.Values.Where(r => r.IsLegacy || !draft.IsForeign(r)).Select(r => r.Catalogue.Version);
+        var gap = Math.Max(0, seen.Append(draft.State.Adopted ?? 0).Max() - draft.Registry.Version);
+        if (draft.State.IsDoubted)
+            draft.Emit(new RegistryTrusted(draft.Now, gap));
+        else if (gap > 0)
+            draft.Emit(new VersionsSkipped(draft.Now, gap));
+    }
+}

@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <param name="Events">The length of the network's journal.</param>
+public sealed record NetworkJournal(NetworkState State, long Events)
+{
+    public static NetworkJournal Empty { get; } = new(NetworkDecider.Initial, 0);
+
+    public NetworkJournal Apply(NetworkEvent @event) => new(NetworkDecider.Evolve(State, @event), Events + 1);
+}
+
+/// <summary>The state of the registry's journal and of all its networks' journals at one moment.</summary>
+/// <param name="Events">The length of the registry's own journal.</param>
+/// <param name="Networks">Includes networks that are left out of the catalogue because of a conflict.</param>
+public sealed record RegistrySnapshot(RegistryState State, long Events, SortedMap<NetworkId, NetworkJournal> Networks)
+{
+    public static RegistrySnapshot Empty { get; } =
+        new(RegistryDecider.Initial, 0, SortedMap<NetworkId, NetworkJournal>.Empty);
+
+    public long Version => Events + State.RetiredEvents + Networks.Values.Sum(n => n.Events);
+
+    public NetworkJournal Journal(NetworkId network) => Networks.GetValueOrDefault(network) ?? NetworkJournal.Empty;
+
+    /// <summary>Returns the network whose journal no longer counts towards the version after the event.</summary>
+    public static NetworkId? RetiredBy(RegistryEvent @event) =>
+        @event switch
+        {
+            NetworkNameFreed e => e.Network,
+            TombstoneRecorded { Tombstone: RemovedNetwork removed } => removed.Network,
+            _ => null,
+        };
+
+    public RegistrySnapshot Apply(RegistryEvent @event) =>
+        new(
+            RegistryDecider.Evolve(State, @event),
+            Events + 1,
+            RetiredBy(@event) is { } id ? Networks.Remove(id) : Networks
+        );
+
+    public RegistrySnapshot Apply(NetworkId network, NetworkEvent @event) =>
+        this with
+        {
+            Networks = Networks.SetItem(network, Journal(network).Apply(@event)),
+        };
+}
+
+/// <summary>What the registry knows about its hosts apart from their reports.</summary>
+/// <param name="Reachable">Current members. None of them can be replaced, and a full recovery waits for all.</param>
+public sealed record MergeContext(ImmutableHashSet<HostId> Reachable)
+{
+    /// <summary>Hosts that an operator has declared lost. A host of the same name may inherit from them.</summary>
+    public ImmutableHashSet<HostId> DeclaredLost { get; init; } = [];
+}
+
+/// <summary>
+/// The outcome of <see cref="RegistryMerge.Run"/>. Journal the network events first. If that is interrupted, run the
+/// merge again.
+/// </summary>
+/// <param name="Missing">Hosts whose reports a full recovery is still waiting for.</param>
+/// <param name="After">The state after all events.</param>
+public sealed record MergeResult(
+    ILookup<NetworkId, NetworkEvent> NetworkEvents,
+    ImmutableArray<RegistryEvent> RegistryEvents,
+    ImmutableArray<HostId> Missing,
+    RegistrySnapshot After
+)
+{
+    public ImmutableArray<Conflict> Conflicts => After.State.Conflicts;
+}

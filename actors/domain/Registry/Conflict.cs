@@ -1,0 +1,60 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+
+namespace IpvlanActors.Domain.Registry;
+
+public enum ConflictKind : byte
+{
+    /// <summary>Several hosts claim the same block, or use the same address.</summary>
+    Block = 1,
+
+    /// <summary>Two networks have the same name, overlapping subnets, or different modes on one parent.</summary>
+    Network = 2,
+
+    /// <summary>A host has containers in a network that the cluster no longer has.</summary>
+    Orphan = 3,
+
+    /// <summary>Two clusters cannot be merged. Hosts detect this themselves; no registry knows of it.</summary>
+    Cluster = 4,
+}
+
+/// <summary>A contradiction that recovery cannot resolve. Running containers keep their links.</summary>
+/// <param name="Network">The affected network, or default if the conflict is not about a network.</param>
+/// <param name="Prefixes">No host allocates addresses in these while the conflict lasts.</param>
+/// <param name="Hosts">The hosts whose reports show when the conflict is over.</param>
+/// <param name="Text">Names both parties.</param>
+/// <param name="Advice">Names the command that resolves the conflict.</param>
+public sealed record Conflict(
+    ConflictKind Kind,
+    NetworkId Network,
+    ImmutableArray<Prefix> Prefixes,
+    ImmutableArray<HostId> Hosts,
+    string Text,
+    string Advice
+)
+{
+    public bool Covers(Prefix prefix) => Prefixes.Any(p => p.Contains(prefix));
+
+    public Refusal ToRefusal() => new(RefusalCodes.Fenced, $"allocation is suspended: {Text} {Advice}");
+
+    public bool Equals(Conflict? other) =>
+        other is not null
+        && (Kind, Network, Text, Advice) == (other.Kind, other.Network, other.Text, other.Advice)
+        && Prefixes.SequenceEqual(other.Prefixes)
+        && Hosts.SequenceEqual(other.Hosts);
+
+    public override int GetHashCode() => HashCode.Combine(Kind, Network, Text);
+}
+
+/// <summary>One host's claim on a block or on a single borrowed address.</summary>
+public readonly record struct HostClaim(Prefix Block, HostId Host, long Epoch);
+
+/// <summary>Competing claims within one block. All of them stay valid until the contest is resolved.</summary>
+/// <param name="Claims">Sorted by prefix, then by host.</param>
+public sealed record Contest(ImmutableArray<HostClaim> Claims)
+{
+    public bool Equals(Contest? other) => other is not null && Claims.SequenceEqual(other.Claims);
+
+    public override int GetHashCode() => Claims.Length;
+}

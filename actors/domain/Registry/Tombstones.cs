@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using IpvlanActors.Domain.Addressing;
+
+namespace IpvlanActors.Domain.Registry;
+
+/// <summary>A recorded removal. Recovery deletes an item only if it finds a tombstone for it.</summary>
+[JsonPolymorphic(TypeDiscriminatorPropertyName = "kind")]
+[JsonDerivedType(typeof(RemovedNetwork), "removed-network")]
+[JsonDerivedType(typeof(ReplacedNetwork), "replaced-network")]
+[JsonDerivedType(typeof(RemovedHost), "removed-host")]
+[JsonDerivedType(typeof(LiftedRevocation), "lifted-revocation")]
+[JsonDerivedType(typeof(MergedCluster), "merged-cluster")]
+public abstract record Tombstone;
+
+public sealed record RemovedNetwork(NetworkId Network, string Name, DateTimeOffset At) : Tombstone;
+
+/// <summary>The network was unified with another one, or recovered under a new ID. Its old ID is an alias.</summary>
+public sealed record ReplacedNetwork(NetworkId Network, NetworkId By) : Tombstone;
+
+/// <param name="Count">How many times the host has been removed. A removed host can register again.</param>
+public sealed record RemovedHost(HostId Host, long Count) : Tombstone;
+
+/// <param name="RevokedAt">Identifies the revocation, so that a later one for the same holder stays in force.</param>
+public sealed record LiftedRevocation(string Holder, DateTimeOffset RevokedAt) : Tombstone;
+
+/// <summary>That cluster was merged into this one. Its remaining hosts follow automatically.</summary>
+public sealed record MergedCluster(Guid Cluster) : Tombstone;
+
+/// <summary>An indexed set of tombstones.</summary>
+public sealed record Tombstones
+{
+    public static Tombstones Empty { get; } = new();
+
+    public ImmutableHashSet<Tombstone> All { get; private init; } = [];
+
+    public ImmutableDictionary<NetworkId, RemovedNetwork> Networks { get; private init; } = [];
+
+    public ImmutableDictionary<NetworkId, NetworkId> Aliases { get; private init; } = [];
+
+    public ImmutableDictionary<HostId, long> HostRemovals { get; private init; } = [];
+
+    public static Tombstones Of(IEnumerable<Tombstone> all) => all.Aggregate(Empty, (set, one) => set.With(one));
+
+    /// <summary>Follows aliases to the ID under which the registry stores the network.</summary>
+    public NetworkId Resolve(NetworkId network)
+    {
+        while (Aliases.TryGetValue(network, out var replacement))
+            network = replacement;
+        return network;
+    }
+
+    public bool IsRemoved(NetworkId network) => Networks.ContainsKey(Resolve(network));
+
+    /// <summary>Adds a tombstone, unless it is redundant or would create an alias cycle.</summary>
+    public Tombstones With(Tombstone tombstone) =>
+        tombstone switch
+        {
+            RemovedNetwork t when Networks.ContainsKey(t.Network) => this,
+            RemovedNetwork t => this with { All = All.Add(t), Networks = Networks.Add(t.Network, t) },
+            ReplacedNetwork t when Aliases.ContainsKey(t.Network) || Resolve(t.By) == t.Network => this,
+            ReplacedNetwork t => this with { All = All.Add(t), Aliases = Aliases.Add(t.Network, t.By) },
+            RemovedHost t when t.Count <= HostRemovals.GetValueOrDefault(t.Host) => this,
+            RemovedHost t => this with
+            {
+                All = All.Remove(t with { Count = HostRemovals.GetValueOrDefault(t.Host) }).Add(t),
+                HostRemovals = HostRemovals.SetItem(t.Host, t.Count),
+            },
+            _ => All.Contains(tombstone) ? this : this with { All = All.Add(tombstone) },
+        };
+
+    public Tombstones Without(Tombstone tombstone) =>
+        tombstone switch
+        {
+            _ when !All.Contains(tombstone) => this,
+            RemovedNetwork t => this with { All = All.Remove(t), Networks = Networks.Remove(t.Network) },
+            ReplacedNetwork t => this with { All = All.Remove(t), Aliases = Aliases.Remove(t.Network) },
+            RemovedHost t => this with { All = All.Remove(t), HostRemovals = HostRemovals.Remove(t.Host) },
+            _ => this with { All = All.Remove(tombstone) },
+        };
+
+    public bool Equals(Tombstones? other) => other is not null && All.SetEquals(other.All);
+
+    public override int GetHashCode() => All.Count;
+}

@@ -1,0 +1,51 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Recovery;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>Builds this host's registration and serves its report.</summary>
+internal sealed class OwnReport(NodeContext node)
+{
+    private ImmutableArray<HostReportPart> _parts = [];
+
+    public static HostReport Of(ReadModels models)
+    {
+        // Read the view last: it must include every container that was allocated or adopted before the other two.
+        var (catalogue, strays) = (models.Catalogue.Current, models.Kernel.Current.Strays);
+        return HostReport.Of(models.View.Current, catalogue, strays.ByNetwork);
+    }
+
+    /// <summary>A request for part 0 takes a new report. All later parts come from that one.</summary>
+    public HostReportPart Part(HostReportRequest request)
+    {
+        if (request.Part > 0 && request.Part < _parts.Length)
+            return _parts[request.Part];
+        var report = Of(node.ReadModels);
+        _parts = request.IsDetailed
+            ? HostReportParts.Split(report)
+            : HostReportParts.Split(node.Host, report.ToLegacy() with { Version = ComparableVersion() });
+        return _parts[0];
+    }
+
+    public RegisterHostRequest Registration(bool needsMerge)
+    {
+        var self = node.View.Current.Host;
+        return new(node.Now(), node.HostName, self.Incarnation, ComparableVersion(), self.MustConfirm, node.InstanceId)
+        {
+            Machine = node.Machine,
+            Cluster = node.ReadModels.Catalogue.Current.Cluster,
+            NeedsMerge = needsMerge,
+        };
+    }
+
+    /// <summary>
+    /// Returns 0 if the catalogue may be from another cluster. A registry of version 0.9 or older would treat a higher
+    /// version as its own lost history, and remove every network that the catalogue lacks.
+    /// </summary>
+    private long ComparableVersion()
+    {
+        var catalogue = node.ReadModels.Catalogue.Current;
+        var isForeign = catalogue.Cluster != default && catalogue.Cluster != node.View.Current.Host.Cluster?.Id;
+        return isForeign || catalogue.Hosts.Keys.All(h => h == node.Host) ? 0 : catalogue.Version;
+    }
+}

@@ -1,0 +1,53 @@
+using System.Runtime.Serialization;
+using Akka.Event;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Recovery;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>Fetches host reports for the registry, one part at a time.</summary>
+internal sealed class ReportCollector(IRegistry registry, IHostDirectory hosts)
+{
+    private readonly Dictionary<HostId, FeedAssembly> _inProgress = [];
+
+    /// <summary>Requests the next missing part. Each registration repeats this, which covers lost messages.</summary>
+    public void Request(HostId host)
+    {
+        _inProgress.TryAdd(host, FeedAssembly.Nothing);
+        hosts
+            .Find(host)
+            ?.Tell(new HostReportRequest(_inProgress[host].Parts.Count) { IsDetailed = true }, registry.Self);
+    }
+
+    public void Clear() => _inProgress.Clear();
+
+    /// <returns>The report, or null if parts are still missing.</returns>
+    public HostReport? Receive(HostReportPart message)
+    {
+        var (host, part) = message;
+        if (!_inProgress.TryGetValue(host, out var assembly))
+            return null;
+        var isRestart = part.Number == 0 && !assembly.Parts.Any(p => p.Digest == part.Digest);
+        if (!isRestart && part.Number != assembly.Parts.Count)
+            return null; // a duplicate
+
+        (_inProgress[host], var whole) = assembly.Add(part, HostReportParts.MaxItems);
+        if (whole is null)
+        {
+            Request(host);
+            return null;
+        }
+
+        _inProgress.Remove(host);
+        try
+        {
+            return HostReportParts.Whole(host, whole);
+        }
+        catch (SerializationException e)
+        {
+            registry.Log.Error("cannot read the report of host {Host}: {Reason}", host, e.Message);
+            return null;
+        }
+    }
+}

@@ -1,0 +1,24 @@
+using IpvlanActors.Runtime.Kernel;
+
+namespace IpvlanActors.Runtime.Networks;
+
+/// <summary>Finds the endpoints whose network namespace no longer exists.</summary>
+internal static class VanishedSandboxes
+{
+    public static IEnumerable<SandboxGone> In(KernelReport report, NodeContext node)
+    {
+        var endpoints = node.View.Current.Endpoints;
+
+        // A link that was handed to a runtime before the last boot is gone, whatever its path points to now.
+        var rebooted = endpoints
+            .Values.Where(e => e is { IsHandedOver: true, IsJoined: true } && e.Sandbox!.BootId != node.BootId)
+            .Select(e => e.Endpoint);
+
+        // An endpoint may have moved to another namespace since the kernel was scanned.
+        var missing = report.Observed.Sandboxes.Where(s => !s.Exists).Select(s => s.Sandbox).ToHashSet();
+        var gone = report.Gone.Where(e =>
+            endpoints.GetValueOrDefault(e)?.Sandbox is { } sandbox && missing.Contains(sandbox)
+        );
+        return gone.Concat(rebooted).Select(e => new SandboxGone(endpoints[e].Network, e, endpoints[e].Sandbox!));
+    }
+}

@@ -1,0 +1,164 @@
+using Google.Protobuf;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Journal.Mapping;
+
+internal static class RecoveryMapping
+{
+    public static Schema.TombstoneRecorded ToProto(this TombstoneRecorded e) =>
+        new() { Stamp = e.Stamp.ToProto(), Tombstone = e.Tombstone.ToProto() };
+
+    public static TombstoneRecorded ToDomain(this Schema.TombstoneRecorded p) =>
+        new(p.Stamp.ToDomain(), ValuesMapping.Present(p.Tombstone.ToDomain(), "tombstone"));
+
+    public static Schema.VersionsSkipped ToProto(this VersionsSkipped e) =>
+        new() { Stamp = e.Stamp.ToProto(), Count = e.Count };
+
+    public static VersionsSkipped ToDomain(this Schema.VersionsSkipped p) => new(p.Stamp.ToDomain(), p.Count);
+
+    public static Schema.ConflictsChanged ToProto(this ConflictsChanged e) =>
+        new() { Stamp = e.Stamp.ToProto(), Conflicts = { e.Conflicts.Select(ToProto) } };
+
+    public static ConflictsChanged ToDomain(this Schema.ConflictsChanged p) =>
+        new(p.Stamp.ToDomain(), [.. p.Conflicts.Select(ToDomain)]);
+
+    public static Schema.ClaimRecovered ToProto(this ClaimRecovered e) =>
+        new()
+        {
+            Stamp = e.Stamp.ToProto(),
+            Block = e.Block.ToProto(),
+            Owner = e.Owner.ToBytes(),
+            Epoch = e.Epoch,
+        };
+
+    public static ClaimRecovered ToDomain(this Schema.ClaimRecovered p) =>
+        new(p.Stamp.ToDomain(), p.Block.ToDomain("block"), p.Owner.ToHostId(), p.Epoch);
+
+    public static Schema.ClaimsMerged ToProto(this ClaimsMerged e) =>
+        new()
+        {
+            Stamp = e.Stamp.ToProto(),
+            Host = e.Host.ToBytes(),
+            Epoch = e.Epoch,
+        };
+
+    public static ClaimsMerged ToDomain(this Schema.ClaimsMerged p) =>
+        new(p.Stamp.ToDomain(), p.Host.ToHostId(), p.Epoch);
+
+    public static Schema.BlockContested ToProto(this BlockContested e) =>
+        new() { Stamp = e.Stamp.ToProto(), Contest = e.Contest.ToProto(e.Block) };
+
+    public static BlockContested ToDomain(this Schema.BlockContested p) =>
+        new(
+            p.Stamp.ToDomain(),
+            ValuesMapping.Present(p.Contest, "contest").Block.ToDomain("block"),
+            p.Contest.ToDomain().Value
+        );
+
+    public static Schema.ContestResolved ToProto(this ContestResolved e) =>
+        new() { Stamp = e.Stamp.ToProto(), Block = e.Block.ToProto() };
+
+    public static ContestResolved ToDomain(this Schema.ContestResolved p) =>
+        new(p.Stamp.ToDomain(), p.Block.ToDomain("block"));
+
+    public static Schema.Tombstone ToProto(this Tombstone tombstone) =>
+        tombstone switch
+        {
+            RemovedNetwork t => new()
+            {
+                RemovedNetwork = new()
+                {
+                    Network = t.Network.ToBytes(),
+                    Name = t.Name,
+                    AtUnixMs = t.At.ToUnixTimeMilliseconds(),
+                },
+            },
+            ReplacedNetwork t => new()
+            {
+                ReplacedNetwork = new() { Network = t.Network.ToBytes(), By = t.By.ToBytes() },
+            },
+            RemovedHost t => new()
+            {
+                RemovedHost = new() { Host = t.Host.ToBytes(), Count = t.Count },
+            },
+            LiftedRevocation t => new()
+            {
+                LiftedRevocation = new() { Holder = t.Holder, RevokedUnixMs = t.RevokedAt.ToUnixTimeMilliseconds() },
+            },
+            _ => new() { MergedCluster = ((MergedCluster)tombstone).Cluster.ToBytes() },
+        };
+
+    /// <summary>Returns null for a kind that this version does not know.</summary>
+    public static Tombstone? ToDomain(this Schema.Tombstone? p) =>
+        p switch
+        {
+            { RemovedNetwork: { } t } => new RemovedNetwork(
+                t.Network.ToNetworkId(),
+                t.Name,
+                DateTimeOffset.FromUnixTimeMilliseconds(t.AtUnixMs)
+            ),
+            { ReplacedNetwork: { } t } => new ReplacedNetwork(t.Network.ToNetworkId(), t.By.ToNetworkId()),
+            { RemovedHost: { } t } => new RemovedHost(t.Host.ToHostId(), t.Count),
+            { LiftedRevocation: { } t } => new LiftedRevocation(
+                t.Holder,
+                DateTimeOffset.FromUnixTimeMilliseconds(t.RevokedUnixMs)
+            ),
+            { HasMergedCluster: true } => new MergedCluster(p.MergedCluster.ToClusterId()),
+            _ => null,
+        };
+
+    public static IEnumerable<Schema.Tombstone> ToProto(this Tombstones tombstones) =>
+        tombstones.All.Select(ToProto).OrderBy(t => t.ToByteString().ToBase64(), StringComparer.Ordinal);
+
+    public static Tombstones ToDomain(this IEnumerable<Schema.Tombstone> p) =>
+        Tombstones.Of(p.Select(ToDomain).OfType<Tombstone>());
+
+    public static Schema.Conflict ToProto(this Conflict c) =>
+        new()
+        {
+            Kind = (int)c.Kind,
+            Network = c.Network.ToBytes(),
+            Prefixes = { c.Prefixes.Select(p => p.ToProto()) },
+            Hosts = { c.Hosts.Select(h => h.ToBytes()) },
+            Text = c.Text,
+            Advice = c.Advice,
+        };
+
+    public static Conflict ToDomain(this Schema.Conflict p) =>
+        new(
+            ValuesMapping.Known<ConflictKind>(p.Kind),
+            p.Network.ToNetworkId(),
+            [.. p.Prefixes.Select(b => b.ToDomain("prefix"))],
+            [.. p.Hosts.Select(h => h.ToHostId())],
+            p.Text,
+            p.Advice
+        );
+
+    public static Schema.Contest ToProto(this Contest contest, Prefix block) =>
+        new()
+        {
+            Block = block.ToProto(),
+            Claims =
+            {
+                contest.Claims.Select(c => new Schema.HostClaim
+                {
+                    Block = c.Block.ToProto(),
+                    Host = c.Host.ToBytes(),
+                    Epoch = c.Epoch,
+                }),
+            },
+        };
+
+    public static KeyValuePair<Prefix, Contest> ToDomain(this Schema.Contest p) =>
+        new(
+            p.Block.ToDomain("prefix"),
+            new([.. p.Claims.Select(c => new HostClaim(c.Block.ToDomain("prefix"), c.Host.ToHostId(), c.Epoch))])
+        );
+
+    public static Schema.GrantedEpochs ToProto(this SortedMap<HostId, long> granted) =>
+        new() { Hosts = { granted.Select(g => new Schema.GrantedEpoch { Host = g.Key.ToBytes(), Epoch = g.Value }) } };
+
+    public static SortedMap<HostId, long> ToDomain(this Schema.GrantedEpochs p) =>
+        p.Hosts.ToSortedMap(g => g.Host.ToHostId(), g => g.Epoch);
+}
