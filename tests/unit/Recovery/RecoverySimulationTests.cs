@@ -1,0 +1,75 @@
+using IpvlanActors.Domain.Recovery;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace IpvlanActors.Tests.Unit.Recovery;
+
+public class RecoverySimulationTests(ITestOutputHelper output)
+{
+    private const int DefaultHistories = 5_000;
+
+    [Fact]
+    public void Generated_histories_keep_every_invariant()
+    {
+        var (first, count) = (Setting("IPVLAND_SEED", 0), Setting("IPVLAND_HISTORIES", DefaultHistories));
+        var counts = new Dictionary<string, int>();
+        var failures = Enumerable
+            .Range(first, count)
+            .Where(seed => History.Run(History.Generate(seed), Bug.None, counts) is not null)
+            .Take(10)
+            .Select(seed => $"seed {seed}: {History.Shrink(History.Generate(seed))}")
+            .ToList();
+
+        Assert.True(failures.Count == 0, string.Join('\n', failures));
+        var statistics = counts.Select(c => $"{c.Key} {c.Value}").Order(StringComparer.Ordinal);
+        output.WriteLine($"{count} histories: {string.Join(", ", statistics)}");
+        string[] exercised =
+        [
+            "Join",
+            "Loan",
+            "RefusedMerge",
+            "ReplacedNetwork",
+            "RegistryTrusted",
+            "ContestResolved",
+            "BlockConflict",
+            "NetworkConflict",
+            "OrphanConflict",
+        ];
+        Assert.All(exercised, what => Assert.True(counts.GetValueOrDefault(what) >= count / 500, what));
+    }
+
+    [Theory]
+    [InlineData(Bug.AbsenceDeletes, "knew was lost")]
+    [InlineData(Bug.LoansNotDerived, "allocated twice")]
+    [InlineData(Bug.BlockNotDerived, "was not adopted")]
+    [InlineData(Bug.RecreatedNetworkSkipped, "knew was lost")]
+    public void Simulation_detects_a_reintroduced_bug(Bug bug, string symptom) =>
+        Assert.Contains(Enumerable.Range(0, DefaultHistories).Select(History.Generate), steps =>
+            History.Run(steps, bug)?.Contains(symptom, StringComparison.Ordinal) == true && History.Run(steps) is null
+        );
+
+    [Fact]
+    public void Order_and_repetition_of_reports_do_not_change_the_merge()
+    {
+        for (var seed = 0; seed < 500; seed++)
+        {
+            var world = new RecoveryWorld(new(Bug.None, []));
+            foreach (var step in History.Generate(seed))
+                world.Do(step);
+            var (cluster, now) = (world.Hosts[0].Cluster, world.Hosts[0].Now);
+            var reports = world.Hosts.Select(h => h.Report()).ToArray();
+            HostReport[] repeated = [.. reports, .. reports];
+            new Random(seed).Shuffle(repeated);
+            var context = new MergeContext([.. reports.Select(r => r.Host)]);
+
+            var one = RegistryMerge.Run(now, cluster.Registry, reports, context);
+            var other = RegistryMerge.Run(now, cluster.Registry, repeated, context);
+
+            Assert.Equal(one.RegistryEvents.AsEnumerable(), other.RegistryEvents);
+            Assert.Equal(one.NetworkEvents.SelectMany(n => n), other.NetworkEvents.SelectMany(n => n));
+        }
+    }
+
+    private static int Setting(string name, int otherwise) =>
+        int.TryParse(Environment.GetEnvironmentVariable(name), out var value) ? value : otherwise;
+}

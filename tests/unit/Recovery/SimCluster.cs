@@ -1,0 +1,253 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Domain.Registry;
+using Xunit;
+using static IpvlanActors.Tests.Unit.Support.Domains;
+
+namespace IpvlanActors.Tests.Unit.Recovery;
+
+/// <summary>A registry and the hosts configured to use it: the real deciders and the real merge function.</summary>
+internal sealed class SimCluster(SimContext sim, SimHost founder)
+{
+    private readonly Dictionary<HostId, HostReport> _reports = [];
+    private readonly HashSet<HostId> _registered = [];
+    private (RegistrySnapshot? Of, Catalogue Catalogue) _published;
+
+    public Guid Id { get; } = sim.NewId();
+
+    public SimHost RegistryHost { get; set; } = founder;
+
+    public List<SimHost> Hosts { get; } = [founder];
+
+    /// <summary>
+    /// Some host may hold addresses that the others cannot know of: it is joining from another cluster, or it was cut
+    /// off while every record of it was lost. Until all hosts have synchronised, duplicates can only be reported.
+    /// </summary>
+    public bool IsSplit { get; set; }
+
+    public RegistrySnapshot Registry
+    {
+        get => RegistryHost.Disk.Registry;
+        set => RegistryHost.Disk = RegistryHost.Disk with { Registry = value };
+    }
+
+    public RegistryState State => Registry.State;
+
+    public Catalogue Catalogue
+    {
+        get
+        {
+            if (!ReferenceEquals(_published.Of, Registry))
+            {
+                var listed = State.Networks.Keys.ToSortedMap(n => n, n => Registry.Networks[n].State.ToEntry());
+                _published = (Registry, State.ToCatalogue(Registry.Version, listed));
+            }
+
+            return _published.Catalogue;
+        }
+    }
+
+    public bool Reaches(SimHost host) => host == RegistryHost || (!host.IsCut && !RegistryHost.IsCut);
+
+    public bool Serves(SimHost host) =>
+        Reaches(host) && !State.IsDoubted && _registered.Contains(host.Id) && State.Hosts.ContainsKey(host.Id);
+
+    public void StartRegistry(bool isDoubted)
+    {
+        DropReports();
+        _registered.Clear();
+        Try(new FoundCluster(RegistryHost.Now, Id, 0, Id));
+        if (isDoubted)
+            Try(new DoubtRegistry(RegistryHost.Now, "test", Registry.Version));
+    }
+
+    public void DropReports()
+    {
+        _reports.Clear();
+        Hosts.ForEach(h => h.InFlight = null);
+    }
+
+    /// <summary>The host reports if it has to, receives the catalogue, and adopts its containers.</summary>
+    /// <param name="crashes">The registry restarts between writing its networks' journals and its own.</param>
+    public void Register(SimHost host, bool crashes = false)
+    {
+        if (!Reaches(host))
+            return;
+        var isNew = !State.Hosts.ContainsKey(host.Id);
+        Try(new RegisterHost(host.Now, host.Name, 1) { Machine = host.Name });
+        if (
+            State.IsDoubted
+            || isNew
+            || State.EarlierIdentities(host.Id).Any()
+            || !host.Accept(Catalogue, isMerged: false)
+            || IsParty(host.Id)
+            || CatalogueCheck.Unexplained(host.Disk.Catalogue, host.Disk.View, host.Unjournaled).Any()
+        )
+        {
+            if (!State.IsDoubted || !_reports.ContainsKey(host.Id))
+                _reports[host.Id] = WithBug(host.InFlight ?? host.Report());
+            host.InFlight = null;
+            Merge(crashes);
+            if (State.IsDoubted || crashes || !host.Accept(Catalogue, isMerged: true))
+                return;
+        }
+
+        _registered.Add(host.Id);
+        (host.IsFenced, host.InFlight) = (false, null);
+        foreach (var stray in host.Strays.ToList())
+            host.Allocate(stray.Network, stray.Endpoint, stray.Address);
+    }
+
+    public void Merge(bool crashes = false)
+    {
+        var (now, before, context) = (
+            RegistryHost.Now,
+            Registry,
+            new MergeContext([.. Hosts.Where(Reaches).Select(h => h.Id)])
+        );
+        var result = RegistryMerge.Run(now, before, _reports.Values, context);
+        if (crashes)
+        {
+            Registry = result.NetworkEvents.Aggregate(before, (r, n) => n.Aggregate(r, (s, e) => s.Apply(n.Key, e)));
+            StartRegistry(isDoubted: false);
+            Merge();
+            return;
+        }
+
+        Registry = result.After;
+        foreach (var @event in result.RegistryEvents.Concat<object>(result.NetworkEvents.SelectMany(n => n)))
+            sim.Count(((@event as TombstoneRecorded)?.Tombstone ?? @event).GetType().Name);
+        if (State.IsDoubted)
+        {
+            if (!before.State.IsDoubted)
+                DropReports();
+            return;
+        }
+
+        IsSplit |= before.State.IsDoubted && Hosts.Exists(h => !_reports.ContainsKey(h.Id));
+        foreach (var (host, _) in _reports.Where(r => !IsParty(r.Key) || r.Value.Catalogue.Cluster != Id).ToList())
+            _reports.Remove(host);
+    }
+
+    public void Forget(HostId host)
+    {
+        Try(new ForgetHost(RegistryHost.Now, host));
+        _reports.Remove(host);
+        Merge();
+        foreach (var network in Registry.Networks.Keys)
+            Try(network, new TakeBlocks(RegistryHost.Now, host));
+    }
+
+    public Claim? Claim(SimHost host, NetworkId network, BlockNeed need)
+    {
+        var claim = new ClaimBlock(host.Now, need.Subnet, need.Wanted, TimeSpan.Zero, host.Networks[network].LastEpoch)
+        {
+            Conflicts = State.Conflicts,
+        };
+        if (!Serves(host) || claim.Seen > StateOf(network).Granted.GetValueOrDefault(host.Id))
+            return null;
+        if (StateOf(network).LenderFor(claim) is not { } lender)
+            return Try(network, claim) ? StateOf(network).GrantFor(claim) : null;
+
+        Try(network, new OfferAddress(claim.Stamp, claim));
+        var loan = StateOf(network).Loans[need.Wanted!.Value];
+        var agrees =
+            Find(lender) is { IsFenced: false } owner
+            && owner.Try(
+                owner.Disk.Catalogue.KeyOf(State.Tombstones.Resolve(network)),
+                new LendOutAddress(
+                    owner.Now,
+                    loan.Address,
+                    loan.To,
+                    loan.Epoch,
+                    [.. owner.Strays.Select(c => c.Address)]
+                )
+            );
+        Try(
+            network,
+            agrees
+                ? new LendAddress(claim.Stamp, loan.Address, loan.Epoch)
+                : new ReturnAddress(claim.Stamp, loan.Address, loan.Epoch)
+        );
+        sim.Count(agrees ? "Loan" : "RefusedLoan");
+        return agrees ? StateOf(network).GrantFor(claim) : null;
+    }
+
+    public bool Remove(NetworkId id)
+    {
+        var claimants = StateOf(id).Claimants().ToList();
+        if (!StateOf(id).Exists || !claimants.TrueForAll(Surrenders))
+            return false;
+        foreach (var host in claimants)
+            Try(id, new ReleaseBlocks(sim.Now(host), [.. StateOf(id).OwnedBy(host)]));
+        Assert.True(Try(id, new RemoveNetwork(RegistryHost.Now)));
+        Try(new FreeNetworkName(RegistryHost.Now, id, Registry.Journal(id).Events));
+        if (!State.Conflicts.IsEmpty)
+            Merge();
+        return true;
+
+        bool Surrenders(HostId claimant) =>
+            Find(claimant) is { } host
+            && host.Disk.Catalogue.Cluster == Id
+            && !host.Disk.Catalogue.IdsOf(id).Any(host.Unjournaled.Contains)
+            && host.Try(host.Disk.Catalogue.KeyOf(id), new SurrenderBlocks(host.Now));
+    }
+
+    public NetworkState StateOf(NetworkId network) => Registry.Journal(State.Tombstones.Resolve(network)).State;
+
+    public bool Try(RegistryCommand command)
+    {
+        if (RegistryDecider.Decide(command, State) is not Decision<RegistryEvent>.Accepted accepted)
+            return false;
+        foreach (var @event in accepted.Events)
+            Registry = Registry.Apply(@event);
+        return true;
+    }
+
+    public bool Try(NetworkId network, NetworkCommand command)
+    {
+        if (NetworkDecider.Decide(command, StateOf(network)) is not Decision<NetworkEvent>.Accepted accepted)
+            return false;
+        foreach (var @event in accepted.Events)
+            Registry = Registry.Apply(State.Tombstones.Resolve(network), @event);
+        return true;
+    }
+
+    private SimHost? Find(HostId host) => Hosts.Find(h => h.Id == host && Reaches(h));
+
+    private bool IsParty(HostId host) => State.Conflicts.Any(c => c.Hosts.Contains(host));
+
+    /// <summary>Alters a report so that the merge does what version 0.9 did with it.</summary>
+    private HostReport WithBug(HostReport report)
+    {
+        var seen = report.Catalogue;
+        if (sim.Bug == Bug.AbsenceDeletes && seen.Version > Registry.Version)
+        {
+            var absent = State.Networks.Where(n => !seen.Networks.ContainsKey(n.Key));
+            return report with
+            {
+                Catalogue = seen with
+                {
+                    Tombstones = Tombstones.Of(absent.Select(n => new RemovedNetwork(n.Key, n.Value.Name, Noon))),
+                },
+            };
+        }
+
+        if (sim.Bug != Bug.RecreatedNetworkSkipped)
+            return report;
+        var recreated = seen.Networks.Where(n =>
+            State.Named(n.Value.Spec.Name) is { } old && seen.Tombstones.IsRemoved(old)
+        );
+        return report with
+        {
+            Catalogue = seen with
+            {
+                Tombstones = recreated.Aggregate(seen.Tombstones, (all, n) =>
+                    all.With(new RemovedNetwork(n.Key, n.Value.Spec.Name, Noon))
+                ),
+            },
+        };
+    }
+}

@@ -1,0 +1,20 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using static IpvlanActors.Tests.Unit.Support.Domains;
+
+namespace IpvlanActors.Tests.Unit.Recovery;
+
+/// <summary>The clock, ID source and statistics of one simulated history.</summary>
+internal sealed class SimContext(Bug bug, Dictionary<string, int> counts)
+{
+    private int _ticks;
+
+    public Bug Bug => bug;
+
+    public Stamp Now(HostId host) => At(++_ticks * 10, host);
+
+    /// <summary>Deterministic, but not sorted by age.</summary>
+    public Guid NewId() => new(unchecked(++_ticks * 1_640_531_527), 1, 0, new byte[8]);
+
+    public void Count(string what) => counts[what] = counts.GetValueOrDefault(what) + 1;
+}
