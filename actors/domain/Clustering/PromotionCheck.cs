@@ -44,8 +44,8 @@ public sealed record PromotionCheck
             ),
             { Outdated.IsEmpty: false } => Refuse(
                 RefusalCodes.HostAlive,
-                $"the version of ipvland on {string.Join(", ", Outdated)} cannot hand it over. Upgrade or stop "
-                    + "ipvland there, then retry."
+                $"the version of ipvland on {string.Join(", ", Outdated)} cannot hand it over. Upgrade it, or stop "
+                    + "it and wait until 'ipvlanctl cluster status' no longer shows it as reachable. Then retry."
             ),
             { IsShared: false, IsPlanned: true, Missing.IsEmpty: false } => Refuse(
                 RefusalCodes.HostUnreachable,

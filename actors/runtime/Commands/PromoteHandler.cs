@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
 using Akka.Actor;
 using IpvlanActors.Domain.Deciding;
@@ -29,6 +30,9 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
 
     private RegistrationReadModel Registration => node.ReadModels.Registration.Current;
 
+    /// <summary>Omits this host's own earlier identity, which remains listed after a loss of its data.</summary>
+    private ImmutableArray<string> Missing => KnownMembers.Missing(node.ReadModels).RemoveAll(n => n == node.HostName);
+
     public async Task<object> Handle()
     {
         var clock = Stopwatch.StartNew();
@@ -48,12 +52,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
         var isSettled = await WaitUntil(() => IsSettled() || IsSuperseded, Timeout);
         if (IsSuperseded)
             return Superseded;
-        return isSettled
-            ? new PromotedReply(
-                node.HostName,
-                Registration.Refusal is null ? [] : KnownMembers.Missing(node.ReadModels)
-            )
-            : TimedOut();
+        return isSettled ? new PromotedReply(node.HostName, Registration.Refusal is null ? [] : Missing) : TimedOut();
 
         bool IsSettled() =>
             Cluster.IsRegistryHere
@@ -63,7 +62,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
                 || (
                     Registration.Refusal is { Code: RefusalCodes.NotReady }
                     && clock.Elapsed >= rejoinedBy
-                    && !KnownMembers.Missing(node.ReadModels).IsEmpty
+                    && !Missing.IsEmpty
                 )
             );
 

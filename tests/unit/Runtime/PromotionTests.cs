@@ -18,7 +18,7 @@ public sealed class PromotionTests : IAsyncLifetime
     {
         var ports = FreePort.Take(3);
         _one = new("h1", "10.0.0.1", ports[0], ports) { Machine = "m1" };
-        _two = new("h2", "10.0.0.2", ports[1], ports);
+        _two = new("h2", "10.0.0.2", ports[1], ports) { Machine = "m2" };
         _three = new("h3", "10.0.0.3", ports[2], ports);
     }
 
@@ -93,6 +93,19 @@ public sealed class PromotionTests : IAsyncLifetime
         _one.LoseJournal();
         await _one.Start();
         await AreHealthy(_two, All);
+    }
+
+    [Fact]
+    public async Task Promoted_host_can_be_promoted_again_after_losing_its_data()
+    {
+        await Promote(_two);
+        await AreHealthy(_two, All);
+        await _two.Stop();
+        _two.LoseJournal();
+        await _two.Start();
+        await Eventually.True(() => _two.View.Networks.Count == 1, "the others have relayed the catalogue");
+        Assert.Empty((await Promote(_two)).WaitingFor);
+        await _three.Join("web", "c3");
     }
 
     [Fact]
