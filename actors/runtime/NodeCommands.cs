@@ -31,6 +31,10 @@ public sealed record CreateNetworkCommand(NetworkRequest Request) : INodeCommand
 /// <param name="Network">A name, an id, or a beginning of an id that fits one network only.</param>
 public sealed record RemoveNetworkCommand(string Network) : INodeCommand;
 
+/// <summary>Restores a removed network. Answered by <see cref="NetworkReply"/>.</summary>
+/// <param name="Network">Its name, its ID, or a unique prefix of the ID.</param>
+public sealed record RecoverNetworkCommand(string Network) : INodeCommand;
+
 /// <summary>
 /// Create, allocate and join in one; answered by <see cref="EndpointReply"/> when the container has its link. Asked
 /// again with the same name and namespace it changes nothing.

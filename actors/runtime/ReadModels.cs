@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.EventSourcing;
@@ -145,6 +146,10 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>Address probes that could not run and have not succeeded since.</summary>
     public Latest<ImmutableDictionary<(NetworkId Network, IpFamily Family), ProbeFailure>> ProbeFailures { get; } =
         new([]);
+
+    /// <summary>Returns the addresses of running containers in the network that the journal does not know.</summary>
+    public IEnumerable<Ip> UnjournaledIn(NetworkId network) =>
+        CatalogueCheck.UnjournaledIn(Catalogue.Current, network, Kernel.Current.Strays.ByNetwork);
 
     /// <summary>Conflicts with another cluster that this host has met but not merged with.</summary>
     public Latest<ImmutableList<Conflict>> ClusterConflicts { get; } = new([]);

@@ -22,7 +22,7 @@ public static class References
         if (found.IsEmpty)
             found = Beginning(text, models);
         if (found.IsEmpty)
-            found = Unlisted(text, models.Catalogue.Current);
+            found = Aliased(text, models.Catalogue.Current);
         return found.Length switch
         {
             1 => (found[0], null),
@@ -65,6 +65,49 @@ public static class References
             $"cannot look up network {network}: the registry {cause}, and this host has not received the cluster's "
                 + "networks yet. Check 'ipvlanctl status', then retry."
         );
+    }
+
+    /// <summary>Like <see cref="Network"/>, but also matches a network that a conflict keeps unlisted.</summary>
+    public static (NetworkId Network, Refusal? Refusal) NetworkToRemove(string text, ReadModels models)
+    {
+        var listed = Network(text, models);
+        var unlisted = models.Catalogue.Current.Conflicts.Where(c =>
+            c.Kind == ConflictKind.Network && IsBeginning(text, c.Network.Value)
+        );
+        return listed.Refusal?.Code == RefusalCodes.NetworkUnknown && unlisted.ToList() is [var conflict]
+            ? (conflict.Network, null)
+            : listed;
+    }
+
+    /// <summary>Finds a removed network by its name or by any of its IDs.</summary>
+    public static (RemovedNetwork? Network, Refusal? Refusal) RemovedNetwork(string text, Catalogue catalogue)
+    {
+        var found = catalogue.Tombstones.Recoverable.Where(n => n.Name == text).ToList();
+        if (found.Count == 0)
+            found =
+            [
+                .. catalogue.Tombstones.Recoverable.Where(n =>
+                    catalogue.IdsOf(n.Network).Any(id => IsBeginning(text, id.Value))
+                ),
+            ];
+        return found.Count switch
+        {
+            1 => (found[0], null),
+            0 => (
+                null,
+                new(
+                    RefusalCodes.NetworkUnknown,
+                    $"no removed network matches '{text}'. List them with 'ipvlanctl network removed'."
+                )
+            ),
+            _ => (
+                null,
+                new(
+                    RefusalCodes.ReferenceAmbiguous,
+                    $"'{text}' matches {found.Count} removed networks. Use an ID from 'ipvlanctl network removed'."
+                )
+            ),
+        };
     }
 
     public static (HostId Host, Refusal? Refusal) Host(string text, ReadModels models)
@@ -166,18 +209,17 @@ public static class References
                 .Distinct(),
         ];
 
-    /// <summary>Matches the other IDs of unified networks, and networks that a conflict keeps unlisted.</summary>
-    private static ImmutableArray<NetworkId> Unlisted(string text, Catalogue catalogue)
+    /// <summary>Matches the other IDs of unified and recovered networks.</summary>
+    private static ImmutableArray<NetworkId> Aliased(string text, Catalogue catalogue)
     {
         var aliases = catalogue.Tombstones.Aliases;
-        var conflicting = catalogue.Conflicts.Where(c => c.Kind == ConflictKind.Network).Select(c => c.Network);
         return
         [
             .. aliases
                 .Keys.Concat(aliases.Values)
-                .Concat(conflicting)
-                .Where(n => IsBeginning(text, n.Value) && !catalogue.Tombstones.IsRemoved(n))
+                .Where(n => IsBeginning(text, n.Value))
                 .Select(catalogue.KeyOf)
+                .Where(catalogue.Networks.ContainsKey)
                 .Distinct(),
         ];
     }

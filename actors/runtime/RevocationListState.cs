@@ -37,6 +37,19 @@ public sealed class RevocationListState(ReadModels models)
         // A restored journal lacks the revocations since its backup.
         if (models.View.Current.Host.MustConfirm)
             return false;
+
+        // The host is joining another cluster and still has the catalogue of its old one.
+        var cluster = models.Catalogue.Current.Cluster;
+        if (
+            cluster != default
+            && models.View.Current.Host.Cluster is { } joined
+            && joined.Id != default
+            && joined.Id != cluster
+        )
+        {
+            return false;
+        }
+
         if (models.Catalogue.Current.Hosts.Count > 1)
             return true;
 

@@ -181,8 +181,4 @@ public sealed class StrayLinks
 
     /// <summary>Deleting this link of the host's would delete a stray one with it.</summary>
     public bool HangOn(ObservedLink parent) => _parents.Contains(parent.Index) || _dummies.Contains(parent.Alias);
-
-    /// <summary>A container has an address of it.</summary>
-    public bool AreIn(NetworkId network, Prefix block) =>
-        All.Any(s => s.Network == network && s.Addresses.Any(block.Contains));
 }

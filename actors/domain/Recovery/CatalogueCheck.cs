@@ -49,6 +49,13 @@ public static class CatalogueCheck
         return ReferenceEquals(networks, catalogue.Networks) ? catalogue : catalogue with { Networks = networks };
     }
 
+    /// <summary>Returns the unjournaled addresses in a network, whichever of its IDs their links carry.</summary>
+    public static IEnumerable<Ip> UnjournaledIn(
+        Catalogue catalogue,
+        NetworkId network,
+        ILookup<NetworkId, Ip> unjournaled
+    ) => unjournaled.Count == 0 ? [] : catalogue.IdsOf(network).SelectMany(id => unjournaled[id]);
+
     /// <summary>Returns the networks in which the host has something that the catalogue does not explain.</summary>
     public static IEnumerable<NetworkId> Unexplained(
         Catalogue catalogue,
@@ -59,7 +66,14 @@ public static class CatalogueCheck
         if (!catalogue.RecordsRemovals || view.Host.Id is not { } self)
             return [];
         var journaled = view.Networks.Where(n => !Explains(catalogue, self, n.Value)).Select(n => n.Key);
-        return catalogue.Hosts.Count > 1 ? journaled.Union(unjournaled.Select(n => n.Key)) : journaled;
+        return catalogue.Hosts.Count > 1
+            ? journaled.Union(
+                unjournaled.Where(n => n.Any(a => !IsProtected(n.Key, Prefix.Single(a)))).Select(n => n.Key)
+            )
+            : journaled;
+
+        bool IsProtected(NetworkId network, Prefix address) =>
+            catalogue.Networks.GetValueOrDefault(catalogue.KeyOf(network))?.OwnerOf(address)?.Host == self;
     }
 
     private static bool Explains(Catalogue catalogue, HostId self, HostNetworkState network)

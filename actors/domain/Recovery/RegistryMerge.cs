@@ -107,7 +107,9 @@ public static class RegistryMerge
     /// </summary>
     private static void RaiseVersion(MergeDraft draft)
     {
-        var seen = draft.Reports.Values.Where(r => r.IsLegacy || !draft.IsForeign(r)).Select(r => r.Catalogue.Version);
+        var seen = draft
+            .Reports.Values.Where(r => r.Catalogue.Cluster == default || !draft.IsForeign(r))
+            .Select(r => r.Catalogue.Version);
         var gap = Math.Max(0, seen.Append(draft.State.Adopted ?? 0).Max() - draft.Registry.Version);
         if (draft.State.IsDoubted)
             draft.Emit(new RegistryTrusted(draft.Now, gap));

@@ -40,6 +40,9 @@ public sealed record Tombstones
 
     public ImmutableDictionary<HostId, long> HostRemovals { get; private init; } = [];
 
+    /// <summary>Removed networks that do not continue under another ID.</summary>
+    public IEnumerable<RemovedNetwork> Recoverable => Networks.Values.Where(n => !Aliases.ContainsKey(n.Network));
+
     public static Tombstones Of(IEnumerable<Tombstone> all) => all.Aggregate(Empty, (set, one) => set.With(one));
 
     /// <summary>Follows aliases to the ID under which the registry stores the network.</summary>

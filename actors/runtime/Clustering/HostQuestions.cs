@@ -61,7 +61,7 @@ internal sealed class HostQuestions(NodeContext node, IActorRef networks)
             && cluster.Id != catalogue.Cluster;
         if (isMerging || !kernel.IsSurveyed)
             return new(RefusalCodes.NotReady, $"host {node.HostName} is still joining the cluster. Retry shortly.");
-        return catalogue.IdsOf(network).Any(kernel.Strays.ByNetwork.Contains)
+        return node.ReadModels.UnjournaledIn(network).Any()
             ? new(
                 RefusalCodes.NetworkInUse,
                 $"host {node.HostName} has running containers in the network that are not endpoints yet. "

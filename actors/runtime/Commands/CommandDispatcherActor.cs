@@ -22,6 +22,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
     private readonly IdempotentCommands _idempotent;
     private readonly CreateNetworkHandler _createNetwork;
     private readonly RemoveNetworkHandler _removeNetwork;
+    private readonly RecoverNetworkHandler _recoverNetwork;
     private readonly CheckNetworkHandler _checkNetwork;
     private readonly BindNetworkHandler _bindNetwork;
     private readonly JoinEndpointHandler _joinEndpoint;
@@ -50,6 +51,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
         _watch = watch;
         _rights = new(node.ReadModels);
         _removeNetwork = new(node, backend);
+        _recoverNetwork = new(node, backend);
         _createNetwork = new(node, services, backend, _removeNetwork, subnets);
         var expected = new ExpectedNetworks(node, _createNetwork);
         _checkNetwork = new(node, kernel, expected, _createNetwork);
@@ -118,6 +120,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
             CreateNetworkCommand { Key: not null } c => _idempotent.Handle(c),
             CreateNetworkCommand c => _createNetwork.Handle(c),
             RemoveNetworkCommand c => _removeNetwork.Handle(c),
+            RecoverNetworkCommand c => _recoverNetwork.Handle(c),
             CheckNetworkCommand c => _checkNetwork.Handle(c),
             BindNetworkCommand c => _bindNetwork.Handle(c),
             UnbindNetworkCommand c => _bindNetwork.Handle(c),

@@ -16,6 +16,7 @@ internal static class CommandLimits
         {
             CreateNetworkCommand c => NetworkSpecReader.TooLarge(c.Request) ?? Long(("the idempotency key", c.Key)),
             RemoveNetworkCommand c => Long(("network", c.Network)),
+            RecoverNetworkCommand c => Long(("network", c.Network)),
             JoinEndpointCommand c => Check(c),
             LeaveEndpointCommand c => Long(("endpoint", c.Endpoint)),
             RemoveEndpointCommand c => Long(("endpoint", c.Endpoint), ("network", c.Network)),

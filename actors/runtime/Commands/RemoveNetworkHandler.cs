@@ -9,7 +9,7 @@ internal sealed class RemoveNetworkHandler(NodeContext node, CommandBackend back
 {
     public async Task<object> Handle(RemoveNetworkCommand command)
     {
-        var (id, unknown) = References.Network(command.Network, node.ReadModels);
+        var (id, unknown) = References.NetworkToRemove(command.Network, node.ReadModels);
         if (unknown is not null)
             return new Refused(unknown);
         var name = node.View.Current.Networks.GetValueOrDefault(id)?.Spec?.Name ?? command.Network;

@@ -40,6 +40,10 @@ internal static class UnknownContainers
             return "It is just becoming an endpoint again.";
         if (models.Catalogue.Current.Networks.ContainsKey(stray.Network))
             return "It becomes an endpoint again by itself when its network is attached here.";
+        if (models.Catalogue.Current.KeyOf(stray.Network) != stray.Network)
+            return "Its link carries another ID of a unified network and cannot be adopted. Re-create the container.";
+        if (models.Catalogue.Current.Tombstones.IsRemoved(stray.Network))
+            return $"Its network was removed. Restore it with 'ipvlanctl network recover {stray.Network.Short}'.";
         var gone =
             $"Its network {stray.Network.Short} does not exist any more: join the container to another network, "
             + $"then ip -n {KernelText.NameOf(stray.Sandbox)} link del {stray.Slave.Link.Name}.";

@@ -48,7 +48,7 @@ internal sealed class BlockOwnership(
         _firstCompared ??= node.Clock.GetTimestamp();
         var doubtful = _compared.Doubtful(network.Decided, entry);
         _compared = ComparedBlocks.After(node.Host, network.Decided, entry, doubtful);
-        var unjournaled = node.ReadModels.Kernel.Current.Strays.ByNetwork[network.Id];
+        var unjournaled = node.ReadModels.UnjournaledIn(network.Id);
         foreach (var command in node.CheckBlocks(node.Now(), network.Decided, entry, doubtful, unjournaled))
         {
             if (command is ReceiveBlock { IsRecovered: true })
@@ -129,6 +129,6 @@ internal sealed class BlockOwnership(
         if (claims.AreUnderWay || node.ReadModels.Fence is not null || !kernel.IsSurveyed)
             return;
         var unheld = BlockCheck.Unheld(node.Host, network.Decided, entry, doubtful);
-        claims.Release([.. unheld.Where(c => !kernel.Strays.AreIn(network.Id, c.Block))]);
+        claims.Release([.. unheld.Where(c => !node.ReadModels.UnjournaledIn(network.Id).Any(c.Block.Contains))]);
     }
 }

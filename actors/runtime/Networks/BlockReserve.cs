@@ -51,7 +51,7 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
         var exhausted = ExhaustedSubnets();
         var idle = IdleBlocks
             .Of(network.Decided, now.At, node.AddressCooldown, exhausted)
-            .Where(b => !node.ReadModels.Kernel.Current.Strays.AreIn(network.Id, b))
+            .Where(b => !node.ReadModels.UnjournaledIn(network.Id).Any(b.Contains))
             .ToHashSet();
         foreach (var busy in _idleSince.Keys.Where(b => !idle.Contains(b)).ToList())
             _idleSince.Remove(busy);

@@ -1,4 +1,5 @@
 using IpvlanActors.Ctl.Line;
+using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -6,13 +7,16 @@ namespace IpvlanActors.Ctl.Commands;
 internal static class NetworkCommands
 {
     private const string Path = "v1/networks";
+    private const string RemovedPath = "v1/removed-networks";
 
     public static Verb Build(Globals globals) =>
         new Verb("network", "Create, list, show and remove networks", "ipvlanctl network ls").With(
             NetworkCreate.Build(globals),
             List(globals),
             Inspect(globals),
-            Remove(globals)
+            Remove(globals),
+            Removed(globals),
+            Recover(globals)
         );
 
     private static Verb List(Globals globals)
@@ -56,6 +60,39 @@ internal static class NetworkCommands
             .With(names)
             .Does(globals, s =>
                 Session.Each(s.Get(names), n => s.Do(HttpMethod.Delete, $"{Path}/{Session.Escape(n)}", n))
+            );
+    }
+
+    private static Verb Removed(Globals globals) =>
+        new Listing<RemovedNetworkSummary>(
+            c => c.RemovedNetworkSummary,
+            "ids",
+            new("NETWORK ID", "id"),
+            new("NAME", "name"),
+            new("REMOVED", "removed")
+            {
+                Text = r => Session.Read(r, c => c.RemovedNetworkSummary).Removed.UtcDateTime.ToString("u"),
+            }
+        ).Build(
+            new Verb("removed", "List recently removed networks", "ipvlanctl network removed")
+            {
+                Fields = c => c.RemovedNetworkSummary,
+            },
+            globals,
+            _ => RemovedPath
+        );
+
+    private static Verb Recover(Globals globals)
+    {
+        var names = Flags.Refs("REMOVED", "Name, id, or a unique id prefix of a removed network");
+        return new Verb(
+            "recover",
+            "Restore removed networks from the registry's history",
+            "ipvlanctl network recover db_net"
+        )
+            .With(names)
+            .Does(globals, s =>
+                Session.Each(s.Get(names), n => s.Do(HttpMethod.Post, $"{RemovedPath}/{Session.Escape(n)}/recover", n))
             );
     }
 }

@@ -82,6 +82,29 @@ internal static class NetworkApi
                     : Problems.From(new Refused(refusal));
             })
             .Is("A network by its name, id, or a unique beginning of the id", typeof(NetworkDetail));
+
+        app.MapGet("/v1/removed-networks", (HttpContext http) =>
+                Paging.List(
+                    http,
+                    node.Context.ReadModels.Catalogue.Current.Tombstones.Recoverable,
+                    n => n.Network.Value,
+                    all => all.OrderByDescending(n => n.At),
+                    n => new RemovedNetworkSummary(n.Network.Value, n.Name, n.At),
+                    ContractJson.Default.RemovedNetworkSummary
+                )
+            )
+            .Is(
+                "List recently removed networks; keys are ids",
+                typeof(IReadOnlyList<RemovedNetworkSummary>),
+                OperationMetadata.Paged
+            );
+
+        app.MapPost("/v1/removed-networks/{name}/recover", async (string name, CancellationToken gone) =>
+                await node.Ask(new RecoverNetworkCommand(name), Patience, gone) is Refused refused
+                    ? Problems.From(refused)
+                    : Results.NoContent()
+            )
+            .Is("Restore a removed network, including the addresses that its containers still use", null);
     }
 
     public static ExpectedNetwork? ExpectedOf(WantedNetwork? wanted) =>

@@ -182,7 +182,7 @@ public class ExitCodeTests
         "ipvlanctl"
     )]
     [InlineData("netwrok ls", "unknown command: netwrok; did you mean ipvlanctl network?", "ipvlanctl")]
-    [InlineData("network", "a command is missing: create, ls, inspect, rm", "ipvlanctl network")]
+    [InlineData("network", "a command is missing: create, ls, inspect, rm, removed, recover", "ipvlanctl network")]
     [InlineData(
         "network ls --format xml",
         "--format: 'xml' is neither table nor json, nor a template such as '{{.id}} {{.name}}'",

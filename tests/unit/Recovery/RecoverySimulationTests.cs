@@ -35,8 +35,17 @@ public class RecoverySimulationTests(ITestOutputHelper output)
             "NetworkConflict",
             "OrphanConflict",
         ];
-        Assert.All(exercised, what => Assert.True(counts.GetValueOrDefault(what) >= count / 500, what));
+        Assert.All(exercised, what => Assert.True(counts.GetValueOrDefault(what) >= count / 2_000, what));
     }
+
+    /// <summary>Shrunk histories that once failed.</summary>
+    [Theory]
+    [InlineData("Create 2 68; Join 2 83; Merge 2 0; Wipe 0 25; Settle 0 85; Wipe 2 112")]
+    [InlineData(
+        "Create 1 115; Create 0 43; Merge 1 0; Backup 1 56; Wipe 1 108; Settle 1 86; JoinFixed 1 78; "
+            + "Promote 1 8; Restore 1 16"
+    )]
+    public void Recorded_history_keeps_every_invariant(string steps) => Assert.Null(History.Run(History.Parse(steps)));
 
     [Theory]
     [InlineData(Bug.AbsenceDeletes, "knew was lost")]

@@ -257,9 +257,15 @@ internal sealed class RecoveryWorld
                 Users(cluster, container.Address).Count() == 1,
                 $"{address} is in use twice, and no conflict is reported"
             );
-            Assert.True(!host.Strays.Contains(container), $"{address} on {host.Name} was not adopted");
+
+            // A link marked with another ID of a unified network keeps its address, but cannot be adopted.
+            var network = catalogue.KeyOf(container.Network);
             Assert.True(
-                catalogue.Networks.GetValueOrDefault(container.Network)?.OwnerOf(address)?.Host == host.Id,
+                network != container.Network || !host.Strays.Contains(container),
+                $"{address} on {host.Name} was not adopted"
+            );
+            Assert.True(
+                catalogue.Networks.GetValueOrDefault(network)?.OwnerOf(address)?.Host == host.Id,
                 $"{address} on {host.Name} has no route"
             );
         }

@@ -191,7 +191,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         bool Surrenders(HostId claimant) =>
             Find(claimant) is { } host
             && host.Disk.Catalogue.Cluster == Id
-            && !host.Disk.Catalogue.IdsOf(id).Any(host.Unjournaled.Contains)
+            && !host.UnjournaledIn(id).Any()
             && host.Try(host.Disk.Catalogue.KeyOf(id), new SurrenderBlocks(host.Now));
     }
 

@@ -63,6 +63,8 @@ internal sealed class SimHost
 
     public Stamp Now => _sim.Now(Id);
 
+    public IEnumerable<Ip> UnjournaledIn(NetworkId id) => CatalogueCheck.UnjournaledIn(Disk.Catalogue, id, Unjournaled);
+
     public HostReport Report() => HostReport.Of(Disk.View, Disk.Catalogue, Unjournaled);
 
     public Disk EmptyDisk() =>
@@ -156,7 +158,7 @@ internal sealed class SimHost
                 id,
                 new SurrenderIdle(
                     Now,
-                    [.. network.Blocks.Keys.Where(b => !Unjournaled[id].Any(b.Contains))],
+                    [.. network.Blocks.Keys.Where(b => !UnjournaledIn(id).Any(b.Contains))],
                     TimeSpan.Zero,
                     [network.Spec!.Subnets[0].Prefix]
                 )
@@ -186,7 +188,7 @@ internal sealed class SimHost
         _compared[id] = ComparedBlocks.After(Id, Networks[id], entry, blocks);
         if (blocks.IsEmpty)
             return;
-        var strays = Unjournaled[id];
+        var strays = UnjournaledIn(id);
         foreach (var command in BlockCheck.Of(Now, Networks[id], entry, blocks, strays))
         {
             if (

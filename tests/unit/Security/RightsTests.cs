@@ -34,6 +34,7 @@ public sealed class RightsTests : IAsyncLifetime
     private static readonly Row[] Table =
     [
         new(Reader, "GET /v1/access/revoked"),
+        new(Reader, "GET /v1/removed-networks"),
         new(Reader, "GET /v1/bgp"),
         new(Reader, "GET /v1/cluster", null, Ask.Cluster),
         new(Reader, "GET /v1/endpoints"),
@@ -57,6 +58,7 @@ public sealed class RightsTests : IAsyncLifetime
         new(Client, "POST /v1/endpoints", TestNode.Joining(Name, Name), Ask.JoinEndpoint),
         new(Client, "POST /v1/endpoints/{name}/leave", new LeaveEndpointCommand(Name), Ask.LeaveEndpoint),
         new(Client, "DELETE /v1/endpoints/{name}", new RemoveEndpointCommand(Name), Ask.RemoveEndpoint),
+        new(Admin, "POST /v1/removed-networks/{name}/recover", new RecoverNetworkCommand(Name)),
         new(Admin, "PUT /v1/access/revoked/{holder}", new ChangeAccessCommand(Name, IsRevoked: true)),
         new(Admin, "DELETE /v1/access/revoked/{holder}", new ChangeAccessCommand(Name, IsRevoked: false)),
         new(Admin, "POST /v1/cluster/forget/{host}", new ForgetHostCommand(Name)),

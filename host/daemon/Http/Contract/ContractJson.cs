@@ -18,6 +18,7 @@ namespace IpvlanActors.Daemon.Http.Contract;
 [JsonSerializable(typeof(PromoteReply))]
 [JsonSerializable(typeof(BgpDetail))]
 [JsonSerializable(typeof(IReadOnlyList<RevokedAccess>))]
+[JsonSerializable(typeof(IReadOnlyList<RemovedNetworkSummary>))]
 [JsonSerializable(typeof(DoctorReport))]
 [JsonSerializable(typeof(VersionReply))]
 [JsonSerializable(typeof(IReadOnlyList<JournalMessage>))]

@@ -116,6 +116,9 @@ public sealed record PromoteReply(string Host, IReadOnlyList<string> WaitingFor)
 /// <param name="Waiting">Settings that were changed, and count from the node's next start.</param>
 public sealed record ReloadReply(IReadOnlyList<string> Taken, IReadOnlyList<string> Waiting);
 
+/// <summary>One line of GET /v1/removed-networks.</summary>
+public sealed record RemovedNetworkSummary(string Id, string Name, DateTimeOffset Removed);
+
 /// <summary>One line of GET /v1/access/revoked: whose certificates and tokens no host accepts.</summary>
 /// <param name="Holder">A name; or the SHA-256 of a single certificate or token.</param>
 /// <param name="AskedBy">As in the journal.</param>

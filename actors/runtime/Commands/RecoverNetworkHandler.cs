@@ -1,0 +1,68 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Clustering;
+
+namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>Restores a removed network from the registry's history.</summary>
+internal sealed class RecoverNetworkHandler(NodeContext node, CommandBackend backend)
+{
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(20);
+
+    public async Task<object> Handle(RecoverNetworkCommand command)
+    {
+        var models = node.ReadModels;
+        var (removed, unknown) = References.RemovedNetwork(command.Network, models.Catalogue.Current);
+        if (removed is null)
+            return new Refused(unknown!);
+        if (WhyNotNow() is { } absent)
+            return new Refused(absent);
+
+        var spec = models
+            .Catalogue.Current.IdsOf(removed.Network)
+            .Select(models.SpecOf)
+            .FirstOrDefault(s => s is not null);
+        var (granted, refusal) = await backend.AskRegistry<NetworkGranted>(
+            new RecoverNetworkRequest(
+                node.Now(Asker.Current.Name),
+                removed.Network,
+                NetworkId.From(Guid.NewGuid()),
+                spec
+            )
+        );
+        if (granted is null)
+            return new Refused(refusal!);
+        return await models.WaitUntil(() => models.Catalogue.Current.Networks.ContainsKey(LocalId()), ReportTimeout)
+            ? new NetworkReply(LocalId(), removed.Name)
+            : new Refused(
+                new Refusal(
+                    RefusalCodes.OutcomeUnknown,
+                    $"network {removed.Name} will be restored once every host has reported. "
+                        + "Run 'ipvlanctl status' to see which hosts are missing."
+                )
+            );
+
+        NetworkId LocalId() => models.Catalogue.Current.KeyOf(granted.Network);
+    }
+
+    /// <summary>The registry grants nothing until every host has reported, so do not start while one is down.</summary>
+    private Refusal? WhyNotNow()
+    {
+        var reachable = node
+            .ReadModels.Cluster.Current.Members.Where(m => m.Reachable)
+            .Select(m => m.Host)
+            .Append(node.Host)
+            .ToHashSet();
+        var down = node
+            .ReadModels.Catalogue.Current.Hosts.Where(h => !reachable.Contains(h.Key))
+            .Select(h => h.Value.Name)
+            .ToList();
+        return down.Count == 0
+            ? null
+            : new(
+                RefusalCodes.HostUnreachable,
+                $"these hosts are unreachable and may have containers in the network: {string.Join(", ", down)}. "
+                    + "Start them, or run 'ipvlanctl cluster forget HOST'."
+            );
+    }
+}
