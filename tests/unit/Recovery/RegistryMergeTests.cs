@@ -1,0 +1,136 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Clustering.Mapping;
+using Xunit;
+using static IpvlanActors.Tests.Unit.Support.Domains;
+
+namespace IpvlanActors.Tests.Unit.Recovery;
+
+public class RegistryMergeTests
+{
+    private static readonly NetworkId Web = Network('1');
+
+    private static readonly RegistrySnapshot Founded = RegistrySnapshot
+        .Empty.Apply(new ClusterFounded(At(), Host('c').Value, 1))
+        .Apply(new HostRegistered(At(), HostA, "a"))
+        .Apply(new HostRegistered(At(), HostB, "b"));
+
+    private static readonly RegistrySnapshot WithWeb = Create(Founded, Web)
+        .Apply(Web, new BlockClaimed(At(), P("10.1.0.0/28"), HostB, 1));
+
+    [Fact]
+    public void Empty_catalogue_of_an_older_host_removes_nothing_whatever_its_version()
+    {
+        var standalone = HostReport.FromLegacy(HostA, Catalogue.Empty with { Version = 500 });
+
+        var result = Merge(WithWeb, standalone);
+
+        Assert.Empty(result.NetworkEvents);
+        Assert.IsType<VersionsSkipped>(Assert.Single(result.RegistryEvents));
+        Assert.True(result.After.Version > 500);
+    }
+
+    [Fact]
+    public void Version_of_another_cluster_is_ignored()
+    {
+        var foreign = Report(HostA, Catalogue.Empty with { Version = 500, Cluster = Host('d').Value });
+
+        Assert.Equal(
+            new TombstoneRecorded(At(), new MergedCluster(Host('d').Value)),
+            Assert.Single(Merge(WithWeb, foreign).RegistryEvents)
+        );
+    }
+
+    [Fact]
+    public void Full_recovery_waits_for_a_host_that_only_a_report_names()
+    {
+        var result = Merge(Doubted(RegistrySnapshot.Empty), Report(HostA, CatalogueOf(WithWeb)));
+
+        Assert.Equal(HostB, Assert.Single(result.Missing));
+        Assert.True(result.After.State.IsDoubted);
+    }
+
+    [Fact]
+    public void Recorded_removals_apply_to_a_restored_registry()
+    {
+        var backup = WithWeb.Apply(new AccessRevoked(At(1), "ops"));
+        var later = backup
+            .Apply(new AccessAllowed(At(2), "ops"))
+            .Apply(new HostForgotten(At(), HostB))
+            .Apply(new NetworkNameFreed(At(), Web, 4));
+
+        var state = Merge(Doubted(backup), Report(HostA, CatalogueOf(later))).After.State;
+
+        Assert.Empty(state.Revoked);
+        Assert.Empty(state.Networks);
+        Assert.Equal([HostA], state.Hosts.Keys);
+    }
+
+    [Fact]
+    public void Renewed_revocation_survives_the_lifting_of_the_first_even_if_its_clock_was_behind()
+    {
+        var lifted = Founded.Apply(new AccessRevoked(At(50), "ops")).Apply(new AccessAllowed(At(60), "ops"));
+        var renewed = lifted.Apply(new AccessRevoked(At(10), "ops"));
+
+        var result = Merge(Doubted(Founded), Report(HostA, CatalogueOf(lifted)), Report(HostB, CatalogueOf(renewed)));
+
+        Assert.Equal(At(10), result.After.State.Revoked["ops"]);
+    }
+
+    [Fact]
+    public void Removal_that_aged_out_is_published_again_for_a_host_that_still_has_the_network()
+    {
+        var registry = WithWeb.Apply(new NetworkNameFreed(At(), Web, 4));
+        for (var n = 0; n < RegistryState.MaxPublishedRemovals; n++)
+        {
+            registry = registry.Apply(
+                new TombstoneRecorded(At(), new RemovedNetwork(NetworkId.Parse(Endpoint(n).Value), "old", Noon))
+            );
+        }
+
+        Assert.False(registry.State.Tombstones.IsRemoved(Web));
+
+        var state = Merge(registry, Report(HostB, CatalogueOf(WithWeb))).After.State;
+
+        Assert.Empty(state.Networks);
+        Assert.True(state.Tombstones.IsRemoved(Web));
+        Assert.Equal(RegistryState.MaxPublishedRemovals, state.Tombstones.Networks.Count);
+    }
+
+    [Fact]
+    public void Feed_reproduces_every_catalogue_of_a_generated_history()
+    {
+        for (var seed = 0; seed < 200; seed++)
+        {
+            var (world, copy) = (new RecoveryWorld(new(Bug.None, [])), Catalogue.Empty);
+            foreach (var step in History.Generate(seed))
+            {
+                world.Do(step);
+                var next = world.Hosts[0].Disk.Catalogue;
+                copy = CatalogueItems.Apply(copy, next.Version, CatalogueItems.Changes(copy, next));
+                Assert.Equal(next, copy);
+            }
+        }
+    }
+
+    private static RegistrySnapshot Create(RegistrySnapshot registry, NetworkId id) =>
+        registry
+            .Apply(new NetworkNameReserved(At(), id, Spec("10.1.0.0/24")))
+            .Apply(id, new NetworkCreated(At(), id, Spec("10.1.0.0/24")));
+
+    private static RegistrySnapshot Doubted(RegistrySnapshot registry) =>
+        registry.Apply(new RegistryDoubted(At(), "test", 0));
+
+    private static Catalogue CatalogueOf(RegistrySnapshot registry) =>
+        registry.State.ToCatalogue(
+            registry.Version,
+            registry.Networks.ToSortedMap(n => n.Key, n => n.Value.State.ToEntry())
+        );
+
+    private static HostReport Report(HostId host, Catalogue catalogue) =>
+        new(host, catalogue, SortedMap<NetworkId, Holding>.Empty);
+
+    private static MergeResult Merge(RegistrySnapshot registry, params HostReport[] reports) =>
+        RegistryMerge.Run(At(), registry, reports, new([.. reports.Select(r => r.Host)]));
+}

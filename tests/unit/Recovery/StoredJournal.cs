@@ -1,0 +1,38 @@
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Journal;
+using IpvlanActors.Sqlite;
+
+namespace IpvlanActors.Tests.Unit.Recovery;
+
+/// <summary>Reads the inputs of a merge from a journal file.</summary>
+internal static class StoredJournal
+{
+    public static Catalogue CatalogueIn(string path)
+    {
+        using var journal = SqliteJournalMoment.Open(path);
+        return journal.Snapshot(PersistenceIds.Catalogue) is { } row
+            ? SnapshotSerializer.ReadCatalogue(row.Payload)
+            : Catalogue.Empty;
+    }
+
+    public static RegistrySnapshot RegistryIn(string path)
+    {
+        using var journal = SqliteJournalMoment.Open(path);
+        var registry = Events(PersistenceIds.Registry)
+            .Cast<RegistryEvent>()
+            .Aggregate(RegistrySnapshot.Empty, (r, e) => r.Apply(e));
+        foreach (var id in registry.State.Networks.Keys)
+        {
+            registry = Events(PersistenceIds.Network(id))
+                .Cast<NetworkEvent>()
+                .Aggregate(registry, (r, e) => r.Apply(id, e));
+        }
+
+        return registry;
+
+        IEnumerable<object> Events(string id) =>
+            journal.Events(id, 1).Select(r => JournalEvents.Read(r.Manifest, r.Payload));
+    }
+}
