@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Kernel;
 
-/// <summary>What BIRD and FRR find in the kernel, and announce.</summary>
+/// <summary>Tests the kernel routes that BIRD and FRR read and announce.</summary>
 public sealed class BlockAnnouncementsTests
 {
     private static readonly Route Pool = Route.Unreachable(
@@ -16,7 +16,7 @@ public sealed class BlockAnnouncementsTests
     private static readonly Route Block = DesiredKernel.UnreachableRouteOf(Prefix.Parse("10.1.0.0/26"));
 
     [Fact]
-    public void A_block_stands_in_the_main_table_and_in_that_of_BGP() =>
+    public void Block_route_is_installed_in_the_main_table_and_the_BGP_table() =>
         Assert.Equal(
             [
                 "unreachable 10.1.0.0/16 proto 213 metric 4215",
@@ -27,7 +27,7 @@ public sealed class BlockAnnouncementsTests
         );
 
     [Fact]
-    public void Without_a_table_of_its_own_it_stands_in_the_main_one_alone() =>
+    public void Block_route_is_only_in_the_main_table_when_no_BGP_table_is_set() =>
         Assert.Equal([Pool, Block], new BlockAnnouncements(0, MayAnnounce: true).Of([Pool, Block]).AsEnumerable());
 
     [Fact]
@@ -39,7 +39,7 @@ public sealed class BlockAnnouncementsTests
     }
 
     [Fact]
-    public void What_is_taken_away_is_taken_from_both() =>
+    public void Route_is_deleted_from_both_tables() =>
         Assert.Equal(
             [new DeleteRoute(Block), new DeleteRoute(Block with { Table = 4213 })],
             new BlockAnnouncements(4213, MayAnnounce: false).Of([new DeleteRoute(Block)]).AsEnumerable()

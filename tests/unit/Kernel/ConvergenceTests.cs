@@ -9,8 +9,8 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Kernel;
 
 /// <summary>
-/// The kernel ends the same whatever the way there: the scenarios reversed, split, squashed, with steps that do
-/// nothing, after any single fault, and out of any disorder (Felix's state expanders and fail flags).
+/// Verifies that the kernel converges to the same state when steps are reversed, split, batched or interleaved with
+/// no-ops, after any single fault, and after external changes. Modelled on Felix's state expanders and fail flags.
 /// </summary>
 public class ConvergenceTests
 {
@@ -66,11 +66,11 @@ public class ConvergenceTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(100)]
-    public void The_way_there_in_any_strides(int each) =>
+    public void Final_state_is_independent_of_batch_size(int each) =>
         Assert.Equal(Forward, Run([.. Attach, .. Join, .. Undo], each));
 
     [Fact]
-    public void The_way_there_in_another_order() =>
+    public void Final_state_is_independent_of_step_order() =>
         Assert.Equal(
             Forward,
             Run(
@@ -86,21 +86,21 @@ public class ConvergenceTests
         );
 
     [Fact]
-    public void The_way_there_with_steps_that_change_nothing() =>
+    public void Final_state_is_unaffected_by_no_op_steps() =>
         Assert.Equal(
             Forward,
             Run([.. Attach.Concat(Join).Concat(Undo).SelectMany(step => new[] { step, _ => { } })], 1)
         );
 
     [Fact]
-    public void The_way_there_by_way_of_nothing() =>
+    public void Final_state_is_unaffected_by_teardown_between_steps() =>
         Assert.Equal(
             Forward,
             Run([.. Attach.Concat(Join).Concat(Undo).SelectMany(step => new[] { step, Emptied })], 1)
         );
 
     [Fact]
-    public void There_and_back_leaves_what_was_before() =>
+    public void Undoing_all_steps_restores_the_initial_state() =>
         Assert.Equal(
             Nothing(),
             Run(
@@ -121,7 +121,7 @@ public class ConvergenceTests
         );
 
     [Fact]
-    public void One_pass_is_enough_when_nobody_interferes()
+    public void One_pass_converges_without_external_changes()
     {
         var scene = new KernelScene();
         foreach (var step in Attach.Concat(Join).Concat(Undo))
@@ -141,7 +141,7 @@ public class ConvergenceTests
     [InlineData(Errno.ENETDOWN)]
     [InlineData(Errno.ENOBUFS)]
     [InlineData(Errno.EINVAL)]
-    public void Any_single_fault_is_made_good(int errno)
+    public void Kernel_converges_after_any_single_fault(int errno)
     {
         var whole = Faulty(-1, errno);
         for (var n = 0; n < whole.Attempts; n++)
@@ -149,7 +149,7 @@ public class ConvergenceTests
     }
 
     [Fact]
-    public void Every_class_of_fault_is_swept() =>
+    public void Injected_errors_cover_every_fault_class() =>
         Assert.Equal(
             Enum.GetValues<FaultClass>(),
             new[]
@@ -166,7 +166,7 @@ public class ConvergenceTests
         );
 
     [Fact]
-    public void Any_disorder_is_put_right_and_what_is_not_ours_stays()
+    public void External_changes_are_repaired_and_foreign_objects_are_preserved()
     {
         Action<KernelScene>[] disorder =
         [
@@ -210,7 +210,7 @@ public class ConvergenceTests
     private static void Emptied(KernelScene scene)
     {
         var (view, routes) = (scene.View, scene.PeerRoutes.ToArray());
-        // its journal forgets all but that there were endpoints, so that their sandboxes are looked at
+        // Clear the view, but keep the endpoints in the Left stage so that their sandboxes are still scanned.
         foreach (var endpoint in view.Endpoints.Values.Where(e => e.IsJoined))
         {
             scene.View = scene.View with
@@ -255,7 +255,9 @@ public class ConvergenceTests
         return scene;
     }
 
-    /// <summary>All at once, then all undone, with one operation refused once.</summary>
+    /// <summary>
+    /// Applies the setup steps as one batch and the undo steps as another. The nth operation fails once.
+    /// </summary>
     private static (string Text, int Attempts) Faulty(int n, int errno)
     {
         var scene = new KernelScene();
@@ -284,7 +286,7 @@ public class ConvergenceTests
         return scene.Kernel.ToString();
     }
 
-    // it went down with its link, and it is not for us to bring it back
+    // The kernel drops this route when its link goes down, and the reconciler does not restore foreign routes.
     private static string WithoutForeignRoute(string text) =>
         text.Replace("ip route add 10.99.0.0/16 via 10.0.0.254 dev eth0 proto 4\n", "", StringComparison.Ordinal);
 
@@ -296,7 +298,7 @@ public class ConvergenceTests
         }
         catch (Exception e) when (e is ArgumentException or InvalidOperationException)
         {
-            // it is gone already
+            // An earlier step already made this change or removed the link.
         }
     }
 }

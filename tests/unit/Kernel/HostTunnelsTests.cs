@@ -6,9 +6,9 @@ namespace IpvlanActors.Tests.Unit.Kernel;
 
 public sealed class HostTunnelsTests
 {
-    /// <summary>The next hop of an IPv6 host has 32 bits for its address, so that two may share one.</summary>
+    /// <summary>The tunnel next hop encodes an IPv6 host's address in 32 bits, so two hosts can collide.</summary>
     [Fact]
-    public void Of_two_hosts_with_one_next_hop_the_same_one_always_has_the_tunnel()
+    public void Tunnel_next_hop_collision_is_resolved_deterministically()
     {
         var (first, second) = ("2001:db8:60:995e:6496:4f48:d15c:6a07", "2001:db8:b4:be65:783f:c963:2e6a:4b45");
         Assert.Equal([first], HostsOf(first, second));

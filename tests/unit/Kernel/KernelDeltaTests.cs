@@ -13,7 +13,7 @@ public class KernelDeltaTests
     private readonly KernelScene _scene = new();
 
     [Fact]
-    public void Make_before_use_and_unmake_after_use()
+    public void Parents_are_created_before_their_slaves_and_deleted_after_them()
     {
         _scene.Attach('1', "parent=eth0.10").Join('1', '5').Reconcile();
         _scene.Leave('5');
@@ -37,7 +37,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void What_is_right_already_is_not_touched()
+    public void Delta_is_empty_when_the_kernel_matches_the_desired_state()
     {
         _scene
             .Attach('1', "parent=eth0.10 ipvlan_mode=l3 mtu=1400")
@@ -53,7 +53,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_newborn_daemon_without_memory_removes_all_of_ours_and_nothing_else()
+    public void Empty_view_removes_all_owned_objects_and_nothing_else()
     {
         var before = _scene.Kernel.ToString();
         _scene.Attach('1', "parent=eth0.10 ipvlan_mode=l3").Attach('2', "").Attach('3', "parent=eth1").Reconcile();
@@ -63,7 +63,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void What_is_not_ours_is_not_looked_at()
+    public void Foreign_links_are_ignored()
     {
         _scene.Kernel.Apply([
             new CreateVlan(Link("eth0.40"), Link("eth0"), Vlan(40), "mine"),
@@ -80,7 +80,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_vlan_serves_several_networks_and_goes_with_the_last()
+    public void Shared_vlan_is_deleted_with_its_last_network()
     {
         _scene.Attach('1', "parent=eth0.10").Reconcile();
         _scene.Attach('2', "parent=eth0.10");
@@ -93,7 +93,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_given_parent_is_never_made_set_up_or_deleted()
+    public void User_supplied_parent_is_never_created_brought_up_or_deleted()
     {
         _scene.Attach('1', "parent=eth1").Reconcile();
         _scene.Kernel.SetLink("eth1", up: false);
@@ -110,7 +110,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_parent_of_ours_is_set_up_and_made_anew()
+    public void Owned_parent_is_brought_up_when_down_and_recreated_when_missing()
     {
         _scene.Attach('1', "parent=eth0.10").Attach('2', "").Reconcile();
         _scene.Kernel.SetLink("eth0.10", up: false);
@@ -125,7 +125,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_vlan_waits_for_its_base_and_endpoints_wait_with_it()
+    public void Vlan_and_its_endpoints_wait_for_the_base_link()
     {
         _scene.Attach('1', "parent=eth0.10").Join('1', '5').Reconcile();
         var before = _scene.Kernel.ToString();
@@ -143,7 +143,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_link_of_the_right_name_that_is_not_ours_is_used_and_said()
+    public void Foreign_link_with_the_parent_name_is_used_and_reported()
     {
         _scene.Kernel.Apply([new CreateVlan(Link("eth0.10"), Link("eth0"), Vlan(10), "")]);
         _scene.Attach('1', "", ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)));
@@ -153,7 +153,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_parent_of_ours_that_was_renamed_stays_with_what_hangs_on_it()
+    public void Renamed_owned_parent_is_kept_with_its_slaves_and_reported()
     {
         _scene.Attach('1', "parent=eth0.10").Join('1', '5').Reconcile();
         _scene.Kernel.RenameLink("eth0.10", "lan10");
@@ -194,7 +194,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_second_next_hop_that_somebody_appended_is_taken_away()
+    public void Externally_appended_next_hop_is_removed()
     {
         _scene.PeerRoutes.Add(Route.ToPeer(P("2001:db8:1000::/122"), I("2001:db8:1::2"), Link("eth0")));
         _scene.Reconcile();
@@ -206,7 +206,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void Routes_lost_when_a_link_went_down_come_back()
+    public void Routes_are_restored_after_a_link_flap()
     {
         _scene.Attach('1', "parent=eth0 ipvlan_mode=l3");
         _scene.PeerRoutes.Add(Route.ToPeer(P("10.1.0.64/26"), I("10.0.0.2"), Link("eth0")));
@@ -217,7 +217,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_sandbox_that_is_gone_is_told_and_not_touched()
+    public void Replaced_sandbox_is_reported_as_gone_and_not_modified()
     {
         _scene.Attach('1', "parent=eth0").Join('1', '5').Join('1', '6').Reconcile();
         _scene.Kernel.RemoveSandbox("/run/netns/c5");
@@ -227,7 +227,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void Two_that_joined_one_sandbox_by_different_paths_leave_each_other_alone()
+    public void Endpoints_that_joined_one_sandbox_by_different_paths_do_not_interfere()
     {
         _scene.Attach('1', "parent=eth0").Attach('2', "parent=eth1 default_route=no").Join('1', '5');
         _scene.Kernel.AddPath("/run/netns/c5", "/run/netns/again");
@@ -240,7 +240,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_sandbox_whose_path_ended_before_it_is_not_gone()
+    public void Sandbox_is_not_reported_as_gone_while_another_path_refers_to_it()
     {
         _scene.Attach('1', "parent=eth0").Join('1', '5').Reconcile();
         _scene.Kernel.AddPath("/run/netns/c5", "/run/netns/other");
@@ -253,9 +253,9 @@ public class KernelDeltaTests
         Assert.DoesNotContain("ipvlan", _scene.Kernel.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>The kernel gives a new namespace the number of the last that ended.</summary>
+    /// <summary>The kernel reuses the inode number of the most recently destroyed namespace.</summary>
     [Fact]
-    public void A_sandbox_of_the_same_number_is_not_taken_for_one_that_is_gone()
+    public void Sandbox_with_a_reused_inode_is_not_mistaken_for_the_destroyed_one()
     {
         _scene.Attach('1', "parent=eth0").Join('1', '5').Reconcile();
         var ended = _scene.Kernel.Identify("/run/netns/c5").Sandbox!;
@@ -269,7 +269,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_sandbox_that_was_not_looked_at_is_left_alone()
+    public void Unobserved_sandbox_is_not_modified()
     {
         _scene.Attach('1', "parent=eth0").Join('1', '5').Reconcile();
         var delta = KernelDelta.Between(_scene.Desired, _scene.Kernel.Observe([]));
@@ -278,7 +278,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void What_somebody_took_away_in_a_container_is_put_back()
+    public void Route_or_link_deleted_in_a_container_is_restored()
     {
         _scene.Attach('1', "parent=eth0").Join('1', '5').Reconcile();
         var before = _scene.Kernel.ToString();
@@ -294,7 +294,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void What_somebody_added_in_a_container_stays()
+    public void Route_added_in_a_container_is_preserved()
     {
         _scene.Attach('1', "parent=eth0").Join('1', '5').Reconcile();
         _scene.Kernel.AddSandboxRoute(
@@ -305,7 +305,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void What_a_slave_lacks_is_repaired_and_nothing_else()
+    public void Slave_is_repaired_only_when_it_differs_from_the_desired_state()
     {
         var slave = _scene.Attach('1', "parent=eth0 mtu=1400").Join('1', '5').Desired.Slaves.Single();
         _scene.Reconcile();
@@ -363,7 +363,7 @@ public class KernelDeltaTests
     }
 
     [Fact]
-    public void A_mode_that_somebody_else_s_link_brought_is_a_problem_and_not_ours_to_repair()
+    public void Mode_change_caused_by_a_foreign_link_is_reported_but_not_repaired()
     {
         var slave = _scene.Attach('1', "parent=eth0").Join('1', '5').Desired.Slaves.Single();
         _scene.Reconcile();

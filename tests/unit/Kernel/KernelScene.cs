@@ -13,7 +13,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Kernel;
 
-/// <summary>What the journal says of a host, and its kernel, which <see cref="Reconcile"/> brings together.</summary>
+/// <summary>A host's journaled state and a fake kernel, which <see cref="Reconcile"/> updates to match it.</summary>
 internal sealed class KernelScene
 {
     private ulong _epoch;
@@ -22,7 +22,7 @@ internal sealed class KernelScene
     {
         Kernel.AddLink("eth0", "10.0.0.1/24", "2001:db8:1::1/64");
         Kernel.AddLink("eth1", "192.168.7.1/24");
-        // of others, never to be touched
+        // A foreign route that the reconciler must never modify.
         Kernel.AddRoute(new(P("10.99.0.0/16"), RouteKind.Unicast, I("10.0.0.254"), Link("eth0"), 0, 4));
         View = HostView.Empty.Apply(PersistenceIds.Host, new HostBorn(At(), HostA));
     }
@@ -35,7 +35,7 @@ internal sealed class KernelScene
 
     public DesiredKernel Desired => DesiredKernel.From(View, PeerRoutes);
 
-    /// <summary>A network on this host; its id and its second octet are the digit.</summary>
+    /// <summary>Attaches a network to this host. The digit determines its ID and its subnet's second octet.</summary>
     public KernelScene Attach(char digit, string options, ParentLink? parent = null)
     {
         var spec = Spec($"10.{digit}.0.0/16 2001:db8:{digit}000::/64", options, name: $"n{digit}");
@@ -56,8 +56,8 @@ internal sealed class KernelScene
 
     public void Detach(char digit) => Tell(digit, new NetworkDetached(At()));
 
-    /// <summary>An endpoint of a network, in a sandbox of its own.</summary>
-    /// <param name="parent">A link of the sandbox, made there by others.</param>
+    /// <summary>Joins an endpoint to a network, by default in a new sandbox.</summary>
+    /// <param name="parent">The name of an externally created parent link inside the sandbox.</param>
     public KernelScene Join(
         char network,
         char endpoint,
@@ -93,8 +93,8 @@ internal sealed class KernelScene
 
     public KernelDelta Delta() => KernelDelta.Between(Desired, Observe());
 
-    /// <summary>Looks, compares and applies until there is nothing to do, as the reconciler does.</summary>
-    /// <returns>How many rounds did something.</returns>
+    /// <summary>Observes the kernel and applies the delta until it is empty, as the reconciler does.</summary>
+    /// <returns>The number of rounds that applied operations.</returns>
     public int Reconcile(int atMost = 6)
     {
         for (var round = 0; round < atMost; round++)
@@ -112,7 +112,7 @@ internal sealed class KernelScene
     public ObservedKernel Observe() =>
         Kernel.Observe([.. View.Endpoints.Values.Select(e => e.Sandbox).OfType<Sandbox>().Distinct()]);
 
-    /// <summary>What is to be done, in iproute2's words.</summary>
+    /// <summary>Returns the pending operations as iproute2 commands.</summary>
     public string[] Words() => [.. Delta().Ops.Select(o => KernelText.Of(o))];
 
     private void Tell(char network, HostNetworkEvent e) =>

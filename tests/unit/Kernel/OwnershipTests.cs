@@ -9,11 +9,11 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Kernel;
 
-/// <summary>How our objects are known without memory, what errors mean, and what the kernel should hold.</summary>
+/// <summary>Tests ownership marks, errno classification and the desired kernel state.</summary>
 public class OwnershipTests
 {
     [Fact]
-    public void Marks_are_what_a_newborn_daemon_looks_for()
+    public void Ownership_marks_have_stable_values()
     {
         Assert.Equal("di-111111111111", Ownership.DummyName(Network('1')).Value);
         Assert.Equal("iv-222222222222", Ownership.TemporaryName(Endpoint('2')).Value);
@@ -43,7 +43,7 @@ public class OwnershipTests
     [InlineData("mine", false, false)]
     [InlineData("", false, false)]
     [InlineData(null, false, false)]
-    public void An_alias_is_ours_or_not_and_a_slave_s_or_not(string? alias, bool ours, bool slave)
+    public void Owned_aliases_and_slave_aliases_are_recognized(string? alias, bool ours, bool slave)
     {
         Assert.Equal(ours, Ownership.IsOurAlias(alias));
         Assert.Equal(slave, Ownership.IsSlaveAlias(alias, out var network, out var endpoint));
@@ -55,11 +55,11 @@ public class OwnershipTests
     [InlineData("iv-22222222222", false)]
     [InlineData("eth0", false)]
     [InlineData("IV-222222222222", false)]
-    public void A_half_made_slave_is_known_by_its_name(string name, bool temporary) =>
+    public void Temporary_slave_names_are_recognized(string name, bool temporary) =>
         Assert.Equal(temporary, Ownership.IsTemporaryName(name));
 
     [Fact]
-    public void Aliases_tell_whose_they_are() =>
+    public void Slave_alias_round_trips_the_network_and_endpoint_ids() =>
         Gen.Select(Gen.Guid, Gen.Guid)
             .Sample(
                 (a, b) =>
@@ -98,11 +98,11 @@ public class OwnershipTests
     [InlineData(Errno.ENOBUFS, FaultClass.Transient)]
     [InlineData(Errno.EINTR, FaultClass.Transient)]
     [InlineData(Errno.EINVAL, FaultClass.Invalid)]
-    public void A_class_comes_of_the_number(int errno, FaultClass expected) =>
+    public void Errno_maps_to_its_fault_class(int errno, FaultClass expected) =>
         Assert.Equal(expected, Errno.ClassOf(errno));
 
     [Fact]
-    public void A_fault_says_what_was_asked_and_what_the_kernel_added()
+    public void Fault_text_includes_the_operation_and_the_kernel_message()
     {
         Assert.Equal(
             "ip link add x type dummy: EEXIST File exists",
@@ -116,11 +116,11 @@ public class OwnershipTests
     [InlineData("0.0.0.0/0", "10.1.0.1", "eth0", "default via 10.1.0.1 dev eth0 proto 3")]
     [InlineData("::/0", "fe80::1", "eth0", "default via fe80::1 dev eth0 proto 3 metric 1024")]
     [InlineData("10.1.0.0/26", "fe80::1", "eth0", "10.1.0.0/26 via inet6 fe80::1 dev eth0 proto 3")]
-    public void Routes_read_as_iproute2_has_them(string destination, string? via, string device, string words) =>
+    public void Routes_use_iproute2_notation(string destination, string? via, string device, string words) =>
         Assert.Equal(words, Route.InContainer(P(destination), via is null ? null : I(via), Link(device)).ToString());
 
     [Fact]
-    public void Guards_are_for_the_pools_and_the_own_blocks_of_routed_networks()
+    public void Unreachable_routes_cover_the_pools_and_local_blocks_of_routed_networks()
     {
         var scene = new KernelScene()
             .Attach('1', "parent=eth0 ipvlan_mode=l3")
@@ -138,7 +138,7 @@ public class OwnershipTests
     }
 
     [Fact]
-    public void What_should_be_there_follows_from_what_happened()
+    public void Desired_kernel_state_is_derived_from_events()
     {
         var scene = new KernelScene()
             .Attach('1', "parent=eth0.10 mtu=1400 ipvlan_flag=private")
@@ -177,7 +177,7 @@ public class OwnershipTests
     }
 
     [Fact]
-    public void An_endpoint_of_a_network_that_is_not_here_has_no_link()
+    public void Endpoint_of_a_detached_network_has_no_link()
     {
         var scene = new KernelScene().Attach('1', "parent=eth0").Join('1', '5');
         var endpoint = scene.View.Endpoints[Endpoint('5')];

@@ -7,7 +7,7 @@ public class VlanMtuTests
     private readonly KernelScene _scene = new();
 
     [Fact]
-    public void A_vlan_and_its_containers_come_back_to_the_mtu_of_its_base()
+    public void Vlan_and_container_MTUs_are_restored_with_the_base_link_MTU()
     {
         _scene.Attach('1', "parent=eth0.10").Join('1', '5').Reconcile();
         var before = _scene.Kernel.ToString();
