@@ -18,7 +18,7 @@ public class AddressAndRouteRequestTests
         "2001:db8:abc6::2/64",
         "0a400200050000001400020020010db8abc6000000000000000000021400010020010db8abc600000000000000000002"
     )]
-    public void An_address_has_the_bytes_that_Docker_sends(string address, string body)
+    public void Address_request_matches_the_bytes_that_Docker_sends(string address, string body)
     {
         var ours = Hex.Of((ref w, s) => AddressMessages.Add(ref w, s, 5, InterfaceAddress.Parse(address)));
         Assert.Equal(body, ours[32..]);
@@ -28,20 +28,20 @@ public class AddressAndRouteRequestTests
     [Theory]
     [InlineData("10.1.0.8/31", "021f000005000000 08000200 0a010008 08000100 0a010008")]
     [InlineData("10.1.0.8/32", "0220000005000000 08000200 0a010008 08000100 0a010008")]
-    public void A_narrow_prefix_has_no_broadcast(string address, string body) =>
+    public void Prefixes_of_length_31_and_32_have_no_broadcast_address(string address, string body) =>
         Assert.Equal(
             Hex.Golden(body),
             Hex.Of((ref w, s) => AddressMessages.Add(ref w, s, 5, InterfaceAddress.Parse(address)))[32..]
         );
 
     [Fact]
-    public void A_default_route_has_the_bytes_that_Docker_sends()
+    public void Default_route_request_matches_the_bytes_that_Docker_sends()
     {
         Assert.Equal(
             "02000000fe03fd010000000008000100000000000800040005000000",
             Body(Route.Default(IpFamily.V4, null, Eth0), 5)
         );
-        // Docker leaves the metric out, which the kernel turns into 1024
+        // Docker omits the metric, which the kernel defaults to 1024.
         Assert.Equal(
             "0a000000fe03fd010000000014000100000000000000000000000000000000000800040005000000" + "0800060000040000",
             Body(Route.Default(IpFamily.V6, null, Eth0), 5)
@@ -49,7 +49,7 @@ public class AddressAndRouteRequestTests
     }
 
     [Fact]
-    public void A_route_to_a_peer() =>
+    public void Encodes_a_route_to_a_peer() =>
         Assert.Equal(
             Hex.Golden(
                 """
@@ -65,7 +65,7 @@ public class AddressAndRouteRequestTests
         );
 
     [Fact]
-    public void An_ipv4_route_by_an_ipv6_next_hop() =>
+    public void Encodes_an_IPv4_route_with_an_IPv6_next_hop() =>
         Assert.Equal(
             Hex.Golden(
                 """
@@ -82,7 +82,7 @@ public class AddressAndRouteRequestTests
     [Theory]
     [InlineData(RouteKind.Unreachable, "07")]
     [InlineData(RouteKind.Blackhole, "06")]
-    public void A_route_that_leads_nowhere(RouteKind kind, string type) =>
+    public void Encodes_unreachable_and_blackhole_routes(RouteKind kind, string type) =>
         Assert.Equal(
             Hex.Golden($"021a0000fed500{type}00000000 0800 0100 0a010000 0800 0600 76100000"),
             Body(
@@ -98,7 +98,7 @@ public class AddressAndRouteRequestTests
         );
 
     [Fact]
-    public void A_deletion_names_all_but_the_next_hop() =>
+    public void Route_deletion_omits_the_next_hop() =>
         Assert.Equal(
             Hex.Golden(
                 """
@@ -112,7 +112,7 @@ public class AddressAndRouteRequestTests
         );
 
     [Fact]
-    public void Questions()
+    public void Encodes_route_and_address_dumps()
     {
         Assert.Equal(
             Hex.Golden("1c000000 1a00 0103 07000000 00000000 \n 0a000000fed5000000000000"),
@@ -129,7 +129,7 @@ public class AddressAndRouteRequestTests
     }
 
     [Fact]
-    public void A_neighbour_is_asked_for_by_address_and_link() =>
+    public void Encodes_a_neighbour_query_by_address_and_link() =>
         Assert.Equal(
             Hex.Golden(
                 """
@@ -142,10 +142,11 @@ public class AddressAndRouteRequestTests
         );
 
     /// <summary>
-    /// As <c>ip neigh change fe80::2 dev eth0 nud probe</c>, but for NLM_F_REPLACE: nothing else may change.
+    /// Matches <c>ip neigh change fe80::2 dev eth0 nud probe</c>, but omits NLM_F_REPLACE so that only the state
+    /// changes.
     /// </summary>
     [Fact]
-    public void The_kernel_is_made_to_ask_a_neighbour_again() =>
+    public void Encodes_a_neighbour_probe_request() =>
         Assert.Equal(
             Hex.Golden(
                 """

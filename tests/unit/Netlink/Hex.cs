@@ -3,7 +3,7 @@ using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Tests.Unit.Netlink;
 
-/// <summary>Golden bytes, written by hand: one attribute per line, <c>#</c> begins a remark.</summary>
+/// <summary>Helpers for golden bytes in hex, with one attribute per line. <c>#</c> starts a comment.</summary>
 internal static class Hex
 {
     public static string Of(Request request)

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Netlink;
 
-/// <summary>Limits of a link. What the kernel makes of them, the lab tests.</summary>
+/// <summary>Tests the encoding of rate limits. The lab tests cover their effect in the kernel.</summary>
 public class LimitRequestTests
 {
     private const long Mega = 1_000_000;
@@ -15,7 +15,7 @@ public class LimitRequestTests
     private const string Rate = "03 01 0000 0000 0000 20bcbe00"; // cell_log 3, Ethernet, 12,500,000 bytes a second
 
     [Fact]
-    public void What_a_link_sends() =>
+    public void Egress_limit_is_encoded_as_a_tbf_qdisc() =>
         Assert.Equal(
             Hex.Golden(
                 $"""
@@ -32,7 +32,7 @@ public class LimitRequestTests
         );
 
     [Fact]
-    public void What_a_link_receives() =>
+    public void Ingress_limit_is_encoded_as_a_police_filter() =>
         Assert.Equal(
             Hex.Golden(
                 $"""
@@ -54,14 +54,14 @@ public class LimitRequestTests
             Hex.Of((ref w, s) => PoliceMessages.Add(ref w, s, 5, Limit))
         );
 
-    /// <summary>The kernel answers with the attributes that it was given.</summary>
+    /// <summary>The request stands in for the reply, because the kernel returns the attributes it received.</summary>
     [Theory]
     [InlineData(100 * Mega, 10 * Mega)]
     [InlineData(RateLimit.MinRate, Mega)]
     [InlineData(RateLimit.MaxRate, Mega)]
     [InlineData(RateLimit.MaxRate, uint.MaxValue * 8L)]
     [InlineData(123_456_789, 7_654_321)]
-    public void A_limit_is_known_again(long rate, long burst)
+    public void Rate_limit_round_trips(long rate, long burst)
     {
         var limit = new RateLimit(rate, burst);
         var qdisc = Read<QdiscReply>((ref w, s) => TbfMessages.Replace(ref w, s, 5, limit), TbfMessages.TryParse);

@@ -6,13 +6,13 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Netlink;
 
-/// <summary>Little-endian machines only, as all that run .NET on Linux but s390x.</summary>
+/// <summary>The expected bytes are little-endian, like every Linux platform that runs .NET except s390x.</summary>
 public class LinkRequestTests
 {
     private static readonly LinkName Eth0 = LinkName.Parse("eth0");
 
     [Fact]
-    public void A_dummy() =>
+    public void Encodes_dummy_link_creation() =>
         Assert.Equal(
             Hex.Golden(
                 """
@@ -27,7 +27,7 @@ public class LinkRequestTests
         );
 
     [Fact]
-    public void A_vlan()
+    public void Encodes_vlan_creation()
     {
         Assert.True(VlanId.TryCreate(10, out var id));
         Assert.Equal(
@@ -51,7 +51,12 @@ public class LinkRequestTests
     [InlineData(IpvlanMode.L2, IpvlanFlag.Bridge, "0000", "0000")]
     [InlineData(IpvlanMode.L3, IpvlanFlag.Private, "0100", "0100")]
     [InlineData(IpvlanMode.L3S, IpvlanFlag.Vepa, "0200", "0200")]
-    public void A_slave_straight_in_its_namespace(IpvlanMode mode, IpvlanFlag flag, string modeHex, string flagHex) =>
+    public void Encodes_slave_creation_in_the_target_namespace(
+        IpvlanMode mode,
+        IpvlanFlag flag,
+        string modeHex,
+        string flagHex
+    ) =>
         Assert.Equal(
             Hex.Golden(
                 $"""
@@ -71,7 +76,7 @@ public class LinkRequestTests
         );
 
     [Fact]
-    public void A_change_of_everything() =>
+    public void Encodes_a_change_of_name_alias_MTU_group_and_state() =>
         Assert.Equal(
             Hex.Golden(
                 """
@@ -87,7 +92,7 @@ public class LinkRequestTests
         );
 
     [Fact]
-    public void A_link_that_announces_its_addresses() =>
+    public void Encodes_enabling_arp_notify() =>
         Assert.Equal(
             Hex.Golden(
                 """
@@ -103,7 +108,7 @@ public class LinkRequestTests
         );
 
     [Fact]
-    public void Up_by_name() =>
+    public void Encodes_bringing_a_link_up_by_name() =>
         Assert.Equal(
             Hex.Golden(
                 """
@@ -116,7 +121,7 @@ public class LinkRequestTests
         );
 
     [Fact]
-    public void Deletion_by_index_and_by_group()
+    public void Encodes_deletion_by_index_and_by_group()
     {
         Assert.Equal(
             Hex.Golden("20000000 1100 0100 07000000 00000000 \n 00 00 0000 05000000 00000000 00000000"),
@@ -131,7 +136,7 @@ public class LinkRequestTests
     }
 
     [Fact]
-    public void Questions()
+    public void Encodes_link_get_and_dump_requests()
     {
         Assert.Equal(
             Hex.Golden(
@@ -153,8 +158,8 @@ public class LinkRequestTests
     }
 
     /// <summary>
-    /// fixtures/docker-builtin/netlink-{create,dummy,run}.txt, the hex bodies. Docker puts IFLA_LINK before the name
-    /// and asks for a queue of 0; the rest must be equal, attribute by attribute.
+    /// The hex bodies come from fixtures/docker-builtin/netlink-{create,dummy,run}.txt. Docker puts IFLA_LINK before
+    /// the name and sets a queue length of 0. The remaining attributes must match.
     /// </summary>
     [Theory]
     [InlineData(
@@ -170,7 +175,7 @@ public class LinkRequestTests
         "ipvlan",
         "0000000000000000000000000000000008000500040000001000030076657468613036623862360008000d0000000000240012000a0001006970766c616e00001400020006000100010000000600020000000000"
     )]
-    public void Links_are_made_of_what_Docker_makes_them_of(string kind, string docker)
+    public void Link_attributes_match_those_that_Docker_sends(string kind, string docker)
     {
         Assert.True(VlanId.TryCreate(10, out var id));
         var ours = kind switch
@@ -185,7 +190,7 @@ public class LinkRequestTests
         Assert.Equal(Attributes(docker, 16, apart), Attributes(ours, 32, apart));
     }
 
-    /// <summary>Attributes as <c>type=hex</c>, in order of type, NLA_F_NESTED left out of account.</summary>
+    /// <summary>Returns the attributes as sorted <c>type=hex</c> strings, ignoring NLA_F_NESTED.</summary>
     private static string[] Attributes(string hex, int header, string[] apart)
     {
         var found = new List<string>();

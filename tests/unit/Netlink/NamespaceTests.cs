@@ -7,11 +7,11 @@ namespace IpvlanActors.Tests.Unit.Netlink;
 
 public class NamespaceTests
 {
-    /// <summary>No process has this number: it is beyond PID_MAX_LIMIT.</summary>
+    /// <summary>This PID exceeds PID_MAX_LIMIT, so the process cannot exist.</summary>
     private const string Ended = "/proc/99999999/ns/net";
 
     [Fact]
-    public void A_namespace_is_found_by_those_who_live_in_it_when_the_process_that_named_it_has_ended()
+    public void Namespace_is_found_through_another_process_after_the_original_process_exits()
     {
         using var own = NetworkNamespace.OfThisThread();
         var sandbox = own.Identity with { Path = Ended };
@@ -27,7 +27,7 @@ public class NamespaceTests
     }
 
     [Fact]
-    public void A_namespace_in_which_nobody_lives_is_gone()
+    public void Namespace_without_processes_is_not_found()
     {
         var sandbox = new Sandbox(Ended, 1, NetworkNamespace.BootId);
         Assert.Equal(

@@ -9,7 +9,7 @@ public class ProbeFrameTests
     private static readonly byte[] Mac = ProbeFrames.MacOf("02:00:00:00:00:01");
 
     [Fact]
-    public void An_arp_probe_claims_no_address() =>
+    public void Arp_probe_has_a_zero_sender_address() =>
         Assert.Equal(
             "ffffffffffff"
                 + "020000000001"
@@ -23,7 +23,7 @@ public class ProbeFrameTests
         );
 
     [Fact]
-    public void A_solicitation_comes_from_nobody_and_goes_to_those_who_may_have_the_address() =>
+    public void Solicitation_goes_from_the_unspecified_address_to_the_solicited_node_group() =>
         Assert.Equal(
             "3333ff000102"
                 + "020000000001"
@@ -39,7 +39,7 @@ public class ProbeFrameTests
         );
 
     [Fact]
-    public void An_echo_request_goes_to_all_hosts_of_the_segment_for_one_container() =>
+    public void Echo_request_uses_the_broadcast_MAC_and_the_container_IP() =>
         Assert.Equal(
             "ffffffffffff"
                 + "020000000001"
@@ -97,11 +97,11 @@ public class ProbeFrameTests
             + "20010db8000000000000000000000001"
             + "8100000000070000"
     )]
-    public void An_answer_tells_who_has_the_address(string address, string frame) =>
+    public void Reply_yields_the_IP_and_MAC_of_the_responder(string address, string frame) =>
         Assert.Equal((Ip.Parse(address), "02:00:00:00:00:09"), ProbeFrames.Answer(Convert.FromHexString(frame)));
 
     [Fact]
-    public void What_is_cut_short_or_asks_itself_proves_nothing()
+    public void Requests_and_truncated_replies_are_ignored()
     {
         byte[][] frames =
         [

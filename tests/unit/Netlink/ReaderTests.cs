@@ -59,7 +59,7 @@ public class ReaderTests
     private static readonly Gen<ushort> Types = Gen.Int[0, 5].Select(i => new ushort[] { 2, 3, 16, 20, 24, 28 }[i]);
 
     [Fact]
-    public void A_slave_is_read()
+    public void Parses_an_ipvlan_link()
     {
         var link = One<LinkReply>(Slave, LinkReplies.TryParse).Link;
         Assert.Equal(
@@ -71,14 +71,14 @@ public class ReaderTests
     }
 
     [Fact]
-    public void An_ipv6_route_that_leads_nowhere_has_no_device()
+    public void IPv6_blackhole_route_has_no_device()
     {
         var route = One<RouteReply>(Blackhole6, RouteMessages.TryParse).ToRoute(null);
         Assert.Equal("blackhole 2001:db8:1::/64 proto 213 metric 4214", route.ToString());
     }
 
     [Fact]
-    public void A_neighbour_that_did_not_answer_is_read()
+    public void Parses_a_failed_neighbour()
     {
         var neighbour = One<NeighbourReply>(Neighbour, NeighbourMessages.TryParse);
         Assert.Equal(new NeighbourReply(5, Ip.Parse("10.0.0.2"), Neigh.NUD_FAILED), neighbour);
@@ -86,10 +86,10 @@ public class ReaderTests
     }
 
     [Theory]
-    [InlineData("1400 0100 fe800000000000000000000000000002")] // an address that is not of the header's family
+    [InlineData("1400 0100 fe800000000000000000000000000002")] // address does not match the header's family
     [InlineData("0600 0100 0a00 0000")]
     [InlineData("0800 0200 0a000002")]
-    public void A_neighbour_without_an_address_of_its_family_is_none(string attribute)
+    public void Neighbour_without_an_address_of_its_family_is_rejected(string attribute)
     {
         var bytes = Hex.Bytes($"00000000 1c00 0000 07000000 00000000 02 00 0000 05000000 2000 00 01 {attribute}");
         BitConverter.TryWriteBytes(bytes, bytes.Length);
@@ -99,7 +99,7 @@ public class ReaderTests
     }
 
     [Fact]
-    public void What_was_written_reads_the_same()
+    public void Routes_and_addresses_round_trip()
     {
         var peer = Route.ToPeer(Prefix.Parse("10.2.0.0/26"), Ip.Parse("fe80::2"), LinkName.Parse("eth0"));
         var bytes = Convert.FromHexString(Hex.Of((ref w, s) => RouteMessages.Add(ref w, s, peer, 5)));
@@ -115,7 +115,7 @@ public class ReaderTests
     }
 
     [Fact]
-    public void A_refusal_gives_errno_and_the_kernels_words()
+    public void Error_reply_yields_the_errno_and_the_kernel_message()
     {
         var reader = new NetlinkReader(Hex.Bytes(Refusal));
         Assert.True(reader.Next(out var message));
@@ -133,7 +133,7 @@ public class ReaderTests
     [InlineData("0f000000 1000 0000 07000000 00000000")]
     [InlineData("11000000 1000 0000 07000000 00000000")]
     [InlineData("ffffffff 1000 0000 07000000 00000000")]
-    public void A_length_that_cannot_be_ends_the_reading(string hex)
+    public void Invalid_message_length_stops_the_reader(string hex)
     {
         var reader = new NetlinkReader(Hex.Bytes(hex));
         Assert.False(reader.Next(out _));
@@ -143,14 +143,14 @@ public class ReaderTests
     [InlineData("0300 0100")]
     [InlineData("0000 0100")]
     [InlineData("0900 0100 00000000")]
-    public void An_attribute_that_cannot_be_ends_the_reading(string hex)
+    public void Invalid_attribute_length_stops_the_reader(string hex)
     {
         var reader = new AttributeReader(Hex.Bytes(hex));
         Assert.False(reader.Next(out _));
     }
 
     [Fact]
-    public void Whatever_is_cut_off_nothing_is_thrown()
+    public void Truncated_messages_do_not_throw()
     {
         foreach (
             var whole in (byte[][])[Hex.Bytes(Slave), Hex.Bytes(Blackhole6), Hex.Bytes(Refusal), Hex.Bytes(Neighbour)]
@@ -158,7 +158,7 @@ public class ReaderTests
         {
             for (var length = 0; length < whole.Length; length++)
             {
-                // a buffer of just that length: a read beyond it would throw; and a header that fits what is left
+                // Use an exact-size buffer so that an overread throws. Then repeat with the header length set to match.
                 var cut = whole[..length];
                 ReadAll(cut);
                 if (length >= 16)
@@ -169,7 +169,7 @@ public class ReaderTests
     }
 
     [Fact]
-    public void Whatever_is_altered_nothing_is_thrown() =>
+    public void Corrupted_messages_do_not_throw() =>
         Gen.Select(Golden, Gen.Select(Gen.Int[0, 200], Gen.Byte).Array[1, 8])
             .Sample(
                 (golden, changes) =>
@@ -182,10 +182,10 @@ public class ReaderTests
             );
 
     [Fact]
-    public void Noise_throws_nothing() => Gen.Byte.Array[0, 400].Sample(ReadAll);
+    public void Random_bytes_do_not_throw() => Gen.Byte.Array[0, 400].Sample(ReadAll);
 
     [Fact]
-    public void Noise_behind_a_good_header_throws_nothing() =>
+    public void Random_bytes_after_a_valid_header_do_not_throw() =>
         Gen.Select(Types, Gen.UShort, Gen.Byte.Array[0, 300])
             .Sample(
                 (type, flags, body) =>
@@ -200,7 +200,7 @@ public class ReaderTests
             );
 
     [Fact]
-    public void Only_routes_of_ours_and_the_default_route_are_changes_of_routes()
+    public void Only_owned_routes_and_the_default_route_are_reported_as_route_changes()
     {
         var bytes = Hex.Bytes(Blackhole6);
         var reader = new ChangeReader();
@@ -209,12 +209,12 @@ public class ReaderTests
         Assert.Equal((KernelChanges)0, reader.Read(bytes));
         (bytes[16 + 1], bytes[16 + 7]) = (0, Rtnetlink.RTN_UNICAST);
         Assert.Equal(KernelChanges.Routes, reader.Read(bytes));
-        bytes[16 + 4] = 100; // of another table
+        bytes[16 + 4] = 100; // another routing table
         Assert.Equal((KernelChanges)0, reader.Read(bytes));
     }
 
     [Fact]
-    public void A_link_that_is_told_of_as_it_was_has_a_slave_that_came_or_went()
+    public void Notification_for_an_unchanged_link_is_reported_as_a_slave_change()
     {
         var reader = new ChangeReader();
         Assert.Equal(KernelChanges.Links, reader.Read(Hex.Bytes(Slave)));

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Netlink;
 
-/// <summary>Our copies of the kernel's structs and numbers, held against its own headers by a C compiler.</summary>
+/// <summary>Uses a C compiler to check the managed structs and constants against the kernel headers.</summary>
 public class UapiTests
 {
     private const string Headers = """
@@ -69,7 +69,7 @@ public class UapiTests
     ];
 
     [NeedsGccFact]
-    public void Structs_lie_as_in_C()
+    public void Struct_layouts_match_the_kernel_headers()
     {
         var program = new StringBuilder(Headers);
         foreach (var type in Structs)
@@ -90,7 +90,7 @@ public class UapiTests
     }
 
     [NeedsGccFact]
-    public void Numbers_are_the_kernels()
+    public void Constants_match_the_kernel_headers()
     {
         var program = new StringBuilder(Headers);
         foreach (var field in Numbers.SelectMany(t => t.GetFields(BindingFlags.Public | BindingFlags.Static)))
@@ -104,7 +104,7 @@ public class UapiTests
         Compile(program);
     }
 
-    // NLA_TYPE_MASK is the complement of an int, of which an attribute's type has the lower half
+    // Constants need a cast: NLA_TYPE_MASK is a complemented int, but an attribute type has only the low 16 bits.
     private static string CType(Type type) =>
         type == typeof(ushort) ? "unsigned short"
         : type == typeof(byte) ? "unsigned char"

@@ -9,7 +9,7 @@ using static Tmds.Linux.LibC;
 namespace IpvlanActors.Tests.Unit.Netlink;
 
 /// <summary>
-/// In a namespace of the test's own, which needs root and iproute2: without them there is nothing to see.
+/// Runs in a private network namespace. Without root and iproute2, the test passes without checking anything.
 /// </summary>
 public class VanishingLinkTests
 {
@@ -17,7 +17,7 @@ public class VanishingLinkTests
     private static readonly NetworkId Network = NetworkId.Parse(new string('a', 32));
 
     [Fact]
-    public void A_namespace_whose_links_vanish_while_somebody_looks_is_not_gone()
+    public void Namespace_is_not_reported_as_gone_when_links_are_deleted_during_a_scan()
     {
         var looks = InNewNamespace(() =>
         {
@@ -68,7 +68,8 @@ public class VanishingLinkTests
     }
 
     /// <summary>
-    /// On a thread that takes the namespace along when it ends; null: there can be none, or no link in it.
+    /// Runs the work on a thread with a new namespace, which is destroyed when the thread exits. Returns null if the
+    /// namespace or its parent link cannot be created.
     /// </summary>
     private static T? InNewNamespace<T>(Func<T> work)
         where T : class
@@ -91,7 +92,7 @@ public class VanishingLinkTests
         return error is null ? result : throw new InvalidOperationException(error.Message, error);
     }
 
-    /// <summary>A process is born in the namespace of the thread that starts it.</summary>
+    /// <summary>Creates the parent link. The child process inherits the calling thread's namespace.</summary>
     private static bool HasParent()
     {
         const string Tool = "/usr/sbin/ip";
