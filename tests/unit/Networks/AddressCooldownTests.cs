@@ -5,11 +5,11 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>A released address cools down before it is given out again by itself.</summary>
+/// <summary>Tests the cooldown before a released address is dynamically allocated again.</summary>
 public class AddressCooldownTests
 {
     [Fact]
-    public void A_released_address_cools_down()
+    public void Released_address_is_reused_only_after_its_cooldown()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
         scene.Allocate('1');
@@ -23,7 +23,7 @@ public class AddressCooldownTests
     }
 
     [Fact]
-    public void An_address_that_cools_down_may_be_asked_for()
+    public void Address_in_cooldown_can_be_requested_explicitly()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
         scene.Allocate('1');
@@ -32,7 +32,7 @@ public class AddressCooldownTests
     }
 
     [Fact]
-    public void When_nothing_else_is_left_the_one_that_was_released_first_is_given()
+    public void Earliest_released_address_is_reused_when_no_other_is_free()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/29", "block_size=29")).WithAllBlocks();
         foreach (var endpoint in "12345")
@@ -56,7 +56,7 @@ public class AddressCooldownTests
     }
 
     [Fact]
-    public void Another_block_is_asked_for_first()
+    public void New_block_is_preferred_to_an_address_in_cooldown()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24", "block_size=30")).With("10.1.0.0/30");
         scene.Allocate('1');

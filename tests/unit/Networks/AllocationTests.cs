@@ -5,7 +5,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>Which address an endpoint gets, and which none.</summary>
+/// <summary>Tests address allocation for endpoints.</summary>
 public class AllocationTests
 {
     [Fact]
@@ -17,7 +17,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void An_event_says_who_got_what_and_whether_it_was_asked_for()
+    public void Events_record_the_address_endpoint_and_allocation_kind()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64")).WithAllBlocks();
         Assert.Equal(
@@ -42,7 +42,7 @@ public class AllocationTests
     [InlineData("10.2.0.0/24 10.1.0.0/24", "10.2.0.2/24 10.1.0.2/24")]
     [InlineData("10.1.0.0/24 10.1.0.2/32", "10.1.0.3/24 10.1.0.2/24")]
     [InlineData("::/0 10.1.0.9/32 10.1.0.8/32", "10.1.0.9/24 10.1.0.8/24 2001:db8::2/64")]
-    public void Each_wish_gets_an_address_of_its_own_IPv4_first_in_the_order_asked_for(string wishes, string addresses)
+    public void Addresses_are_allocated_in_request_order_with_IPv4_first(string wishes, string addresses)
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 10.2.0.0/24 2001:db8::/64", "parent=eth0")).WithAllBlocks();
         var asked = scene.Asked('1') with { Wishes = [.. wishes.Split(' ').Select(P)] };
@@ -53,12 +53,12 @@ public class AllocationTests
     }
 
     [Fact]
-    public void A_second_wish_of_a_subnet_claims_a_block_if_the_first_takes_the_last_address_here()
+    public void Second_address_needs_a_new_block_when_the_first_fills_the_local_blocks()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/28", "parent=eth0 block_size=30")).With("10.1.0.0/30");
         var two = scene.Asked('1') with { Wishes = [P("0.0.0.0/0"), P("0.0.0.0/0")] };
         Assert.Null(AddressChoice.Need(two with { Wishes = [P("0.0.0.0/0")] }, scene.State));
-        scene.Do(scene.Asked('2')); // 10.1.0.2: of .0 to .3 only .3 is left
+        scene.Do(scene.Asked('2')); // takes .2, leaving only .3 free in the block
         Assert.Equal(new BlockNeed(P("10.1.0.0/28"), null), AddressChoice.Need(two, scene.State));
         scene.With("10.1.0.4/30");
         scene.Do(two);
@@ -66,7 +66,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void A_wish_of_what_is_no_subnet_is_refused_and_none_of_the_others_is_fulfilled()
+    public void Unknown_subnet_fails_the_whole_request()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
         var asked = scene.Asked('1') with { Wishes = [P("10.1.0.0/24"), P("10.2.0.0/24")] };
@@ -80,7 +80,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void Who_has_addresses_gets_no_others()
+    public void Repeated_allocation_for_an_endpoint_has_no_effect()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
         scene.Allocate('1');
@@ -89,7 +89,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void A_name_is_taken_until_its_holder_is_gone()
+    public void Endpoint_name_is_unavailable_until_its_addresses_are_released()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
         scene.Allocate('1');
@@ -105,7 +105,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void Reserved_addresses_and_the_host_s_own_are_passed_over()
+    public void Reserved_and_local_host_addresses_are_skipped()
     {
         var request = Request("10.1.0.0/24") with { AuxAddresses = [new("a", "10.1.0.2"), new("b", "10.1.0.4")] };
         var scene = new HostNetworkScene(Spec(request)) { Avoid = [I("10.1.0.3")] }.WithAllBlocks();
@@ -187,7 +187,7 @@ public class AllocationTests
         "take another"
     )]
     [InlineData("10.1.0.99", "", RefusalCodes.AddressElsewhere, "address 10.1.0.99", "no block of this host")]
-    public void A_wanted_address_that_cannot_be_had_is_refused(
+    public void Request_for_an_unavailable_address_is_refused(
         string wanted4,
         string wanted6,
         string code,
@@ -215,7 +215,7 @@ public class AllocationTests
         );
 
     [Fact]
-    public void The_next_subnet_comes_when_the_first_has_no_block_left()
+    public void Next_subnet_is_used_when_the_first_has_no_free_block()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/30 10.2.0.0/30")).With("10.1.0.0/30");
         Assert.Equal(["10.1.0.2/30"], scene.Allocate('1'));
@@ -230,7 +230,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void When_nothing_is_left_here_an_address_is_borrowed_and_had_again_before_another_is()
+    public void Address_is_borrowed_when_no_block_is_free_and_reused_before_borrowing_another()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24")) { Exhausted = [P("10.1.0.0/24")] };
         Refused(
@@ -252,12 +252,12 @@ public class AllocationTests
         Refused(RefusalCodes.AddressesExhausted, scene.TryAllocate('3'), "remove endpoints of it on this host");
 
         scene.Release('2');
-        scene.Exhausted = []; // there are blocks again: what is borrowed goes back
+        scene.Exhausted = []; // a new block is now preferred to the borrowed address
         Assert.Equal(new BlockNeed(P("10.1.0.0/24"), null), scene.Need('3'));
     }
 
     [Fact]
-    public void Two_wishes_borrow_two_addresses()
+    public void Request_for_two_addresses_borrows_two()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24"))
         {
@@ -272,7 +272,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void An_ip_range_bounds_what_is_given_but_not_what_is_asked_for()
+    public void IP_range_limits_dynamic_but_not_explicit_allocation()
     {
         var scene = new HostNetworkScene(Spec(Request("10.1.0.0/24") with { Ranges = ["10.1.0.128/30"] })).With(
             "10.1.0.128/28",
@@ -291,7 +291,7 @@ public class AllocationTests
     [InlineData("10.0.0.7/32", "10.0.0.7/32")]
     [InlineData("2001:db8::/127", "2001:db8::/127 2001:db8::1/127")]
     [InlineData("2001:db8::7/128", "2001:db8::7/128")]
-    public void Every_address_of_a_point_to_point_subnet_can_be_had(string subnet, string addresses)
+    public void Every_address_of_a_point_to_point_subnet_is_allocatable(string subnet, string addresses)
     {
         var scene = new HostNetworkScene(
             Spec(Request(subnet) with { Ipv4 = !subnet.Contains(':', StringComparison.Ordinal) })
@@ -312,7 +312,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void One_family_refused_is_both_refused()
+    public void Dual_stack_allocation_fails_when_one_family_is_exhausted()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64")).With("10.1.0.0/28");
         scene.Exhausted = [P("2001:db8::/64")];
@@ -321,7 +321,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void The_first_need_is_a_block_of_each_family_in_turn()
+    public void Blocks_are_requested_one_family_at_a_time()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64"));
         Assert.Equal(new BlockNeed(P("10.1.0.0/24"), null), scene.Need('1'));
@@ -334,7 +334,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void Whoever_is_answered_anyway_needs_no_block()
+    public void Repeated_or_refused_request_needs_no_block()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/30")).With("10.1.0.0/30");
         scene.Allocate('1');

@@ -8,13 +8,10 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>
-/// Subnets are held against each other without a walk over all for each, and what is said of them is what such a walk
-/// says.
-/// </summary>
+/// <summary>Verifies that indexed prefix lookups return the same results as a linear scan.</summary>
 public class ApartPrefixesTests
 {
-    /// <summary>Close to each other, so that they meet.</summary>
+    /// <summary>Generates prefixes in a narrow range so that overlaps are likely.</summary>
     private static readonly Gen<Prefix> Near = Gen.OneOf(
         Gen.Select(Gen.UInt[0, 255], Gen.Int[20, 32])
             .Select((bits, length) => Prefix.Of(Ip.FromBits(0, 0x0A010000 | (bits << 4), IpFamily.V4), length)),
@@ -23,7 +20,7 @@ public class ApartPrefixesTests
     );
 
     [Fact]
-    public void It_says_what_a_walk_over_all_says() =>
+    public void Lookups_match_a_linear_scan() =>
         Gen.Select(Near.Array[0, 30], Near.Array[0, 10], AnyIp).Sample(Compare, iter: 3000);
 
     private static void Compare(Prefix[] prefixes, Prefix[] others, Ip ip)
@@ -49,9 +46,9 @@ public class ApartPrefixesTests
         Assert.Equal(First(walked, p => p.Contains(ip)), flat.Around(ip));
     }
 
-    /// <summary>A walk over all for each took a minute, in which nobody else was served.</summary>
+    /// <summary>Regression test: a quadratic overlap check took a minute and blocked all other requests.</summary>
     [Fact]
-    public void Fifty_thousand_subnets_are_read_at_once()
+    public void Fifty_thousand_subnets_are_parsed_within_ten_seconds()
     {
         var started = Stopwatch.GetTimestamp();
         var refusals = new List<Refusal>();

@@ -8,7 +8,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Networks;
 
 /// <summary>
-/// What the registry's word means for a host's blocks, and what becomes of addresses that are not its own any more.
+/// Tests how a host checks its blocks against the catalogue and handles addresses that it no longer owns.
 /// </summary>
 public class BlockCheckTests
 {
@@ -17,10 +17,11 @@ public class BlockCheckTests
     public BlockCheckTests() => _scene.Do(new ReceiveBlock(At(), P("10.1.0.0/28"), 5));
 
     [Fact]
-    public void A_block_of_ours_at_our_epoch_is_fine() => Assert.Empty(Check(5, ("10.1.0.0/28", HostA, 5)));
+    public void Block_with_matching_owner_and_epoch_needs_no_action() =>
+        Assert.Empty(Check(5, ("10.1.0.0/28", HostA, 5)));
 
     [Fact]
-    public void A_higher_epoch_of_ours_is_taken_over()
+    public void Higher_epoch_of_an_owned_block_is_adopted()
     {
         Assert.Equal([new ReceiveBlock(At(), P("10.1.0.0/28"), 7)], Check(7, ("10.1.0.0/28", HostA, 7)));
         _scene.Allocate('1');
@@ -32,7 +33,7 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void A_catalogue_that_does_not_know_our_claim_yet_means_nothing()
+    public void Catalogue_older_than_the_claim_is_ignored()
     {
         Assert.Empty(Check(4));
         Assert.Empty(Check(4, ("10.1.0.0/28", HostB, 4)));
@@ -40,14 +41,14 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void A_block_that_is_another_s_or_nobody_s_is_lost()
+    public void Block_is_lost_when_the_catalogue_lists_another_owner_or_none()
     {
         Assert.Equal([new LoseBlock(At(), P("10.1.0.0/28"), 5)], Check(6, ("10.1.0.0/28", HostB, 6)));
         Assert.Equal([new LoseBlock(At(), P("10.1.0.0/28"), 5)], Check(5));
     }
 
     [Fact]
-    public void What_was_lost_is_not_given_out_and_its_holders_are_known_until_they_are_removed()
+    public void Lost_block_is_not_allocated_from_and_its_holders_are_tracked_until_removed()
     {
         _scene.Allocate('1');
         Assert.True(_scene.State.Owns(_scene.State.AddressesOf(Endpoint('1'))));
@@ -70,7 +71,7 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void A_lost_block_that_comes_back_is_its_holders_again()
+    public void Regained_block_keeps_its_allocations()
     {
         _scene.Allocate('1');
         _scene.Do(new LoseBlock(At(), P("10.1.0.0/28"), 5));
@@ -81,7 +82,7 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void An_answer_of_the_past_is_no_block()
+    public void Grant_with_a_stale_epoch_is_ignored()
     {
         _scene.Do(new SurrenderBlocks(At()));
         Assert.Empty(_scene.Do(new ReceiveBlock(At(), P("10.1.0.0/28"), 5)));
@@ -90,7 +91,7 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void What_the_registry_has_for_us_and_we_do_not_hold_is_told()
+    public void Blocks_assigned_by_the_registry_but_not_held_locally_are_reported()
     {
         var entry = Entry(9, ("10.1.0.0/28", HostA, 5), ("10.1.0.16/28", HostA, 9), ("10.1.0.32/28", HostB, 6));
         Assert.Equal(
@@ -100,7 +101,7 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void A_lent_address_is_given_to_nobody_until_the_registry_has_no_loan_of_it()
+    public void Lent_address_is_not_allocated_until_the_registry_ends_the_loan()
     {
         Assert.Equal([new AddressLentOut(At(), I("10.1.0.2"), HostB, 8)], _scene.Do(Lend("10.1.0.2", 8)));
         Assert.Empty(_scene.Do(Lend("10.1.0.2", 8)));
@@ -120,13 +121,13 @@ public class BlockCheckTests
             [new AddressCameBack(At(), I("10.1.0.2"), 8)],
             _scene.Do(Check(8, ("10.1.0.0/28", HostA, 5)).Single())
         );
-        Assert.Equal(["10.1.0.4/24"], _scene.Allocate('2')); // it rests
+        Assert.Equal(["10.1.0.4/24"], _scene.Allocate('2')); // .2 is in cooldown
         _scene.Now = 30;
         Assert.Equal(["10.1.0.2/24"], _scene.Allocate('3'));
     }
 
     [Fact]
-    public void What_is_in_use_or_reserved_is_not_lent()
+    public void Used_or_reserved_address_is_not_lent()
     {
         _scene.Allocate('1');
         Refused(
@@ -145,7 +146,7 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void A_borrowed_address_is_given_only_to_whom_it_was_asked_for()
+    public void Borrowed_address_is_allocated_only_on_explicit_request()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24", "parent=eth0"));
         scene.Do(new ReceiveBlock(At(), P("10.1.0.9/32"), 8));

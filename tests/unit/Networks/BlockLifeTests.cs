@@ -6,9 +6,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>
-/// Blocks that rest, blocks that are taken by force, addresses that are lent: the registry's side of it.
-/// </summary>
+/// <summary>Tests block cooldown, forced reclamation and address loans in the registry.</summary>
 public class BlockLifeTests
 {
     private static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(60);
@@ -18,7 +16,7 @@ public class BlockLifeTests
         Do(new CreateNetwork(At(), Network('1'), Spec("10.1.0.0/24", "parent=eth0 block_size=25")));
 
     [Fact]
-    public void A_block_that_was_given_back_rests_before_another_host_may_have_it()
+    public void Released_block_cools_down_before_another_host_can_claim_it()
     {
         Do(Claim(HostA));
         Do(Claim(HostB));
@@ -32,13 +30,13 @@ public class BlockLifeTests
             [new BlockClaimed(At(70, HostB), P("10.1.0.0/25"), HostB, 3)],
             Accepted(Try(Claim(HostB, 70, seen: 2)))
         );
-        Assert.Single(Accepted(Try(Claim(HostA, 11)))); // its last owner may
-        // nor does it rest from whom asks by address
+        Assert.Single(Accepted(Try(Claim(HostA, 11)))); // the previous owner is exempt
+        // The cooldown also does not apply to a claim for a specific address.
         Assert.Single(Accepted(Try(Claim(HostB, 11, "10.1.0.9", seen: 2))));
     }
 
     [Fact]
-    public void A_block_that_was_taken_by_force_rests_from_everybody()
+    public void Cooldown_of_a_forcibly_reclaimed_block_applies_to_every_host()
     {
         Do(Claim(HostA));
         Do(Claim(HostB));
@@ -55,14 +53,14 @@ public class BlockLifeTests
     }
 
     [Fact]
-    public void A_host_that_leaves_gives_everything_back_by_itself()
+    public void Leaving_host_releases_its_blocks_without_fencing()
     {
         Do(Claim(HostA));
         Assert.Equal([new BlockReleased(At(10), P("10.1.0.0/25"), 1)], Do(new TakeBlocks(At(10), HostA)));
     }
 
     [Fact]
-    public void An_older_registry_grants_nothing() =>
+    public void Registry_refuses_a_claim_from_a_host_that_has_seen_a_newer_epoch() =>
         Refused(
             RefusalCodes.Fenced,
             Try(Claim(HostA) with { Seen = 4 }),
@@ -91,7 +89,7 @@ public class BlockLifeTests
         );
         Assert.Empty(Do(new LendAddress(At(), I("10.1.0.9"), 2)));
         Assert.Equal(new(P("10.1.0.9/32"), 2), _state.GrantFor(claim));
-        Assert.Equal([new AddressLent(claim.Stamp, I("10.1.0.9"), HostA, HostB, 3)], Do(claim)); // it did not hear
+        Assert.Equal([new AddressLent(claim.Stamp, I("10.1.0.9"), HostA, HostB, 3)], Do(claim)); // lost reply
 
         Assert.Empty(Do(new ReleaseBlocks(At(host: HostB), [new(P("10.1.0.9/32"), 2)])));
         Assert.Equal(
@@ -102,7 +100,7 @@ public class BlockLifeTests
     }
 
     [Fact]
-    public void An_offer_that_nobody_heard_of_is_closed()
+    public void Closing_a_pending_offer_returns_the_address()
     {
         Do(Claim(HostA));
         var claim = Claim(HostB, wanted: "10.1.0.9");
@@ -112,7 +110,7 @@ public class BlockLifeTests
     }
 
     [Fact]
-    public void A_block_is_claimed_by_nobody_while_an_address_of_it_is_lent()
+    public void Block_cannot_be_claimed_while_one_of_its_addresses_is_lent()
     {
         Do(Claim(HostA));
         Do(Claim(HostB));
@@ -130,7 +128,7 @@ public class BlockLifeTests
     }
 
     [Fact]
-    public void A_block_of_which_an_address_is_lent_is_not_granted_to_its_owner_again()
+    public void Block_with_a_lent_address_is_not_granted_to_its_owner_again()
     {
         Do(Claim(HostA));
         Lend(Claim(HostB, wanted: "10.1.0.9"));

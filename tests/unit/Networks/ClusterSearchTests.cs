@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>Who forms a membership, and who joins whose.</summary>
+/// <summary>Tests when a host forms a cluster and which cluster it joins.</summary>
 public sealed class ClusterSearchTests
 {
     private static readonly HostId One = Id(1);
@@ -13,13 +13,15 @@ public sealed class ClusterSearchTests
     private static readonly HostId Three = Id(3);
     private static readonly Guid Cluster = Id(9).Value;
 
-    /// <summary>Each seed is a history of its own: hosts come and go, and a third of what they say is lost.</summary>
+    /// <summary>
+    /// Each seed generates a different history of hosts starting and stopping, with 30% message loss.
+    /// </summary>
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
-    public void Nobody_forms_a_membership_while_most_hosts_are_one_and_in_the_end_there_is_one(int hosts)
+    public void Hosts_converge_and_never_form_a_membership_while_a_majority_exists(int hosts)
     {
         for (var seed = 0; seed < 300; seed++)
         {
@@ -39,7 +41,7 @@ public sealed class ClusterSearchTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(7)]
-    public void Hosts_that_all_start_at_once_are_one_cluster_within_five_seconds_and_form_it_once(int hosts)
+    public void Hosts_starting_together_form_exactly_one_cluster_within_five_seconds(int hosts)
     {
         for (var seed = 0; seed < 100; seed++)
         {
@@ -52,21 +54,21 @@ public sealed class ClusterSearchTests
     }
 
     [Fact]
-    public void A_host_without_seeds_is_a_cluster_at_once() =>
+    public void Host_without_seeds_forms_a_cluster_immediately() =>
         Assert.Equal(SearchStep.Form, new ClusterSearch(default).Next(new(Says(One, One), [], MayForm: true), default));
 
     [Fact]
-    public void A_host_that_was_a_member_forms_nothing_without_most_of_the_others_however_long_it_takes()
+    public void Former_member_never_forms_a_cluster_without_a_quorum()
     {
         var facts = new SearchFacts(Says(One, One, Two, Three), ["two", "three"], MayForm: true) { TieBreaker = One };
         Assert.Equal(SearchStep.Look, After(TimeSpan.FromDays(30), facts));
     }
 
     /// <summary>
-    /// Or the registry's host in a cluster of two could not start while the other one is being repaired.
+    /// Otherwise the registry host of a two-host cluster could not start while the other host is down.
     /// </summary>
     [Fact]
-    public void Of_two_halves_the_one_with_the_registrys_journal_goes_on()
+    public void Half_with_the_registry_journal_wins_an_even_split()
     {
         var late = ClusterSearch.Patience + TimeSpan.FromSeconds(1);
         Assert.Equal(
@@ -77,7 +79,7 @@ public sealed class ClusterSearchTests
     }
 
     [Fact]
-    public void A_newcomer_founds_a_cluster_only_where_the_configuration_says_so_and_when_nobody_answers()
+    public void New_host_founds_a_cluster_only_if_configured_to_and_no_seed_responds()
     {
         var newcomer = new MembershipReport(One, default, 0, 0) { Known = [One], IsBare = true };
         var late = ClusterSearch.Patience + TimeSpan.FromSeconds(1);
@@ -87,7 +89,7 @@ public sealed class ClusterSearchTests
 
         var facts = new SearchFacts(newcomer, ["two"], MayForm: true);
         var search = new ClusterSearch(default).Hear("two", Says(Two, Two, Three), late, late).Promise(facts, late);
-        // it was a member, and looks for the others
+        // The other host is a former member that is searching for its cluster.
         Assert.Equal((Two, SearchStep.Look), (search.Promised, search.Next(facts, late)));
     }
 
@@ -121,7 +123,7 @@ public sealed class ClusterSearchTests
         var search = new ClusterSearch(default).Hear("three", stranger, now, now).Promise(facts, now);
         Assert.Equal(SearchStep.Look, search.Next(facts, now));
         var agreed = search.Hear("two", Says(Two, One, Two) with { Promise = One }, now, now);
-        Assert.Equal(SearchStep.Form, agreed.Next(facts, now)); // which keeps nobody from beginning its own again
+        Assert.Equal(SearchStep.Form, agreed.Next(facts, now)); // the foreign cluster does not prevent forming
         Assert.Equal(
             new("two", Forms: false),
             search.Hear("two", Says(Two, One, Two) with { Reached = 1 }, now, now).Next(facts, now)
@@ -133,7 +135,7 @@ public sealed class ClusterSearchTests
     }
 
     [Fact]
-    public void Of_two_memberships_exactly_one_gives_way()
+    public void Exactly_one_of_two_competing_memberships_yields()
     {
         var (few, many) = (
             Says(One, One) with
@@ -162,20 +164,20 @@ public sealed class ClusterSearchTests
     }
 
     /// <summary>
-    /// Remoting may still speak to a former instance, so silence alone does not say that a host is down.
+    /// Remoting may still be connected to a previous instance, so a missing reply does not prove that a host is down.
     /// </summary>
     [Fact]
-    public void No_membership_is_formed_without_a_host_that_takes_connections()
+    public void Membership_is_not_formed_while_a_silent_host_accepts_connections()
     {
         var now = 2 * ClusterSearch.Patience;
         var alone = new SearchFacts(Says(One, One, Two, Three), ["two", "three"], MayForm: true);
         var search = new ClusterSearch(default)
             .Promise(alone, now)
             .Hear("two", Says(Two, One, Two, Three) with { Promise = One }, now, now);
-        Assert.Equal(SearchStep.Look, search.Next(alone, now)); // nobody knows yet
+        Assert.Equal(SearchStep.Look, search.Next(alone, now)); // no TCP probe result yet
         Assert.Equal(SearchStep.Form, search.Next(alone with { TakesConnections = Of("three", null) }, now));
         var late = alone with { TakesConnections = Of("three", now - TimeSpan.FromSeconds(1)) };
-        Assert.Equal(SearchStep.Look, search.Next(late, now)); // it may yet answer
+        Assert.Equal(SearchStep.Look, search.Next(late, now)); // the host may still reply
         var silent = alone with { TakesConnections = Of("three", now - ClusterSearch.Patience) };
         Assert.Equal("three", search.Next(silent, now).Silent);
 
@@ -183,7 +185,7 @@ public sealed class ClusterSearchTests
             ImmutableDictionary<string, TimeSpan?>.Empty.Add(address, since);
     }
 
-    /// <summary>Whoever does not answer is down.</summary>
+    /// <summary>Returns the next step after the given time, with all other hosts down.</summary>
     private static SearchStep After(TimeSpan time, SearchFacts facts)
     {
         facts = facts with { TakesConnections = facts.Others.ToImmutableDictionary(o => o, _ => default(TimeSpan?)) };

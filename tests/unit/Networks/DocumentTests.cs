@@ -6,7 +6,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>Every <c>docker network create</c> of the document that our user gave, in its order.</summary>
+/// <summary>Covers each <c>docker network create</c> example in Docker's ipvlan documentation, in order.</summary>
 public class DocumentTests
 {
     [Theory]
@@ -53,7 +53,7 @@ public class DocumentTests
     )]
     [InlineData("ipvlan40", "192.168.40.0/24", "192.168.40.1", "parent=eth0.40", "192.168.40.0/24 via 192.168.40.1")]
     [InlineData("ipvlan40", "192.168.40.0/24", "192.168.40.1", "parent=foo", "192.168.40.0/24 via 192.168.40.1")]
-    public void An_L2_network_with_a_parent(
+    public void L2_examples_with_a_parent_are_parsed(
         string name,
         string subnets,
         string gateways,
@@ -72,14 +72,14 @@ public class DocumentTests
     }
 
     [Fact]
-    public void Gateways_may_stand_in_any_order_and_go_to_the_subnet_that_holds_them() =>
+    public void Gateways_are_matched_to_their_subnets_in_any_order() =>
         Assert.Equal(
             Spec("192.168.114.0/24 192.168.116.0/24", "parent=eth0.114", "192.168.114.254 192.168.116.254"),
             Spec("192.168.114.0/24 192.168.116.0/24", "parent=eth0.114", "192.168.116.254 192.168.114.254")
         );
 
     [Fact]
-    public void The_same_network_with_the_defaults_left_out()
+    public void Omitting_default_values_yields_the_same_network()
     {
         var (full, brief) = (
             Spec("192.168.1.0/24", "ipvlan_mode=l2 parent=eth0", "192.168.1.1"),
@@ -89,7 +89,7 @@ public class DocumentTests
     }
 
     [Fact]
-    public void No_parent_and_internal_make_the_same_isolated_network()
+    public void Network_is_isolated_when_it_is_internal_or_has_no_parent()
     {
         var isolated1 = Spec("192.168.10.0/24", name: "isolated1");
         var isolated2 = Spec(Request("192.168.11.0/24", name: "isolated2") with { Internal = true });
@@ -99,7 +99,7 @@ public class DocumentTests
     }
 
     [Fact]
-    public void Even_the_subnet_can_be_left_out_and_172_18_will_be_assigned()
+    public void Default_subnet_is_assigned_when_none_is_specified()
     {
         var isolated3 = Spec("", name: "isolated3");
         Assert.True(isolated3.WantsDefaultSubnet);
@@ -119,7 +119,7 @@ public class DocumentTests
     }
 
     [Fact]
-    public void An_IPv6_network_gets_a_default_IPv4_subnet_in_front()
+    public void Default_IPv4_subnet_is_prepended_to_an_IPv6_network()
     {
         var asked = Spec("2001:db8:abc2::/64", "parent=eth0.139", "2001:db8:abc2::22", "v6ipvlan139");
         var reserved = Accepted(
@@ -155,16 +155,16 @@ public class DocumentTests
     }
 
     [Fact]
-    public void A_gateway_in_L3_is_taken_and_reserved_though_it_is_no_next_hop()
+    public void L3_gateway_is_accepted_and_reserved_although_it_is_not_a_next_hop()
     {
         var spec = Spec("192.168.214.0/24", "ipvlan_mode=l3 parent=eth0", "192.168.214.9");
         Assert.Equal("the gateway", spec.Subnets[0].ReservedFor(I("192.168.214.9")));
     }
 
     [Fact]
-    public void The_containers_of_the_document_get_its_addresses()
+    public void Containers_get_the_documented_addresses()
     {
-        // db_net: the gateway is .1, so the first container has .2; --ip=192.168.140.10 is itself
+        // As in db_net, the gateway is .1, so the first container gets .2. An explicit --ip is used as is.
         var spec = Spec(
             "192.168.140.0/24 192.168.142.0/24 2001:db8:abc9::/64",
             "parent=eth0.140",

@@ -6,13 +6,13 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>A host's part of a network but for addresses (AllocationTests): attach, blocks, detach.</summary>
+/// <summary>Tests attaching and detaching a network, and its blocks. AllocationTests covers addresses.</summary>
 public class HostNetworkDeciderTests
 {
     private static readonly NetworkSpec Small = Spec("10.1.0.0/24", "parent=eth0");
 
     [Fact]
-    public void A_given_parent_is_not_ours()
+    public void User_supplied_parent_is_not_owned()
     {
         var attach = new AttachNetwork(At(), Network('1'), Small, ParentLink.Given(Link("eth0")), Noon);
         Assert.Equal(
@@ -23,7 +23,7 @@ public class HostNetworkDeciderTests
     }
 
     [Fact]
-    public void A_parent_that_we_make_is_ours_from_before_it_is_made()
+    public void Parent_ownership_is_recorded_before_the_link_is_created()
     {
         var vlan = ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10));
         foreach (var parent in new[] { vlan, ParentLink.Dummy(Link("di-111111111111")) })
@@ -68,7 +68,7 @@ public class HostNetworkDeciderTests
     }
 
     [Fact]
-    public void Nothing_can_be_had_of_a_network_that_is_not_attached()
+    public void Unattached_network_refuses_allocation_and_ignores_cleanup()
     {
         var state = HostNetworkDecider.Initial;
         foreach (
@@ -100,7 +100,7 @@ public class HostNetworkDeciderTests
     }
 
     [Fact]
-    public void Blocks_are_surrendered_when_nobody_holds_an_address()
+    public void Blocks_are_surrendered_only_when_no_address_is_allocated()
     {
         var scene = new HostNetworkScene(Small).With("10.1.0.0/28", "10.1.0.16/28");
         scene.Allocate('1');
@@ -126,7 +126,7 @@ public class HostNetworkDeciderTests
     }
 
     [Fact]
-    public void Five_endpoints_are_named_and_the_rest_counted()
+    public void In_use_error_lists_five_endpoints_and_counts_the_rest()
     {
         var scene = new HostNetworkScene(Small).With("10.1.0.0/28");
         foreach (var endpoint in "1234567")

@@ -7,7 +7,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>One host's part of one network, driven command by command.</summary>
+/// <summary>Applies commands to the state of one network on one host.</summary>
 internal sealed class HostNetworkScene
 {
     private long _epoch;
@@ -49,7 +49,7 @@ internal sealed class HostNetworkScene
         return this;
     }
 
-    /// <summary>The first block of each subnet, and the blocks of what the tests ask for by name.</summary>
+    /// <summary>Grants the first block of each subnet.</summary>
     public HostNetworkScene WithAllBlocks()
     {
         foreach (var subnet in Spec.Subnets)
@@ -73,7 +73,8 @@ internal sealed class HostNetworkScene
         };
 
     /// <summary>
-    /// Allocates, claiming the blocks that it needs; the addresses, as the container would show them.
+    /// Allocates addresses and returns them in CIDR notation. Claims the blocks of explicitly requested addresses
+    /// first.
     /// </summary>
     public IEnumerable<string> Allocate(char endpoint, string wanted4 = "", string wanted6 = "")
     {

@@ -10,14 +10,14 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>The host itself, the view of all its events, the catalogue, and the names of journals.</summary>
+/// <summary>Tests host state, the host view, the catalogue and persistence IDs.</summary>
 public class HostTests
 {
     private static readonly string Part = PersistenceIds.HostNetwork(HostA, Network('1'));
     private static readonly NetworkSpec Small = Spec("10.1.0.0/24", "parent=eth0");
 
     [Fact]
-    public void A_host_is_born_once_and_counts_its_starts()
+    public void Host_is_created_once_and_counts_its_starts()
     {
         var born = Accepted(HostDecider.Decide(new StartHost(At(), "boot-1"), HostDecider.Initial));
         Assert.Equal([new HostBorn(At(), HostA), new HostStarted(At(), 1, "boot-1")], born);
@@ -35,7 +35,7 @@ public class HostTests
     [InlineData("file 1", "file 1", false)]
     [InlineData("file 1", "", false)]
     [InlineData("file 1", "file 2", true)]
-    public void A_journal_that_lies_elsewhere_than_before_must_be_confirmed(string before, string now, bool mustConfirm)
+    public void Moved_journal_requires_confirmation(string before, string now, bool mustConfirm)
     {
         var state = Start(Start(HostDecider.Initial, before), now);
         Assert.Equal(mustConfirm, state.MustConfirm);
@@ -47,7 +47,7 @@ public class HostTests
     [InlineData(1, 2)]
     [InlineData(2, 2)]
     [InlineData(9, 9)]
-    public void A_host_once_confirmed_counts_on_from_the_larger_incarnation(long recorded, long confirmed)
+    public void Confirmed_host_continues_from_the_higher_incarnation(long recorded, long confirmed)
     {
         var state = Start(Start(HostDecider.Initial, "file 1"), "file 2");
         var events = Accepted(HostDecider.Decide(new ConfirmHost(At(5), recorded), state));
@@ -59,7 +59,7 @@ public class HostTests
     }
 
     [Fact]
-    public void A_host_that_is_sure_of_itself_is_confirmed_only_beyond_what_it_counted()
+    public void Host_needing_no_confirmation_records_one_only_for_a_higher_incarnation()
     {
         var state = Start(HostDecider.Initial, "file 1");
         Assert.Empty(Accepted(HostDecider.Decide(new ConfirmHost(At(5), 1), state)));
@@ -67,7 +67,7 @@ public class HostTests
     }
 
     [Fact]
-    public void The_view_is_what_the_deciders_make_of_this_host_s_events()
+    public void View_is_built_from_the_events_of_this_host()
     {
         var view = Story().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
         Assert.Equal(new HostState(HostA, 1, "boot"), view.Host);
@@ -78,7 +78,7 @@ public class HostTests
     }
 
     [Fact]
-    public void Events_of_others_change_nothing()
+    public void View_ignores_unrelated_events()
     {
         var view = Story().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
         Assert.Same(view, view.Apply(PersistenceIds.Registry, new HostRegistered(At(), HostB, "h2")));
@@ -89,7 +89,7 @@ public class HostTests
     }
 
     [Fact]
-    public void What_is_gone_is_gone_from_the_view()
+    public void Removed_endpoints_and_networks_are_dropped_from_the_view()
     {
         var view = Story().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
         view = view.Apply(PersistenceIds.Endpoint(Endpoint('2')), new EndpointRemoved(At()))
@@ -100,7 +100,7 @@ public class HostTests
     }
 
     [Fact]
-    public void The_owner_of_a_prefix_is_that_of_the_smallest_block_around_it()
+    public void Prefix_belongs_to_the_owner_of_the_smallest_enclosing_block()
     {
         var entry = new CatalogueEntry(
             Small,
@@ -122,7 +122,7 @@ public class HostTests
     }
 
     [Fact]
-    public void A_catalogue_equals_one_with_the_same_content_and_knows_hosts_by_name()
+    public void Catalogue_has_value_equality_and_resolves_host_names()
     {
         static Catalogue New(long version) =>
             Catalogue.Empty with
@@ -142,7 +142,7 @@ public class HostTests
     }
 
     [Fact]
-    public void Journals_have_these_names_for_ever()
+    public void Persistence_ids_are_stable()
     {
         var (network, endpoint, host) = (Network('1').ToString(), Endpoint('2').ToString(), HostA.ToString());
         Assert.Equal(
@@ -168,7 +168,7 @@ public class HostTests
     [InlineData("host-network-11111111111111111111111111111111", "part")]
     [InlineData("-network-11111111111111111111111111111111", "")]
     [InlineData("", "")]
-    public void A_journal_s_name_tells_whose_it_is(string id, string whose)
+    public void Persistence_id_identifies_its_entity(string id, string whose)
     {
         Assert.Equal(whose == "network", PersistenceIds.IsNetwork(id, out var network));
         Assert.Equal(whose == "endpoint", PersistenceIds.IsEndpoint(id, out var endpoint));

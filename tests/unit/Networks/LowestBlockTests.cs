@@ -8,13 +8,14 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Networks;
 
 /// <summary>
-/// Lowest first is a promise to whoever reads addresses, and the search for the lowest passes over many blocks at once.
+/// Users rely on blocks being allocated lowest first. Verifies that this holds although the search skips runs of
+/// blocks.
 /// </summary>
 public class LowestBlockTests
 {
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(20);
 
-    /// <summary>Side by side, so that a row of owned blocks goes on beyond its subnet.</summary>
+    /// <summary>The subnets are adjacent, so a run of owned blocks can cross the boundary between them.</summary>
     private static readonly NetworkSpec Two = Spec(
         Request("10.1.0.0/26 10.1.0.64/26", "parent=eth0 block_size=30") with
         {
@@ -23,7 +24,7 @@ public class LowestBlockTests
     );
 
     [Fact]
-    public void Whatever_has_happened_a_claim_gets_the_block_that_a_look_at_each_finds()
+    public void Claim_always_gets_the_block_that_a_linear_scan_finds()
     {
         var (granted, exhausted) = (0, 0);
         Gen.Select(Gen.Int[0, 19], Gen.Int[0, 99])

@@ -20,14 +20,14 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Networks;
 
 /// <summary>
-/// What is known of all networks together is kept with each change of one. It must be what a look at all of them would
-/// find, and no change may cost such a look: that is counted here, in entries and not in time.
+/// Indexes over all networks are updated incrementally. Verifies that they match a full scan and that no update needs
+/// one. Cost is measured in visited entries, not time.
 /// </summary>
 public class ManyNetworksTests
 {
     private const int Many = 5_000;
 
-    /// <summary>Of a change among so many; a search goes down some dozens of them.</summary>
+    /// <summary>The maximum number of entries that one change may visit. A single lookup visits a few dozen.</summary>
     private const int Few = 300;
 
     private static readonly string[] Options =
@@ -48,7 +48,7 @@ public class ManyNetworksTests
     ).Array[0, 30];
 
     [Fact]
-    public void The_registry_grants_and_refuses_as_if_it_had_looked_at_every_network() =>
+    public void Registry_decisions_match_a_scan_of_all_networks() =>
         AnyRequests.Sample(
             requests =>
             {
@@ -81,7 +81,7 @@ public class ManyNetworksTests
         );
 
     [Fact]
-    public void What_networks_have_told_is_summed_up_as_if_each_were_asked() =>
+    public void Aggregated_network_reports_match_a_full_scan() =>
         Gen.Select(Gen.Int[1, 6], Gen.Int[0, 3], Gen.Int[1, 9])
             .Array[0, 30]
             .Sample(
@@ -120,7 +120,7 @@ public class ManyNetworksTests
             );
 
     [Fact]
-    public void A_parent_that_others_use_in_another_mode_is_found_while_they_attach_and_no_more_once_they_are_gone() =>
+    public void Parent_mode_conflicts_include_attaching_networks_and_exclude_detached_ones() =>
         Gen.Select(Gen.Int[1, 5], Gen.Int[0, 2], OneOf("parent=eth0", "parent=eth0 ipvlan_mode=l3", "parent=eth0.10"))
             .Array[0, 25]
             .Sample(
@@ -135,7 +135,7 @@ public class ManyNetworksTests
                         var (network, spec) = (Id(id), Spec($"10.{id}.0.0/16", options));
                         var parent = ParentLink.Given(Link(spec.Parents.Name));
                         if (kind == 1 && view.Networks.ContainsKey(network))
-                            continue; // it does not attach anew
+                            continue; // already attached
                         view = kind switch
                         {
                             0 => view.With(network, HostNetworkDecider.Initial),
@@ -164,7 +164,7 @@ public class ManyNetworksTests
             );
 
     [Fact]
-    public void A_new_network_costs_the_registry_no_look_at_the_others()
+    public void Registry_adds_a_network_without_scanning_the_others()
     {
         var state = Enumerable.Range(1, Many).Aggregate(RegistryDecider.Initial, (s, n) => Follow(s, Reserve(n)));
         Assert.Equal(Many, state.Networks.Count);
@@ -183,7 +183,7 @@ public class ManyNetworksTests
     }
 
     [Fact]
-    public void A_new_network_costs_nobody_who_hears_of_it_a_look_at_the_others()
+    public void Catalogue_consumers_add_a_network_without_scanning_the_others()
     {
         var kernel = new FakeKernel();
         kernel.AddLink("eth0", "192.168.0.1/24");
@@ -215,7 +215,7 @@ public class ManyNetworksTests
     }
 
     [Fact]
-    public void Only_a_network_whose_parent_is_the_link_of_the_default_route_takes_a_look_at_the_host_s_routes()
+    public void Default_route_is_queried_only_for_an_auto_parent()
     {
         var looks = 0;
         var nobody = ActorRefs.Nobody;

@@ -23,7 +23,7 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void Hosts_get_different_blocks_lowest_first_and_epochs_count()
+    public void Hosts_get_distinct_blocks_lowest_first_with_increasing_epochs()
     {
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 1)], Do(Claim(HostA)));
         Assert.Equal([new BlockClaimed(At(host: HostB), P("10.1.0.16/28"), HostB, 2)], Do(Claim(HostB)));
@@ -50,7 +50,7 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void Of_several_lost_replies_the_last_is_answered_again_unless_its_block_is_the_host_s_no_more()
+    public void Latest_lost_grant_is_repeated_unless_the_host_no_longer_owns_its_block()
     {
         Do(Claim(HostA));
         Do(Claim(HostA, "10.1.0.77"));
@@ -65,11 +65,11 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void The_block_around_a_wanted_address_is_claimed()
+    public void Claim_for_an_address_gets_the_enclosing_block()
     {
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 1)], Do(Claim(HostA, "10.1.0.77")));
         Assert.Equal(new(P("10.1.0.64/28"), 1), _state.GrantFor(Claim(HostA, "10.1.0.77")));
-        // it did not hear
+        // The host did not receive the first grant.
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 2)], Do(Claim(HostA, "10.1.0.78", seen: 1)));
         Refused(
             RefusalCodes.AddressElsewhere,
@@ -84,7 +84,7 @@ public class NetworkDeciderTests
     [Theory]
     [InlineData("10.2.0.1")]
     [InlineData("2001:db8::1")]
-    public void A_wanted_address_outside_the_subnet_claims_nothing(string wanted) =>
+    public void Claim_for_an_address_outside_the_subnet_is_refused(string wanted) =>
         Refused(RefusalCodes.AddressInvalid, Try(Claim(HostA, wanted)), wanted, "10.1.0.0/24");
 
     [Fact]
@@ -97,7 +97,7 @@ public class NetworkDeciderTests
         );
 
     [Fact]
-    public void When_all_blocks_are_owned_the_owners_are_named()
+    public void Exhaustion_error_lists_the_block_owners()
     {
         ClaimAll(HostA, 15);
         Do(Claim(HostB));
@@ -124,7 +124,7 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void A_host_releases_only_what_is_its_own()
+    public void Host_cannot_release_a_block_of_another_host()
     {
         Do(Claim(HostA));
         Assert.Empty(Do(Release(HostB, "10.1.0.0/28", 1)));
@@ -146,7 +146,7 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void The_last_epoch_never_goes_back()
+    public void Last_epoch_never_decreases()
     {
         _state = NetworkDecider.Evolve(_state, new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 9));
         _state = NetworkDecider.Evolve(_state, new BlockClaimed(At(), P("10.1.0.16/28"), HostA, 4));

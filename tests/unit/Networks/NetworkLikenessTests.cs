@@ -6,7 +6,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>Whether a network is the one that somebody means, and whether it has something to give.</summary>
+/// <summary>Tests whether an existing network matches a request and has free addresses.</summary>
 public class NetworkLikenessTests
 {
     private static readonly NetworkSpec Web = Spec(
@@ -19,7 +19,7 @@ public class NetworkLikenessTests
     [InlineData("h1", "10.1.0.0/16", "parent=eth0 ipvlan_mode=l3 mtu=1400 ipvlan_flag=bridge")]
     [InlineData("h1", "2001:db8::/64", "parent=auto")]
     [InlineData("h2", "", "parent=ens5")]
-    public void What_is_not_said_may_be_anything_and_what_is_said_is_so(string host, string subnets, string options) =>
+    public void Omitted_and_equal_settings_match(string host, string subnets, string options) =>
         Assert.Empty(NetworkLikeness.Differences(Request(subnets, options), Web, host));
 
     [Theory]
@@ -31,7 +31,7 @@ public class NetworkLikenessTests
     [InlineData("h1", "", "parent=eth0 parent_in=container", "has parent_in=host, not parent_in=container")]
     [InlineData("h1", "10.1.0.0/24", "", "not the subnet 10.1.0.0/24")]
     [InlineData("h1", "2001:db9::/64", "", "not the subnet 2001:db9::/64")]
-    public void A_difference_is_told_with_the_way_out(string host, string subnets, string options, string words)
+    public void Mismatch_is_reported_with_a_fix(string host, string subnets, string options, string words)
     {
         var refusal = Assert.Single(NetworkLikeness.Differences(Request(subnets, options), Web, host));
         Assert.Equal(RefusalCodes.NetworkDiffers, refusal.Code);
@@ -40,7 +40,7 @@ public class NetworkLikenessTests
     }
 
     [Fact]
-    public void A_gateway_counts_if_it_is_said()
+    public void Gateway_is_compared_when_specified()
     {
         Assert.Empty(NetworkLikeness.Differences(Request("10.1.0.0/16") with { Gateways = ["10.1.0.1"] }, Web, "h1"));
         Assert.Contains(
@@ -53,14 +53,14 @@ public class NetworkLikenessTests
     }
 
     [Fact]
-    public void A_wish_that_cannot_be_is_told_as_such() =>
+    public void Invalid_option_is_reported_as_invalid_rather_than_as_a_mismatch() =>
         Assert.Equal(
             RefusalCodes.OptionInvalid,
             Assert.Single(NetworkLikeness.Differences(Request("", "ipvlan_mode=l4"), Web, "h1")).Code
         );
 
     [Fact]
-    public void A_host_has_something_to_give_while_a_block_of_its_own_or_of_nobody_has()
+    public void Addresses_are_not_exhausted_while_one_can_be_allocated_claimed_or_borrowed()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/29", "parent=eth0 block_size=30"));
         Assert.Null(FreeAddresses.Exhausted(RequestedAddresses.OfEachFamily(null, null), scene.State, []));
@@ -70,7 +70,7 @@ public class NetworkLikenessTests
                 scene.State,
                 [P("10.1.0.0/30"), P("10.1.0.4/30")]
             )
-        ); // who has them may lend
+        ); // the block owners may lend addresses
         scene.With("10.1.0.0/30", "10.1.0.4/30");
         Assert.Null(
             FreeAddresses.Exhausted(
@@ -92,7 +92,7 @@ public class NetworkLikenessTests
     }
 
     [Fact]
-    public void Whoever_wants_a_new_endpoint_does_not_get_an_old_one()
+    public void MustBeNew_refuses_an_existing_endpoint()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24", "parent=eth0")).WithAllBlocks();
         scene.Allocate('1');
@@ -107,7 +107,7 @@ public class NetworkLikenessTests
     }
 
     [Fact]
-    public void A_name_is_free_again_once_its_addresses_are()
+    public void Endpoint_name_is_freed_when_its_addresses_are_released()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64", "parent=eth0")).WithAllBlocks();
         scene.Allocate('1');

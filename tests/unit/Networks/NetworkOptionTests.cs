@@ -7,7 +7,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>Made from the list of options, so that a new one is tried without a line here.</summary>
+/// <summary>Test cases are generated from the option list, so new options are covered automatically.</summary>
 public class NetworkOptionTests
 {
     private const string Host = "h1";
@@ -17,7 +17,7 @@ public class NetworkOptionTests
 
     [Theory]
     [MemberData(nameof(Compared))]
-    public void Whoever_asks_for_another_value_than_the_network_has_is_refused(string key)
+    public void Value_that_differs_from_the_existing_network_is_refused(string key)
     {
         var option = NetworkOptions.All.Single(o => o.Key == key);
         foreach (var there in Samples(option))
@@ -36,7 +36,7 @@ public class NetworkOptionTests
 
     [Theory]
     [MemberData(nameof(Compared))]
-    public void Whoever_asks_for_another_value_than_the_default_is_refused(string key)
+    public void Value_that_differs_from_an_implicit_default_is_refused(string key)
     {
         var option = NetworkOptions.All.Single(o => o.Key == key);
         var plain = Request("10.1.0.0/16 2001:db8::/64", "parent=eth0");
@@ -49,7 +49,7 @@ public class NetworkOptionTests
     }
 
     [Fact]
-    public void A_default_that_depends_on_another_option_is_compared_as_such()
+    public void Comparison_resolves_defaults_that_depend_on_another_option()
     {
         var network = Spec("10.1.0.0/16", "parent=eth0 parent_in=container");
         Assert.Empty(NetworkLikeness.Differences(Request(options: "default_route=no"), network, Host));
@@ -57,7 +57,7 @@ public class NetworkOptionTests
     }
 
     [Fact]
-    public void Two_spellings_of_one_value_agree()
+    public void Different_spellings_of_a_value_compare_equal()
     {
         var network = Spec("10.1.0.0/16", "parent=eth0 host_access=yes com.docker.network.driver.mtu=1400");
         var asked = Request(options: "host_access=true mtu=1400 ipvlan_mode=");
@@ -71,7 +71,7 @@ public class NetworkOptionTests
         );
 
     [Fact]
-    public void The_README_has_a_table_of_them()
+    public void Documented_option_table_is_up_to_date()
     {
         const string File = "host/README.md";
         var readme = System.IO.File.ReadAllText(Path.Combine(Repository.Root, File));
@@ -85,7 +85,7 @@ public class NetworkOptionTests
     private static string Row(NetworkOption option) =>
         $"| `{option.Usage.Replace("|", "`, `", StringComparison.Ordinal)}` | {option.Help} | {option.DefaultText} |\n";
 
-    /// <summary>Two values that it can have.</summary>
+    /// <summary>Returns valid sample values for the option.</summary>
     private static string[] Samples(NetworkOption option) =>
         option switch
         {

@@ -15,7 +15,7 @@ public class NetworkSpecReaderTests
     [InlineData("ipvlan_mode=l3s ipvlan_flag=vepa", "l3s", "vepa")]
     [InlineData("ipvlan_flag=private", "l2", "private")]
     [InlineData("ipvlan_flag=bridge", "l2", "bridge")]
-    public void Modes_and_flags(string options, string mode, string flag)
+    public void Modes_and_flags_are_parsed(string options, string mode, string flag)
     {
         var spec = Spec("10.1.0.0/16", options);
         Assert.Equal((mode, flag), (spec.Mode.ToString().ToLowerInvariant(), spec.Flag.ToString().ToLowerInvariant()));
@@ -31,10 +31,7 @@ public class NetworkSpecReaderTests
     [InlineData("2001:db8::/126", "2001:db8::1")]
     [InlineData("2001:db8::/127", null)]
     [InlineData("2001:db8::1/128", null)]
-    public void The_first_usable_address_becomes_the_gateway_unless_there_is_none_to_spare(
-        string subnet,
-        string? gateway
-    )
+    public void Gateway_defaults_to_the_first_usable_address_except_in_tiny_subnets(string subnet, string? gateway)
     {
         foreach (var mode in new[] { "l2", "l3", "l3s" })
         {
@@ -47,14 +44,14 @@ public class NetworkSpecReaderTests
     }
 
     [Fact]
-    public void A_tiny_subnet_may_have_a_gateway_that_is_asked_for()
+    public void Point_to_point_subnet_accepts_an_explicit_gateway()
     {
         Assert.Equal(I("10.0.0.0"), Spec("10.0.0.0/31", gateways: "10.0.0.0").Subnets[0].Gateway);
         Assert.Equal(I("2001:db8::"), Spec("2001:db8::/127", gateways: "2001:db8::").Subnets[0].Gateway);
     }
 
     [Fact]
-    public void A_gateway_outside_the_subnets_is_that_of_those_without_one()
+    public void Gateway_outside_all_subnets_applies_to_subnets_without_a_gateway()
     {
         var spec = Spec(
             "10.1.0.0/16 10.2.0.0/16 2001:db8:1::/64 2001:db8:2::/64",
@@ -67,7 +64,7 @@ public class NetworkSpecReaderTests
     }
 
     [Fact]
-    public void The_default_gateway_makes_way_for_auxiliary_addresses()
+    public void Default_gateway_skips_auxiliary_addresses()
     {
         Assert.Equal(
             I("10.1.0.3"),
@@ -94,7 +91,7 @@ public class NetworkSpecReaderTests
     }
 
     [Fact]
-    public void Ranges_and_auxiliary_addresses_go_to_the_subnet_that_holds_them()
+    public void Ranges_and_auxiliary_addresses_are_matched_to_their_subnets()
     {
         var spec = Spec(
             Request("10.1.0.0/16 2001:db8::/64") with
@@ -114,7 +111,7 @@ public class NetworkSpecReaderTests
         Assert.Equal(P("10.1.0.0/16"), Spec(Request("10.1.0.0/16") with { Ranges = ["10.1.0.0/16"] }).Subnets[0].Range);
 
     [Fact]
-    public void Parents_are_named_for_all_hosts_or_host_by_host()
+    public void Parent_can_be_set_globally_or_per_host()
     {
         var parents = Spec("10.1.0.0/16", "parent=eth0 parent@h2=ens5.10 parent@h3=auto").Parents;
         Assert.Equal(("eth0", "ens5.10", "auto"), (parents.For("h1"), parents.For("h2"), parents.For("h3")));
@@ -125,7 +122,7 @@ public class NetworkSpecReaderTests
     }
 
     [Fact]
-    public void Numbers_and_the_rest_of_the_options()
+    public void MTU_block_size_and_originate_options_are_parsed()
     {
         Assert.Equal(
             new(9000, 28, 120, OriginateAlways: true),
@@ -143,7 +140,7 @@ public class NetworkSpecReaderTests
     [InlineData("parent=eth1 parent_in=container", true, false)]
     [InlineData("parent=eth1 parent_in=container default_route=yes", true, true)]
     [InlineData("parent@h1=eth1 parent_in=container default_route=no", true, false)]
-    public void A_parent_in_the_container_is_routed_to_nobody_and_leaves_the_default_route_to_others(
+    public void Parent_in_container_disables_routing_and_makes_the_default_route_opt_in(
         string options,
         bool inContainer,
         bool wantsDefault
@@ -166,7 +163,7 @@ public class NetworkSpecReaderTests
     }
 
     [Fact]
-    public void Whatever_is_typed_there_is_a_spec_or_a_reason()
+    public void Any_input_yields_either_a_valid_spec_or_a_refusal()
     {
         var text = Gen.OneOf(
             Gen.String[0, 12],

@@ -7,11 +7,11 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>What cannot be a network is refused with its input, the rule and the way out.</summary>
+/// <summary>Verifies that the error for an invalid network names the input, the violated rule and the fix.</summary>
 public class NetworkSpecRefusalTests
 {
     [Fact]
-    public void What_a_network_is_made_of_has_an_end()
+    public void Oversized_network_specification_is_refused()
     {
         var network = Request("10.1.0.0/16", "parent=eth0");
         Assert.Equal(
@@ -30,7 +30,9 @@ public class NetworkSpecRefusalTests
         );
     }
 
-    /// <summary>The rule, the input that breaks it, and what the text must name: input, rule, way out.</summary>
+    /// <summary>
+    /// Each case lists the error code, the option, and the input, rule and fix that the error must name.
+    /// </summary>
     [Theory]
     [InlineData(
         RefusalCodes.OptionInvalid,
@@ -301,7 +303,7 @@ public class NetworkSpecRefusalTests
         );
 
     [Fact]
-    public void A_network_has_addresses_of_some_family()
+    public void Disabling_IPv4_is_refused_without_subnets_or_with_an_IPv4_subnet()
     {
         Refused(
             RefusalCodes.NoFamily,
@@ -326,7 +328,7 @@ public class NetworkSpecRefusalTests
     }
 
     [Fact]
-    public void All_that_is_wrong_is_said_at_once()
+    public void All_validation_errors_are_reported_together()
     {
         var (spec, refusals) = NetworkSpecReader.Read(
             Request(

@@ -7,10 +7,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>
-/// A host knows which of its blocks have an address left without a look at each; whatever happens, it is what a look
-/// would find.
-/// </summary>
+/// <summary>Verifies that the index of blocks with free addresses always matches a full scan.</summary>
 public class OpenBlocksTests
 {
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(3);
@@ -20,7 +17,7 @@ public class OpenBlocksTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void They_are_those_that_a_look_at_all_finds(int seed)
+    public void Open_blocks_match_a_full_scan_after_random_commands(int seed)
     {
         var random = new Random(seed);
         var spec = Spec("10.1.0.0/26 10.2.0.0/27 2001:db8::/122", "parent=eth0");
@@ -39,7 +36,7 @@ public class OpenBlocksTests
             var at = At(step / 20.0);
             HostNetworkCommand command = random.Next(12) switch
             {
-                // nobody borrows from himself
+                // A host never borrows from its own blocks.
                 0 or 1 when state.Blocks.Around(block) is null => new ReceiveBlock(at, block, ++epoch),
                 2 => new LendOutAddress(at, address, HostB, ++epoch, []),
                 3 => new TakeBackAddress(
@@ -89,7 +86,8 @@ public class OpenBlocksTests
         new(at, endpoint, $"e{endpoint.Short}", [wish], [], [], Rest);
 
     /// <summary>
-    /// Among all that are free: the lowest that has rested, or else when the one was freed that rests for longest.
+    /// Returns the lowest free address that is past its cooldown or, failing that, the earliest release time. Returns
+    /// null if no address is free.
     /// </summary>
     private static (Ip? Address, DateTimeOffset Since)? Best(
         SubnetSpec subnet,
@@ -112,7 +110,9 @@ public class OpenBlocksTests
             : free.MinBy(f => f.Since);
     }
 
-    /// <returns>One that rests is as good as another that does for as long.</returns>
+    /// <returns>
+    /// The address, or only its release time if it is in cooldown, so that addresses released together compare equal.
+    /// </returns>
     private static (Ip? Address, DateTimeOffset Since) Freed(Ip address, AllocateAddresses c, HostNetworkState state)
     {
         var since = state.BlockOf(address)!.Value.Value.CoolingDown.GetValueOrDefault(address);

@@ -10,7 +10,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>Which link becomes the parent on a host, and why a network cannot live there.</summary>
+/// <summary>Tests parent link selection and the reasons why a network cannot be attached to a host.</summary>
 public class ParentRulesTests
 {
     private readonly FakeKernel _kernel = new();
@@ -21,11 +21,11 @@ public class ParentRulesTests
     [Theory]
     [InlineData("")]
     [InlineData("ipvlan_mode=l3")]
-    public void No_parent_makes_a_dummy_of_the_network_s_own_name(string options) =>
+    public void Network_without_a_parent_gets_a_dummy_link_named_after_its_id(string options) =>
         Assert.Equal(ParentLink.Dummy(Link("di-111111111111")), Chosen(options));
 
     [Fact]
-    public void Internal_makes_a_dummy_even_if_a_parent_is_named()
+    public void Internal_network_gets_a_dummy_link_even_if_a_parent_is_specified()
     {
         var (link, _) = Choose(Spec(Request("10.1.0.0/16", "parent=nowhere") with { Internal = true }));
         Assert.Equal(ParentLink.Dummy(Link("di-111111111111")), link);
@@ -35,25 +35,25 @@ public class ParentRulesTests
     [InlineData("foo")]
     [InlineData("eth0.40")]
     [InlineData("bond0.5.7")]
-    public void A_link_that_is_there_is_used_as_it_is_whatever_its_name(string name)
+    public void Existing_link_is_used_as_is_regardless_of_its_name(string name)
     {
         _kernel.AddLink(name);
         Assert.Equal(ParentLink.Given(Link(name)), Chosen($"parent={name}"));
     }
 
     [Fact]
-    public void A_sub_interface_that_is_not_there_is_made() =>
+    public void Missing_sub_interface_is_created() =>
         Assert.Equal(ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)), Chosen("parent=eth0.10"));
 
     [Fact]
-    public void A_sub_interface_of_a_link_with_a_dot_is_made()
+    public void Sub_interface_is_created_on_a_base_link_with_a_dot_in_its_name()
     {
         _kernel.AddLink("eth0.7");
         Assert.Equal(ParentLink.SubInterface(Link("eth0.7.10"), Link("eth0.7"), Vlan(10)), Chosen("parent=eth0.7.10"));
     }
 
     [Fact]
-    public void A_sub_interface_of_ours_is_shared_and_one_of_others_is_not_ours()
+    public void Owned_sub_interface_is_shared_and_a_foreign_one_is_not_adopted()
     {
         _kernel.Apply([
             new CreateVlan(Link("eth0.10"), Link("eth0"), Vlan(10), Ownership.VlanAlias),
@@ -64,7 +64,7 @@ public class ParentRulesTests
     }
 
     [Fact]
-    public void A_host_has_its_own_parent_or_that_of_all()
+    public void Per_host_parent_overrides_the_global_parent()
     {
         _kernel.AddLink("ens5");
         Assert.Equal(ParentLink.Given(Link("ens5")), Chosen("parent=eth0 parent@h1=ens5"));
@@ -172,7 +172,7 @@ public class ParentRulesTests
         "vlan 40 of eth0 exists already as foo",
         "say parent=foo"
     )]
-    public void A_parent_that_cannot_be_is_refused(string name, string code, string input, string rule, string wayOut)
+    public void Invalid_parent_is_refused(string name, string code, string input, string rule, string wayOut)
     {
         _kernel.AddLink("down0");
         _kernel.SetLink("down0", up: false);
@@ -232,11 +232,7 @@ public class ParentRulesTests
     [InlineData("bond", "bond0", "take bond0 as parent")]
     [InlineData("openvswitch", "ovs-system", "ovs-vsctl port-to-br eth0")]
     [InlineData("vrf", "blue", null)]
-    public void A_port_of_another_link_is_refused_unless_that_only_chooses_its_routes(
-        string kind,
-        string name,
-        string? wayOut
-    )
+    public void Parent_with_a_master_is_refused_unless_the_master_is_a_VRF(string kind, string name, string? wayOut)
     {
         var observed = Observed();
         var eth0 = observed.Link(Link("eth0"))!;
@@ -250,14 +246,14 @@ public class ParentRulesTests
     }
 
     [Fact]
-    public void A_link_has_its_alternative_names_too()
+    public void Parent_is_found_by_its_alternative_name()
     {
         const string name = "enp0s31f6";
         var observed = Observed();
         var eth0 = observed.Link(Link("eth0"))!;
         observed = observed with { Links = observed.Links.Replace(eth0, eth0 with { AltNames = $"other {name}" }) };
         Assert.Equal(ParentLink.Given(Link("eth0")), ParentRules.ChooseNamed(name, observed).Link);
-        // one VLAN, by whichever name its base is called
+        // The VLAN gets the same name whichever name of the base link is used.
         Assert.Equal(
             ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)),
             ParentRules.ChooseNamed($"{name}.10", observed).Link
@@ -265,7 +261,7 @@ public class ParentRulesTests
     }
 
     [Fact]
-    public void Two_modes_on_one_parent_are_refused_where_they_meet()
+    public void Conflicting_modes_on_one_parent_are_refused_on_attach()
     {
         var view = Attached('2', Spec("10.2.0.0/16", "parent=auto", name: "other"), ParentLink.Given(Link("eth0")));
         var (_, why) = Attach(Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"), view);
@@ -275,7 +271,7 @@ public class ParentRulesTests
     }
 
     [Fact]
-    public void A_link_in_each_container_is_no_link_of_the_host()
+    public void Parent_in_a_container_does_not_conflict_with_host_links()
     {
         var view = Attached(
             '2',
@@ -287,7 +283,7 @@ public class ParentRulesTests
     }
 
     [Fact]
-    public void A_network_is_not_in_its_own_way() =>
+    public void Network_does_not_conflict_with_itself() =>
         Assert.NotNull(
             Attach(
                 Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"),
@@ -300,7 +296,7 @@ public class ParentRulesTests
     [InlineData("10.0.0.0/8", "ipvlan_mode=l3s")]
     [InlineData("10.0.0.128/25", "ipvlan_mode=l3")]
     [InlineData("2001:db8::/32", "ipvlan_mode=l3")]
-    public void A_routed_subnet_lies_apart_from_the_host_s_own(string subnet, string mode)
+    public void Routed_subnet_must_not_overlap_a_connected_subnet(string subnet, string mode)
     {
         Refused(
             RefusalCodes.SubnetTaken,
@@ -314,7 +310,7 @@ public class ParentRulesTests
     }
 
     [Fact]
-    public void A_parent_that_cannot_be_cannot_be_attached() =>
+    public void Attach_is_refused_when_the_parent_is_missing() =>
         Refused(
             RefusalCodes.ParentMissing,
             Attach(Spec("10.1.0.0/16", "parent=nowhere"), HostView.Empty).Refusal,

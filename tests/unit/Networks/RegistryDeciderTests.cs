@@ -22,7 +22,7 @@ public class RegistryDeciderTests
     }
 
     [Fact]
-    public void A_host_s_starts_are_on_record_and_never_go_back()
+    public void Host_incarnation_is_recorded_and_never_decreases()
     {
         Assert.Equal([new HostRegistered(At(), HostA, "h1", 3)], Do(new RegisterHost(At(), "h1", 3)));
         Assert.Empty(Do(new RegisterHost(At(1), "h1", 3)));
@@ -79,7 +79,7 @@ public class RegistryDeciderTests
     [InlineData("parent=eth0", "parent=eth0 ipvlan_mode=l3 parent_in=container")]
     [InlineData("parent=eth0 parent_in=container", "parent=eth0 ipvlan_mode=l3")]
     [InlineData("parent=eth0 parent_in=container", "parent=eth0 ipvlan_mode=l3 parent_in=container")]
-    public void Parents_in_containers_are_as_many_as_there_are_containers(string first, string second)
+    public void Parents_in_containers_have_no_mode_conflicts(string first, string second)
     {
         Do(Reserve('1', Spec("10.1.0.0/16", first, name: "first")));
         Assert.Single(Do(Reserve('2', Spec("10.2.0.0/16", second))));
@@ -88,7 +88,7 @@ public class RegistryDeciderTests
     [Theory]
     [InlineData("parent=eth0 ipvlan_mode=l3")]
     [InlineData("parent=eth0 ipvlan_flag=private")]
-    public void One_parent_has_one_mode_and_flag(string options)
+    public void Different_mode_or_flag_on_the_same_parent_is_refused(string options)
     {
         Do(Reserve('1', Spec("10.1.0.0/16", "parent=eth0", name: "first")));
         Refused(
@@ -107,14 +107,14 @@ public class RegistryDeciderTests
     [InlineData("parent=eth1 ipvlan_mode=l3")]
     [InlineData("ipvlan_mode=l3")]
     [InlineData("parent@h=eth0 ipvlan_mode=l3")]
-    public void Networks_share_a_parent_or_have_their_own(string options)
+    public void Networks_with_the_same_mode_or_different_parents_are_accepted(string options)
     {
         Do(Reserve('1', Spec("10.1.0.0/16", "parent=eth0", name: "first")));
         Assert.Single(Do(Reserve('2', Spec("10.2.0.0/16", options))));
     }
 
     [Fact]
-    public void An_isolated_network_is_in_nobody_s_way()
+    public void Isolated_network_causes_no_parent_conflict()
     {
         Do(
             Reserve(
@@ -126,7 +126,7 @@ public class RegistryDeciderTests
     }
 
     [Fact]
-    public void Default_subnets_go_round_what_is_taken()
+    public void Default_subnets_skip_prefixes_in_use()
     {
         Do(Reserve('1', Spec("10.64.0.0/24", name: "first")));
         Assert.Equal("10.64.128.0/18", DefaultOf('2', "", P("10.64.64.1/32")));
@@ -135,7 +135,7 @@ public class RegistryDeciderTests
     }
 
     [Fact]
-    public void A_default_subnet_goes_in_front_with_a_gateway_of_its_own()
+    public void Default_subnet_is_listed_first_and_marked_as_default()
     {
         var spec = Assert
             .IsType<NetworkNameReserved>(Assert.Single(Do(Reserve('1', Spec("2001:db8::/64", "parent=eth0")))))
@@ -145,7 +145,7 @@ public class RegistryDeciderTests
     }
 
     [Fact]
-    public void When_the_pools_are_used_up_a_subnet_must_be_named()
+    public void Explicit_subnet_is_required_when_the_default_pools_are_exhausted()
     {
         ImmutableArray<Prefix> avoid = [P("10.64.0.0/12"), P("172.16.0.0/12")];
         Refused(
@@ -158,7 +158,7 @@ public class RegistryDeciderTests
     }
 
     [Fact]
-    public void A_freed_name_and_its_subnets_are_to_be_had_again()
+    public void Freed_name_and_subnets_can_be_reused()
     {
         Do(Reserve('1', Spec("10.1.0.0/16")));
         Assert.Equal([new NetworkNameFreed(At(), Network('1'), 7)], Do(new FreeNetworkName(At(), Network('1'), 7)));

@@ -7,7 +7,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Networks;
 
 /// <summary>
-/// Addresses that are asked for before there is an endpoint, and what a container runtime calls a network.
+/// Tests reserving addresses before an endpoint exists, and binding a network to a container runtime's ID.
 /// </summary>
 public class ReservationTests
 {
@@ -16,7 +16,7 @@ public class ReservationTests
     ).WithAllBlocks();
 
     [Fact]
-    public void An_endpoint_takes_over_what_was_reserved_for_it()
+    public void Endpoint_takes_over_its_reserved_addresses()
     {
         Assert.Equal(
             [new AddressAllocated(At(), I("10.1.0.2"), Endpoint('8'), "web-8", AddressKind.Reserved)],
@@ -43,7 +43,7 @@ public class ReservationTests
     }
 
     [Fact]
-    public void Nobody_else_gets_what_is_reserved()
+    public void Reserved_address_is_not_allocated_to_another_caller()
     {
         _scene.Do(Reservation('8', IpFamily.V4));
         Refused(RefusalCodes.AddressInUse, _scene.TryAllocate('1', "10.1.0.2"), "Address already in use: 10.1.0.2");
@@ -56,21 +56,21 @@ public class ReservationTests
     }
 
     [Fact]
-    public void What_an_endpoint_holds_is_taken_over_by_none()
+    public void Address_held_by_an_endpoint_cannot_be_taken_over()
     {
         _scene.Allocate('1');
         Refused(RefusalCodes.AddressInUse, _scene.Try(TakingOver('2', "10.1.0.2")), "held by endpoint web-1");
     }
 
     [Fact]
-    public void An_endpoint_may_take_what_nobody_reserved_and_of_one_family_alone()
+    public void Takeover_accepts_an_unreserved_address_of_a_single_family()
     {
         _scene.Do(TakingOver('1', "10.1.0.9"));
         Assert.Equal(["10.1.0.9/24"], _scene.State.AddressesOf(Endpoint('1')).Select(a => a.ToString()));
     }
 
     [Fact]
-    public void A_reservation_is_released_and_an_endpoint_s_address_is_not()
+    public void Releasing_a_reservation_does_not_affect_endpoint_addresses()
     {
         _scene.Do(Reservation('8', IpFamily.V4));
         _scene.Do(TakingOver('1', "10.1.0.9"));
@@ -84,7 +84,7 @@ public class ReservationTests
     }
 
     [Fact]
-    public void A_runtime_calls_a_network_by_one_id()
+    public void Network_is_bound_to_one_runtime_id_at_a_time()
     {
         Assert.Equal(
             [new NetworkBound(At(), "27d5dd17595dc7f2", true)],

@@ -6,8 +6,8 @@ using IpvlanActors.Domain.Clustering;
 namespace IpvlanActors.Tests.Unit.Networks;
 
 /// <summary>
-/// Hosts of one cluster that start, stop, and lose or get late what they say to each other. Everything about membership
-/// is decided by the product; Akka's part is one line: whoever asks a member to be let in is let in, if that is heard.
+/// Simulates hosts that start and stop on a network that drops and delays messages. Production code makes all
+/// membership decisions. Akka is modelled by one rule: a join request succeeds if it reaches a member.
 /// </summary>
 internal sealed class SearchWorld
 {
@@ -26,10 +26,10 @@ internal sealed class SearchWorld
         _hosts = [.. Enumerable.Range(0, hosts).Select(n => new Host(n, new(new Guid(n + 1, 0, 0, new byte[8]))))];
     }
 
-    /// <summary>Of each message, whether it is lost.</summary>
+    /// <summary>The probability that a message is dropped.</summary>
     public double Loss { get; set; }
 
-    /// <summary>What must never happen, if it did.</summary>
+    /// <summary>A description of the violated invariant, or null if all invariants hold.</summary>
     public string? Violation { get; private set; }
 
     public int Formed => _memberships;
@@ -83,7 +83,7 @@ internal sealed class SearchWorld
             else if (step.Join is { } address)
                 Tell(int.Parse(address, CultureInfo.InvariantCulture), member => LetIn(member, host));
             else if (step.Silent is { } silent && host.GivenUp.Add(silent))
-                host.Search = new(Now); // its connection starts anew
+                host.Search = new(Now); // reconnect
         }
 
         foreach (var other in _hosts.Where(o => o != host && (host.Membership == 0 || o.Membership != host.Membership)))
@@ -106,7 +106,7 @@ internal sealed class SearchWorld
         if (host.Membership == 0)
             host.Search = host.Search.Hear($"{from}", report, asked, Now).Promise(Facts(host), Now);
         else if (report.IsMember && report.Eldest != Report(host).Eldest && Report(host).GivesWayTo(report))
-            (host.Membership, host.Search) = (0, new(Now)); // its mesh starts anew
+            (host.Membership, host.Search) = (0, new(Now)); // restart the cluster connection
     }
 
     private void Form(Host host)
@@ -176,12 +176,12 @@ internal sealed class SearchWorld
 
         public TimeSpan UpSince { get; set; }
 
-        /// <summary>0: none.</summary>
+        /// <summary>The ID of the host's membership, or 0 if it is not a member.</summary>
         public int Membership { get; set; }
 
         public ClusterSearch Search { get; set; } = new(TimeSpan.Zero);
 
-        /// <summary>A new connection did not help with these.</summary>
+        /// <summary>Peers that already caused a reconnect and are now treated as down.</summary>
         public HashSet<string> GivenUp { get; } = [];
     }
 }
