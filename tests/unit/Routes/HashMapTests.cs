@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Routes;
 
-/// <summary>Beside a plain dictionary, which must always say the same; with keys of which many have one hash.</summary>
+/// <summary>Compares the map with a standard dictionary, using keys with many hash collisions.</summary>
 public class HashMapTests
 {
     private static readonly Gen<Key> AnyKey = Gen.Select(Gen.Int[0, 40], Gen.Int[0, 4])
@@ -28,7 +28,7 @@ public class HashMapTests
         .Array[0, 60];
 
     [Fact]
-    public void Any_changes_leave_what_a_dictionary_has_and_earlier_maps_as_they_were() =>
+    public void Changes_match_a_dictionary_and_leave_earlier_versions_intact() =>
         AnyChanges
             .Array[0, 4]
             .Sample(
@@ -51,7 +51,7 @@ public class HashMapTests
                                     && plain.Count == builder.Count
                             );
                             if (index == 20)
-                                earlier.Add((builder.ToImmutable(), new(plain))); // and it goes on
+                                earlier.Add((builder.ToImmutable(), new(plain))); // the builder remains in use
                         }
 
                         map = builder.ToImmutable();

@@ -5,13 +5,13 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Routes;
 
-/// <summary>By which addresses other hosts are known.</summary>
+/// <summary>Tests the mapping from IP addresses to hosts.</summary>
 public class HostAddressesTests
 {
     private readonly HostAddresses _hosts = new();
 
     [Fact]
-    public void A_host_is_known_by_its_address_as_a_member_and_by_its_hops()
+    public void Member_address_and_next_hops_map_to_their_host()
     {
         _hosts.See([(HostA, I("10.0.0.1")), (HostB, I("10.0.0.2"))]);
         _hosts.Hear(HostB, [Hop('1', IpFamily.V4, "10.0.0.2"), Hop('1', IpFamily.V6, "2001:db8::2")]);
@@ -25,7 +25,7 @@ public class HostAddressesTests
     }
 
     [Fact]
-    public void What_it_told_last_counts_while_it_is_a_host_though_it_is_a_member_no_more()
+    public void Last_address_of_a_former_member_is_kept_until_the_host_is_removed()
     {
         _hosts.See([(HostB, I("10.0.0.2"))]);
         _hosts.See([]);

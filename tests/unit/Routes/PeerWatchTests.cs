@@ -14,7 +14,7 @@ public class PeerWatchTests
     private static readonly Hop Other = new(I("fe80::3"), Link("eth0.10"));
 
     [Fact]
-    public void A_host_that_is_gone_is_known_to_be_within_seven_ticks()
+    public void Dead_host_is_detected_within_seven_ticks()
     {
         var scene = new Scene { Daemon = false, Kernel = false };
         var ticks = scene.Until(w => w.Dead.Contains(Hop));
@@ -22,12 +22,12 @@ public class PeerWatchTests
     }
 
     [Fact]
-    public void A_host_whose_daemon_is_silent_for_ever_is_not_dead()
+    public void Host_is_not_dead_when_only_its_daemon_is_unresponsive()
     {
         var scene = new Scene { Daemon = false };
         scene.Run(1000);
         Assert.Empty(scene.Watch.Dead);
-        // and it is not asked at every tick for that
+        // The host is probed at the normal rate, not on every tick.
         var before = scene.Questions;
         scene.Run(100);
         Assert.Equal(100 / PeerWatch.TicksPerTurn, scene.Questions - before);
@@ -46,7 +46,7 @@ public class PeerWatchTests
     [InlineData(true, true)]
     [InlineData(true, false)]
     [InlineData(false, true)]
-    public void A_word_of_the_daemon_or_the_kernel_brings_a_dead_hop_back(bool daemon, bool kernel)
+    public void Reply_from_the_daemon_or_kernel_revives_a_dead_hop(bool daemon, bool kernel)
     {
         var scene = new Scene { Daemon = false, Kernel = false };
         scene.Run(100);
@@ -59,7 +59,7 @@ public class PeerWatchTests
     [InlineData(1, 400)]
     [InlineData(20, 200)]
     [InlineData(100, 100)]
-    public void A_quiet_cluster_asks_each_hop_the_less_often_the_more_there_are_and_never_looks(int hops, int questions)
+    public void Healthy_hops_need_no_neighbour_lookups_and_fewer_probes_as_their_number_grows(int hops, int questions)
     {
         var watch = PeerWatch
             .Of(Count)
@@ -80,7 +80,7 @@ public class PeerWatchTests
     [InlineData(NeighbourState.Unproven)]
     [InlineData(NeighbourState.Fixed)]
     [InlineData(NeighbourState.Reachable)]
-    public void Silence_that_the_kernel_does_not_confirm_kills_nothing(NeighbourState neighbour)
+    public void Lost_probes_do_not_mark_a_hop_dead_unless_the_kernel_confirms_it(NeighbourState neighbour)
     {
         var health = HopHealth.Fresh with { Lost = 100, Awaiting = true };
         Assert.False(
@@ -89,7 +89,7 @@ public class PeerWatchTests
     }
 
     [Fact]
-    public void What_is_no_longer_watched_is_forgotten_and_what_still_is_keeps_its_state()
+    public void Unwatched_hops_are_dropped_and_watched_hops_keep_their_state()
     {
         var scene = new Scene { Daemon = false, Kernel = false };
         scene.Run(20);
@@ -102,7 +102,7 @@ public class PeerWatchTests
     }
 
     [Fact]
-    public void Membership_is_live_then_suspect_then_stale_and_live_again_at_once()
+    public void Unreachable_peer_becomes_suspect_then_stale_and_recovers_immediately()
     {
         var watch = PeerWatch.Of(Count);
         var states = new List<PeerState>();
@@ -155,7 +155,7 @@ public class PeerWatchTests
     }
 
     [Fact]
-    public void Whatever_happens_only_two_silent_witnesses_kill_and_membership_never_does() =>
+    public void Hop_is_dead_only_if_daemon_and_kernel_are_both_silent_regardless_of_membership() =>
         Gen.Select(Gen.Bool, Gen.Bool, Gen.Int[0, 12], OneOf<bool?>(true, false, null))
             .Array[1, 30]
             .Sample(phases =>
@@ -172,7 +172,9 @@ public class PeerWatchTests
                 Assert.Empty(scene.Watch.Dead);
             });
 
-    /// <summary>One hop whose daemon and kernel answer, or not, between two ticks.</summary>
+    /// <summary>
+    /// Simulates a next hop whose daemon and kernel each either respond before the next tick or stay silent.
+    /// </summary>
     private sealed class Scene
     {
         private NeighbourState _neighbour = NeighbourState.Unproven;
@@ -189,7 +191,7 @@ public class PeerWatchTests
 
         public int Looks { get; private set; }
 
-        /// <summary>Questions since the last answer.</summary>
+        /// <summary>The number of probes since the last reply.</summary>
         private int Unanswered { get; set; }
 
         private long Now { get; set; }
@@ -230,7 +232,7 @@ public class PeerWatchTests
                 Ask(hop);
         }
 
-        /// <summary>As the kernel does: says what it thinks, and asks if it thought to know.</summary>
+        /// <summary>Simulates a neighbour lookup, which reports the cached state and then revalidates it.</summary>
         private void Look(Hop hop)
         {
             Looks++;

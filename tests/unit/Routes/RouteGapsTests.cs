@@ -8,7 +8,7 @@ public class RouteGapsTests
     private readonly RouteScene _scene = new();
 
     [Fact]
-    public void A_parent_with_an_address_or_a_link_local_one_leaves_no_gap()
+    public void Parent_with_a_global_or_link_local_address_has_no_route_gap()
     {
         _scene.Hold('1', "10.1.0.2");
         Assert.Empty(Gaps());
@@ -17,7 +17,7 @@ public class RouteGapsTests
     }
 
     [Fact]
-    public void A_parent_with_neither_is_told_of_with_the_way_out()
+    public void Parent_without_a_usable_address_is_reported_with_a_fix()
     {
         _scene.Hold('1', "10.1.0.2");
         _scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
@@ -25,12 +25,12 @@ public class RouteGapsTests
         var gap = Assert.Single(Gaps());
         foreach (var word in new[] { "no IPv4 route", "parent eth0", "net.ipv6.conf.eth0.disable_ipv6 = 0" })
             Assert.Contains(word, gap, StringComparison.Ordinal);
-        _scene.Kernel.SetLink("eth0", up: false); // which is a problem of its own
+        _scene.Kernel.SetLink("eth0", up: false); // reported as a separate problem
         Assert.Empty(Gaps());
     }
 
     [Fact]
-    public void A_network_without_endpoints_here_needs_no_way() // nobody is told of it
+    public void Network_without_local_endpoints_has_no_route_gap() // it is not advertised
     {
         _scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
         _scene.Kernel.RemoveAddress("eth0", "fe80::1/64");

@@ -15,7 +15,7 @@ public class RouteOriginTests
     [InlineData("parent=eth0 ipvlan_mode=l3s", true)]
     [InlineData("parent=eth0", false)]
     [InlineData("ipvlan_mode=l3", false)]
-    public void Only_routed_networks_are_told_of(string options, bool told)
+    public void Only_routed_networks_are_advertised(string options, bool told)
     {
         var scene = new RouteScene(options);
         scene.Hold('1', "10.1.0.2");
@@ -23,7 +23,7 @@ public class RouteOriginTests
     }
 
     [Fact]
-    public void A_hop_is_told_of_while_an_endpoint_is_there_or_always()
+    public void Hop_is_advertised_while_an_endpoint_exists_or_originate_is_always()
     {
         var scene = new RouteScene();
         Assert.Empty(Of(scene));
@@ -39,7 +39,7 @@ public class RouteOriginTests
     {
         var scene = new RouteScene();
         scene.Hold('1', "10.1.0.2");
-        // an address of another link is no next hop
+        // An address on another link cannot be the next hop.
         scene.Kernel.RemoveAddress("eth0", "2001:db8:1::1/64");
         scene.Kernel.RemoveAddress("eth0", "fe80::1/64");
         scene.Kernel.AddLink("eth1", "2001:db8:2::1/64", "fe80::1/64");
@@ -47,26 +47,26 @@ public class RouteOriginTests
     }
 
     [Fact]
-    public void A_parent_without_addresses_is_reached_by_its_link_local_one_in_both_families()
+    public void Link_local_address_is_the_fallback_next_hop_for_both_families()
     {
         var scene = new RouteScene();
         scene.Hold('1', "10.1.0.2");
         scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
         scene.Kernel.RemoveAddress("eth0", "2001:db8:1::1/64");
-        scene.Kernel.AddAddress("eth0", "169.254.0.1/16"); // nobody else could say which link it is of
+        scene.Kernel.AddAddress("eth0", "169.254.0.1/16"); // peers cannot tell which link this is on
         Assert.Equal([RouteScene.Hop("fe80::1", IpFamily.V4), RouteScene.Hop("fe80::1")], Of(scene));
     }
 
     [Theory]
     [InlineData("10.0.0.1/24", "10.0.0.100/24")]
     [InlineData("2001:db8:1::1/64", "2001:db8:1::100/64")]
-    public void A_shared_address_that_comes_and_goes_changes_no_next_hop(string own, string shared)
+    public void Floating_address_does_not_change_the_next_hop(string own, string shared)
     {
         var scene = new RouteScene();
         scene.Hold('1', "10.1.0.2");
         var hops = new OwnHops();
         Assert.Equal(Own, hops.Follow(scene.View, scene.Kernel.Observe([])).Told);
-        // the kernel may name it first
+        // The kernel may list the floating address first.
         scene.Kernel.RemoveAddress("eth0", own);
         scene.Kernel.AddAddress("eth0", shared);
         scene.Kernel.AddAddress("eth0", own);
@@ -76,7 +76,7 @@ public class RouteOriginTests
     }
 
     [Fact]
-    public void An_address_that_is_likely_to_go_is_a_next_hop_only_where_there_is_no_other()
+    public void Secondary_or_single_host_address_is_a_next_hop_only_as_a_last_resort()
     {
         var scene = new RouteScene();
         scene.Hold('1', "10.1.0.2");
@@ -96,7 +96,7 @@ public class RouteOriginTests
     }
 
     [Fact]
-    public void An_address_that_another_may_hold_is_no_next_hop()
+    public void Tentative_address_is_not_used_as_a_next_hop()
     {
         var scene = new RouteScene();
         scene.Hold('1', "10.1.0.2");

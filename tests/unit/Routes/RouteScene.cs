@@ -12,8 +12,8 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Routes;
 
 /// <summary>
-/// Host a with eth0 10.0.0.1/24 and one routed network, 10.1.0.0/16 and 2001:db8::/64, of which it owns the first block
-/// and host b the second.
+/// Sets up host A with 10.0.0.1/24 on eth0 and one routed network (10.1.0.0/16 and 2001:db8::/64). Host A owns the
+/// first block and host B the second.
 /// </summary>
 internal sealed class RouteScene
 {
@@ -46,10 +46,10 @@ internal sealed class RouteScene
 
     public Catalogue Catalogue { get; private set; }
 
-    /// <summary>By 10.0.0.2.</summary>
+    /// <summary>An advertisement with next hop 10.0.0.2.</summary>
     public static HopAd Ad => Hop("10.0.0.2");
 
-    /// <summary>Tunnels to this host end at 10.0.0.1.</summary>
+    /// <summary>The fabric settings. By default, the local tunnel endpoint is 10.0.0.1.</summary>
     public Fabric Fabric { get; init; } = new(BetweenRacks.Tunnel, new(I("10.0.0.1"), 4055));
 
     public RouteBasis Basis => new(Catalogue, View, Kernel.Observe([])) { Fabric = Fabric };
@@ -68,7 +68,7 @@ internal sealed class RouteScene
     public void Hold(char endpoint, string address) =>
         Tell(new AddressAllocated(At(), I(address), Endpoint(endpoint), $"web-{endpoint}", AddressKind.Dynamic));
 
-    /// <summary>What host a makes of host b's blocks once that has told of these.</summary>
+    /// <summary>Returns host A's verdicts on host B's blocks after B has advertised the given hops.</summary>
     public Dictionary<Prefix, RouteVerdict> Judge(params HopAd[] ads) =>
         Heard(ads).Verdicts.GetValueOrDefault(HostB)?.ToDictionary() ?? [];
 

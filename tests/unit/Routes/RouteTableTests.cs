@@ -17,20 +17,20 @@ public class RouteTableTests
     private readonly RouteScene _scene = new();
 
     [Fact]
-    public void A_block_is_reached_as_soon_as_the_registry_says_whose_it_is()
+    public void Route_is_added_as_soon_as_the_catalogue_lists_the_block_owner()
     {
         var table = Started();
         Assert.Equal(There, Assert.Single(table.Hear(HostB, whole: true, [RouteScene.Ad], []).Adds));
         var next = P("10.1.0.128/26");
         _scene.Own(next, HostB, 5);
         Assert.Equal(There with { Destination = next }, Assert.Single(table.Rebase(_scene.Basis).Adds));
-        _scene.Own(next, Host('c'), 6); // of which nothing has been heard
+        _scene.Own(next, Host('c'), 6); // host C has advertised no hops
         Assert.Equal(next, Assert.Single(table.Rebase(_scene.Basis).Removes).Destination);
         Assert.Equal([There], table.Desired.Values);
     }
 
     [Fact]
-    public void A_network_that_takes_the_place_of_another_takes_its_routes()
+    public void Replacement_network_takes_over_the_routes_of_its_predecessor()
     {
         var table = Started();
         table.Hear(
@@ -71,7 +71,7 @@ public class RouteTableTests
     }
 
     [Fact]
-    public void Routes_of_a_peer_that_has_not_spoken_stay()
+    public void Existing_routes_are_kept_until_the_peer_sends_an_update()
     {
         _scene.Kernel.AddRoute(There);
         var table = Started();
@@ -80,7 +80,7 @@ public class RouteTableTests
     }
 
     [Fact]
-    public void What_a_peer_that_has_spoken_no_longer_tells_of_goes()
+    public void Route_is_removed_when_a_full_peer_update_omits_it()
     {
         _scene.Kernel.AddRoute(There);
         var table = Started();
@@ -91,7 +91,7 @@ public class RouteTableTests
     }
 
     [Fact]
-    public void What_the_registry_says_is_nobody_s_or_this_host_s_own_goes()
+    public void Route_to_an_unowned_or_local_block_is_removed()
     {
         _scene.Kernel.AddRoute(There with { Destination = P("10.1.0.128/26") });
         Assert.Empty(Started().Desired);
@@ -105,9 +105,9 @@ public class RouteTableTests
         Assert.Equal(There, Assert.Single(table.Rebase(scene.Basis).Removes));
     }
 
-    /// <summary>On a busy machine the first look at the kernel may come before the table.</summary>
+    /// <summary>On a busy machine, the first kernel scan can finish before the table is created.</summary>
     [Fact]
-    public void A_table_that_is_made_after_the_first_look_at_the_kernel_keeps_what_is_there_too()
+    public void Table_created_after_the_first_kernel_scan_keeps_existing_routes()
     {
         _scene.Kernel.AddRoute(There);
         var kept = new RouteBasis(Catalogue.Empty with { Version = 1 }, _scene.View, _scene.Kernel.Observe([]))
@@ -120,7 +120,7 @@ public class RouteTableTests
     }
 
     [Fact]
-    public void A_catalogue_from_before_this_start_takes_nothing_away_that_it_has_not()
+    public void Cached_catalogue_does_not_remove_routes_to_blocks_that_it_lacks()
     {
         _scene.Kernel.AddRoute(There);
         var (old, kernel) = (Catalogue.Empty with { Version = 1 }, _scene.Kernel.Observe([]));
@@ -131,11 +131,9 @@ public class RouteTableTests
         Assert.Equal(There, Assert.Single(table.Rebase(kept with { IsKept = false }).Removes));
     }
 
-    /// <summary>
-    /// The block was another's when this host last wrote the catalogue down; its kernel knows better.
-    /// </summary>
+    /// <summary>The block changed owner after the catalogue was cached, so the kernel's route is more recent.</summary>
     [Fact]
-    public void A_catalogue_from_before_this_start_turns_no_route_back_to_an_earlier_owner()
+    public void Cached_catalogue_does_not_revert_a_route_to_a_previous_owner()
     {
         var later = There with { NextHop = I("10.0.0.3") };
         _scene.Kernel.AddRoute(later);
@@ -151,7 +149,7 @@ public class RouteTableTests
     }
 
     [Fact]
-    public void What_is_told_replaces_what_is_there()
+    public void Advertised_route_replaces_the_existing_route()
     {
         var old = There with { NextHop = I("10.0.0.9") };
         _scene.Kernel.AddRoute(old);
@@ -160,14 +158,14 @@ public class RouteTableTests
     }
 
     [Fact]
-    public void Guards_are_no_routes_to_peers()
+    public void Unreachable_routes_are_not_treated_as_peer_routes()
     {
         _scene.Kernel.AddRoute(Route.Unreachable(RouteScene.PeerBlock, Ownership.BlockUnreachableMetric));
         Assert.Empty(Started().Desired);
     }
 
     [Fact]
-    public void What_is_said_again_changes_nothing()
+    public void Repeated_advertisement_changes_nothing()
     {
         var table = Started();
         Assert.True(table.Hear(HostB, whole: true, [RouteScene.Ad], []).AffectKernel);
@@ -178,7 +176,7 @@ public class RouteTableTests
     }
 
     [Fact]
-    public void A_rejection_is_told_once_for_each_reason()
+    public void Rejection_is_reported_once_per_reason()
     {
         var table = Started();
         Assert.Equal(
@@ -186,7 +184,7 @@ public class RouteTableTests
             Assert.Single(table.Hear(HostB, whole: true, [RouteScene.Hop("10.9.0.2")], []).Rejected).Why.Code
         );
         Assert.Empty(table.Hear(HostB, whole: true, [RouteScene.Hop("10.9.0.2")], []).Rejected);
-        _scene.Kernel.AddLink("eth1", "10.7.0.1/24"); // everything is judged anew
+        _scene.Kernel.AddLink("eth1", "10.7.0.1/24"); // forces revalidation of all routes
         Assert.Empty(table.Rebase(_scene.Basis).Rejected);
         _scene.Tell(new BlockReceived(At(), RouteScene.PeerBlock, 1));
         table.Rebase(_scene.Basis);
@@ -199,11 +197,8 @@ public class RouteTableTests
         Assert.Equal([There], table.Desired.Values);
     }
 
-    /// <summary>
-    /// Whatever happens in whatever order, the table is what one judgement of everything would make of it.
-    /// </summary>
     [Fact]
-    public void Step_by_step_is_the_same_as_all_at_once()
+    public void Incremental_updates_in_any_order_match_a_full_evaluation()
     {
         var block = OneOf(
             RouteScene.OwnBlock,

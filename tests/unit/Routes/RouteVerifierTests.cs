@@ -6,13 +6,13 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Routes;
 
-/// <summary>What a peer can say is by which address it is reached; and not all that it says is taken.</summary>
+/// <summary>Tests validation of the next hops that peers advertise.</summary>
 public class RouteVerifierTests
 {
     private readonly RouteScene _scene = new();
 
     [Fact]
-    public void An_honest_hop_leads_to_the_blocks_of_its_family()
+    public void Valid_hop_yields_routes_to_the_blocks_of_its_family()
     {
         var verdicts = _scene.Judge(RouteScene.Ad);
         Assert.Equal(
@@ -30,7 +30,7 @@ public class RouteVerifierTests
     }
 
     [Fact]
-    public void Whatever_a_host_says_others_blocks_stay_where_they_are()
+    public void Advertisement_does_not_affect_the_blocks_of_other_hosts()
     {
         _scene.Own(P("10.1.0.128/26"), Host('c'), 4);
         Assert.Equal([RouteScene.PeerBlock, RouteScene.PeerBlock6], _scene.Judge(RouteScene.Ad).Keys.Order());
@@ -45,7 +45,7 @@ public class RouteVerifierTests
     [InlineData("fe80::1", "the next hop fe80::1 is this host's own address")]
     [InlineData("fe90::2", "the next hop fe90::2 is link-local")]
     [InlineData("169.254.0.2", "the next hop 169.254.0.2 is not on-link on eth0")]
-    public void A_hop_that_cannot_be_is_rejected(string hop, string reason)
+    public void Invalid_next_hop_is_rejected(string hop, string reason)
     {
         _scene.Kernel.AddLink("eth1", "10.8.0.1/24");
         Rejected(RejectCodes.NextHop, reason, RouteScene.Hop(hop, IpFamily.V4));
@@ -54,7 +54,7 @@ public class RouteVerifierTests
     [Fact]
     public void A_link_local_hop_serves_both_families()
     {
-        _scene.Kernel.AddLink("eth1", "fe80::2/64"); // one of ours, but on another link: not the same
+        _scene.Kernel.AddLink("eth1", "fe80::2/64"); // same address on another link, so no conflict
         var verdicts = _scene.Judge(RouteScene.Hop("fe80::2", IpFamily.V4), RouteScene.Hop("fe80::2"));
         Assert.Equal(
             "10.1.0.64/26 via inet6 fe80::2 dev eth0 proto 213 metric 4213",
@@ -78,7 +78,7 @@ public class RouteVerifierTests
     }
 
     [Fact]
-    public void A_network_that_is_not_here_is_rejected_for_now()
+    public void Route_for_an_unattached_network_is_temporarily_rejected()
     {
         _scene.Tell(new NetworkDetached(At()));
         Rejected(RejectCodes.NotAttached, "the network is not attached here", RouteScene.Ad);
@@ -92,14 +92,14 @@ public class RouteVerifierTests
         Assert.Empty(new RouteScene(options).Judge(RouteScene.Ad));
 
     [Fact]
-    public void What_overlaps_a_block_of_ours_is_rejected()
+    public void Route_that_overlaps_a_local_block_is_rejected()
     {
         _scene.Tell(new BlockReceived(At(), RouteScene.PeerBlock, 1));
         Rejected(RejectCodes.OwnBlock, "it overlaps 10.1.0.64/26, which is this host's own", RouteScene.Ad);
     }
 
     [Fact]
-    public void An_address_is_its_lender_s_until_that_has_lent_it()
+    public void Route_to_a_borrowed_address_is_accepted_only_after_the_lender_records_the_loan()
     {
         var address = P("10.1.0.9/32");
         _scene.Own(address, HostB, 4, isOffered: true);
@@ -111,7 +111,7 @@ public class RouteVerifierTests
     }
 
     [Fact]
-    public void An_address_that_the_peer_lent_to_this_host_keeps_its_block_out_of_nothing()
+    public void Address_borrowed_from_a_peer_does_not_prevent_the_route_to_its_block()
     {
         _scene.Tell(new BlockReceived(At(), P("10.1.0.77/32"), 5));
         Assert.True(_scene.Judge(RouteScene.Ad)[RouteScene.PeerBlock].IsAccepted);
@@ -120,21 +120,21 @@ public class RouteVerifierTests
     [Theory]
     [InlineData("10.1.0.65/24")]
     [InlineData("10.1.0.65/27")]
-    public void What_overlaps_a_connected_prefix_is_rejected(string address)
+    public void Route_that_overlaps_a_connected_prefix_is_rejected(string address)
     {
         _scene.Kernel.AddLink("eth1", address);
         Rejected(RejectCodes.Connected, "which is connected here", RouteScene.Ad);
     }
 
     [Fact]
-    public void A_single_address_of_the_host_is_no_connected_prefix()
+    public void Single_host_address_is_not_treated_as_a_connected_prefix()
     {
         _scene.Kernel.AddLink("dummy0", "10.1.0.65/32");
         Assert.True(_scene.Judge(RouteScene.Ad)[RouteScene.PeerBlock].IsAccepted);
     }
 
     [Fact]
-    public void A_parent_that_is_down_or_gone_rejects()
+    public void Route_is_rejected_when_the_parent_is_down_or_missing()
     {
         _scene.Kernel.SetLink("eth0", up: false);
         Rejected(RejectCodes.NextHop, "the parent link eth0 is missing or down", RouteScene.Ad);

@@ -7,7 +7,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Routes;
 
-/// <summary>Host b is on another segment than host a, and takes tunnels at 10.2.0.3.</summary>
+/// <summary>Host B is on a different segment from host A, and its tunnel endpoint is 10.2.0.3.</summary>
 public class TunnelRouteTests
 {
     private static readonly HopAd Beyond = RouteScene.Hop("10.2.0.3") with { Tunnel = I("10.2.0.3") };
@@ -30,13 +30,13 @@ public class TunnelRouteTests
     }
 
     [Fact]
-    public void A_host_on_the_segment_is_reached_natively_though_it_takes_tunnels() =>
+    public void On_link_host_is_reached_directly_even_if_it_accepts_tunnels() =>
         Assert.Null(
             new RouteScene().Judge(RouteScene.Ad with { Tunnel = I("10.2.0.3") })[RouteScene.PeerBlock].Route!.Tunnel
         );
 
     [Fact]
-    public void Without_a_tunnel_the_reason_says_where_to_look()
+    public void Rejection_explains_why_no_tunnel_is_available()
     {
         Assert.Contains(
             "it runs an older version",
@@ -61,7 +61,7 @@ public class TunnelRouteTests
     }
 
     [Fact]
-    public void A_network_may_leave_it_to_the_router()
+    public void No_route_is_installed_when_between_racks_is_routed()
     {
         var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 between_racks=routed");
         var table = scene.Heard(Beyond);
@@ -71,9 +71,12 @@ public class TunnelRouteTests
         Assert.Equal(BetweenRacks.Routed, scene.Fabric.Of(scene.Spec));
     }
 
-    /// <summary>Link-local addresses are on every segment, so only silence tells that this one is another.</summary>
+    /// <summary>
+    /// A link-local address appears on-link on every segment, so only failed probes reveal that the peer is on another
+    /// one.
+    /// </summary>
     [Fact]
-    public void A_silent_link_local_hop_gives_way_to_a_tunnel_and_stays_so()
+    public void Unresponsive_link_local_hop_switches_permanently_to_a_tunnel()
     {
         var (scene, ad) = (new RouteScene(), RouteScene.Hop("fe80::3", IpFamily.V4) with { Tunnel = I("10.2.0.3") });
         var table = scene.Heard(ad);
@@ -85,7 +88,7 @@ public class TunnelRouteTests
         Assert.Equal([(Ip?)null], changes.Removes.Select(r => r.Tunnel));
         Assert.False(table.Lose(new HashSet<Hop> { native }).AffectKernel);
 
-        // after a restart the kernel's own route says so
+        // After a restart, the choice is recovered from the installed route.
         scene.Kernel.AddRoute(table.Desired[RouteScene.PeerBlock]);
         Assert.Equal(I("10.2.0.3"), scene.Heard(ad).Desired[RouteScene.PeerBlock].Tunnel);
     }
