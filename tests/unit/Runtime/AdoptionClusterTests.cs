@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>A host of a cluster loses its data directory while its containers run on.</summary>
+/// <summary>Tests a cluster member that loses its data directory while its containers keep running.</summary>
 public sealed class AdoptionClusterTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;
@@ -43,7 +43,7 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Its_containers_are_endpoints_of_the_new_identity_with_the_blocks_that_they_had()
+    public async Task New_host_identity_adopts_the_running_containers_and_their_blocks()
     {
         var block = await _two.Join("web", "c1");
         var was = Assert.Single(_two.View.Endpoints).Value;
@@ -89,9 +89,9 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
         Assert.NotEqual(block, await _one.Join("web", "c2"));
     }
 
-    /// <summary>Or it would wait for ever for one that is no more.</summary>
+    /// <summary>Otherwise the registry would wait forever for a host identity that no longer exists.</summary>
     [Fact]
-    public async Task A_registry_in_doubt_hears_the_new_identity_in_the_place_of_the_lost_one()
+    public async Task Restored_registry_accepts_the_new_host_identity_in_place_of_the_lost_one()
     {
         var block = await _two.Join("web", "c1");
         var backup = _one.Backup();
@@ -113,7 +113,7 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_data_directory_that_was_missing_for_a_while_finds_its_containers_as_they_were()
+    public async Task Containers_are_unchanged_when_a_missing_data_directory_returns()
     {
         await _two.Join("web", "c1");
         var before = _two.Kernel.ToString();

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Containers run on while the journal that knew them is lost, or replaced by an older copy.</summary>
+/// <summary>Tests containers that keep running while the journal is lost or replaced by an older copy.</summary>
 public sealed class AdoptionTests : IAsyncLifetime
 {
     private static readonly (string, string)[] Vlan = [("parent", "eth0.10"), ("ipvlan_mode", "l3")];
@@ -25,7 +25,7 @@ public sealed class AdoptionTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task What_joined_after_a_backup_is_an_endpoint_again_when_that_is_restored()
+    public async Task Containers_joined_after_a_backup_are_adopted_when_it_is_restored()
     {
         var backup = _host.Backup();
         var later = new[]
@@ -68,9 +68,9 @@ public sealed class AdoptionTests : IAsyncLifetime
         await _node.Agrees();
     }
 
-    /// <summary>The kernel gives the number of a namespace that has ended to the next one.</summary>
+    /// <summary>The kernel reuses the inode number of a destroyed namespace.</summary>
     [Fact]
-    public async Task A_container_whose_namespace_has_the_number_of_an_earlier_one_is_called_after_its_own()
+    public async Task Adopted_container_is_named_after_its_own_namespace_when_the_inode_is_reused()
     {
         var backup = _host.Backup();
         var inode = _node.View.Endpoints.Values.Single().Sandbox!.Inode;
@@ -104,9 +104,9 @@ public sealed class AdoptionTests : IAsyncLifetime
         Assert.Equal(before, _host.Kernel.ToString());
     }
 
-    /// <summary>A registry in the same directory is lost with it, and so is the network.</summary>
+    /// <summary>The registry shares the data directory, so the network is lost too.</summary>
     [Fact]
-    public async Task Without_its_network_a_container_runs_on_and_nobody_gets_its_address()
+    public async Task Container_of_a_lost_network_keeps_its_link_and_its_address_is_not_reallocated()
     {
         var link = _host.Kernel.Observe(_host.Sandboxes).Sandboxes[0].Slaves.Single().Link;
         await _host.LoseJournal();
@@ -136,9 +136,9 @@ public sealed class AdoptionTests : IAsyncLifetime
         );
     }
 
-    /// <summary>A node that was killed may leave the link of an endpoint that its journal says was removed.</summary>
+    /// <summary>A killed node can leave behind the link of an endpoint whose removal is already journaled.</summary>
     [Fact]
-    public async Task The_link_of_an_endpoint_that_the_journal_knows_as_removed_is_deleted()
+    public async Task Leftover_link_of_a_removed_endpoint_is_deleted()
     {
         var slave = DesiredKernel.From(_node.View, []).Slaves.Single();
         await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c1"));

@@ -14,7 +14,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// While a machine was off, its blocks may have been given to others. Its cluster says so, however long joining takes.
+/// A host's blocks may have been reassigned while it was powered off, so it waits for confirmation from its cluster
+/// however long joining takes.
 /// </summary>
 public sealed class AwaitedConfirmationTests()
     : TestKit(
@@ -28,7 +29,7 @@ public sealed class AwaitedConfirmationTests()
     private TestScheduler Time => (TestScheduler)Sys.Scheduler;
 
     [Fact]
-    public async Task Nothing_is_given_out_before_a_cluster_that_was_found_has_answered()
+    public async Task Host_that_finds_its_cluster_stays_fenced_until_the_registry_replies()
     {
         var (node, host) = await StartAgain();
         Time.Advance(TimeSpan.FromSeconds(6));
@@ -45,7 +46,7 @@ public sealed class AwaitedConfirmationTests()
     }
 
     [Fact]
-    public async Task A_host_that_finds_nobody_goes_on_with_what_it_knows()
+    public async Task Host_that_finds_no_cluster_continues_with_its_local_state()
     {
         var (node, host) = await StartAgain();
         await Is(fenced: false, node, host, after: 10);
@@ -53,7 +54,7 @@ public sealed class AwaitedConfirmationTests()
     }
 
     [Fact]
-    public async Task Each_step_to_the_registry_has_its_own_time()
+    public async Task Each_stage_of_reaching_the_registry_has_its_own_timeout()
     {
         var (node, host) = await StartAgain();
         node.ReadModels.Cluster.Current = ClusterReadModel.Empty;
@@ -69,7 +70,7 @@ public sealed class AwaitedConfirmationTests()
     }
 
     [Fact]
-    public async Task A_cluster_that_is_found_late_is_waited_for_as_well()
+    public async Task Host_is_fenced_again_when_it_finds_its_cluster_late()
     {
         var (node, host) = await StartAgain();
         await Is(fenced: false, node, host, after: 20);
@@ -83,13 +84,13 @@ public sealed class AwaitedConfirmationTests()
         for (var second = 0; second < after; second++)
         {
             Time.Advance(TimeSpan.FromSeconds(1));
-            await host.Ask<ActorIdentity>(new Identify(null), TimeSpan.FromSeconds(15)); // it has seen that
+            await host.Ask<ActorIdentity>(new Identify(null), TimeSpan.FromSeconds(15)); // wait until processed
         }
 
         Assert.Equal(fenced ? RefusalCodes.Fenced : null, node.ReadModels.Fence?.Code);
     }
 
-    /// <summary>The machine has been off, and its mesh is open.</summary>
+    /// <summary>Simulates a reboot, up to the point where the host is searching for its cluster.</summary>
     private async Task<(NodeContext Node, IActorRef Host)> StartAgain()
     {
         var (_, first) = await Start("one boot");

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Two hosts, a cluster between them, the registry on the first.</summary>
+/// <summary>Tests a two-host cluster with the registry on the first host.</summary>
 public sealed class ClusterTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;
@@ -33,9 +33,9 @@ public sealed class ClusterTests : IAsyncLifetime
         await _one.DisposeAsync();
     }
 
-    /// <summary>The second host's clock is wrong all through these tests: nothing is decided by it.</summary>
+    /// <summary>The second host's clock is skewed in all these tests, to show that no decision depends on it.</summary>
     [Fact]
-    public async Task A_host_knows_how_far_its_clock_is_from_that_of_the_registrys_host()
+    public async Task Host_measures_its_clock_offset_from_the_registry_host()
     {
         await Eventually.True(
             () => _one.ReadModels.Clock.Current.Offset is not null && _two.ReadModels.Clock.Current.Offset is not null,
@@ -50,7 +50,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_one_host_makes_the_other_has_and_routes_follow_endpoints_and_restarts()
+    public async Task Networks_replicate_and_routes_track_endpoints_across_restarts()
     {
         var created = Assert.IsType<NetworkReply>(
             await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
@@ -93,9 +93,7 @@ public sealed class ClusterTests : IAsyncLifetime
         );
     }
 
-    /// <summary>
-    /// The only seed founds a cluster of its own whenever it starts: the other one must notice, and follow.
-    /// </summary>
+    /// <summary>If the restarted seed forms a separate cluster, the other host must detect this and join it.</summary>
     [Fact]
     public async Task A_host_whose_cluster_has_lost_the_registry_joins_the_one_that_has_it()
     {
@@ -116,7 +114,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_copied_data_directory_is_fenced_as_long_as_the_host_is_there_and_may_then_take_its_place()
+    public async Task Copied_data_directory_is_fenced_until_the_original_host_stops()
     {
         Assert.IsType<NetworkReply>(
             await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
@@ -151,7 +149,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_registry_restored_from_a_backup_learns_from_its_hosts_what_it_has_lost()
+    public async Task Restored_registry_recovers_missing_state_from_its_hosts()
     {
         var backup = _one.Backup();
         var web = Assert
@@ -180,12 +178,12 @@ public sealed class ClusterTests : IAsyncLifetime
         );
         Assert.Equal([theirs, lost], _two.ReadModels.Catalogue.Current.Networks[web].Blocks.Keys);
         await Eventually.True(() => _one.View.Networks.ContainsKey(web), "the network is attached again");
-        Assert.Equal(lost, await _one.Join("web", "c3")); // its own, which it had forgotten
+        Assert.Equal(lost, await _one.Join("web", "c3")); // its own block, missing from the backup
         Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("c2")));
     }
 
     [Fact]
-    public async Task A_late_joiner_learns_everything_from_whoever_is_left_and_the_digests_prove_it()
+    public async Task Late_joiner_gets_the_catalogue_and_all_routes_from_a_remaining_member()
     {
         Assert.IsType<NetworkReply>(
             await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
@@ -194,7 +192,7 @@ public sealed class ClusterTests : IAsyncLifetime
         var (first, second) = (await _one.Join("web", "c1"), await _two.Join("web", "c2"));
         await Knows(_two, first, via: "10.0.0.1");
 
-        await _one.Stop(); // the registry, and the only one who could tell of its routes itself
+        await _one.Stop(); // the registry host, whose routes must now be relayed
         await using var late = new ClusterHost("h3", "10.0.0.3", FreePort.Next(), _one.Port, _two.Port);
         await late.Start();
 

@@ -11,12 +11,12 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Whatever a command holds has an end, which is looked at before anything else.</summary>
+/// <summary>Verifies that every command field has a size limit, which is checked before other validation.</summary>
 public class CommandLimitsTests
 {
     private const int Huge = 60_000;
 
-    /// <summary>Of every command that there is, so that a new one is not forgotten.</summary>
+    /// <summary>Finds the string properties of all commands by reflection, so new commands are covered.</summary>
     public static TheoryData<string, string> Texts()
     {
         var data = new TheoryData<string, string>();
@@ -35,7 +35,7 @@ public class CommandLimitsTests
 
     [Theory]
     [MemberData(nameof(Texts))]
-    public void Every_text_of_every_command_has_an_end(string command, string property)
+    public void Every_command_string_has_a_length_limit(string command, string property)
     {
         var type = Commands().Single(c => c.Name == command);
         var asked = Empty(type);
@@ -51,7 +51,7 @@ public class CommandLimitsTests
     }
 
     [Fact]
-    public void Every_list_of_a_network_has_an_end()
+    public void Every_list_in_a_network_request_has_a_size_limit()
     {
         var network = Domains.Request("10.1.0.0/16");
         var many = Enumerable.Range(0, Huge).Select(n => $"{n}").ToImmutableArray();
@@ -100,9 +100,8 @@ public class CommandLimitsTests
         Domains.Refused(RefusalCodes.NameInvalid, CommandLimits.Check(unnamable), $"{Huge} characters");
     }
 
-    /// <summary>They are for people, who look there and not here.</summary>
     [Fact]
-    public void The_limits_are_stated()
+    public void Limits_are_documented_in_the_manual()
     {
         var file = Path.Combine(Repository.Root, "host/manual/api.md");
         var stated = File.ReadAllText(file)

@@ -4,13 +4,13 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Which requests run, which wait, and which are refused.</summary>
+/// <summary>Tests which requests run, are queued or are refused.</summary>
 public class ConcurrencyLimitTests
 {
     private readonly ConcurrencyLimit _limit = new("tests", atOnce: 2, waiting: 2, most: 1);
 
     [Fact]
-    public async Task Some_are_under_way_some_wait_in_order_and_the_others_are_refused_at_once()
+    public async Task Excess_requests_queue_in_order_and_are_refused_when_the_queue_is_full()
     {
         Assert.Null(await _limit.Enter(CancellationToken.None));
         Assert.Null(await _limit.Enter(CancellationToken.None));
@@ -30,7 +30,7 @@ public class ConcurrencyLimitTests
     }
 
     [Fact]
-    public async Task Whoever_has_gone_takes_no_place()
+    public async Task Cancelled_request_leaves_the_queue()
     {
         using var gone = new CancellationTokenSource();
         Assert.Null(await _limit.Enter(CancellationToken.None));
@@ -43,7 +43,7 @@ public class ConcurrencyLimitTests
     }
 
     [Fact]
-    public async Task Nobody_waits_longer_than_an_asker_would()
+    public async Task Queued_request_times_out()
     {
         Assert.Null(await _limit.Enter(CancellationToken.None));
         Assert.Null(await _limit.Enter(CancellationToken.None));
@@ -53,7 +53,7 @@ public class ConcurrencyLimitTests
     }
 
     [Fact]
-    public async Task When_memory_is_short_nothing_is_taken_on()
+    public async Task Requests_are_refused_when_memory_is_low()
     {
         var none = new ConcurrencyLimit("lists", 2, 2, most: 0);
         Assert.Contains("memory", (await none.Enter(CancellationToken.None))?.Text, StringComparison.Ordinal);

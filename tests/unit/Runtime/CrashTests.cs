@@ -9,7 +9,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>A node is killed wherever a crash is most awkward, and another takes over what it left.</summary>
+/// <summary>Kills a node at each crash point and restarts it with the same journal and kernel.</summary>
 public sealed class CrashTests : IAsyncLifetime
 {
     private const string Subnet = "10.1.0.0/24";
@@ -24,12 +24,12 @@ public sealed class CrashTests : IAsyncLifetime
     [InlineData("network-create.created")]
     [InlineData("network-create.attached")]
     [InlineData("network-create.linked")]
-    public async Task A_network_killed_in_the_making_is_whole_or_gone(string point)
+    public async Task Network_creation_is_atomic_across_a_crash(string point)
     {
         var create = TestNode.Creation("web", Subnet, ("parent", "eth0.10"), ("ipvlan_mode", "l3"));
         var node = await Killed(await _host.Start(), point, create);
 
-        // the name is free, or the network is there and as good as any
+        // Either the name is still free, or the network exists and is fully usable.
         if (await node.Ask(create) is Refused refused)
             Assert.Equal("network-exists", Assert.Single(refused.Reasons).Code);
         await node.Join("web", _host.Container("c1"));
@@ -42,7 +42,7 @@ public sealed class CrashTests : IAsyncLifetime
     [InlineData("endpoint-join.allocated")]
     [InlineData("endpoint-join.journaled")]
     [InlineData("endpoint-join.plugged")]
-    public async Task A_join_killed_on_its_way_is_whole_or_gone_and_succeeds_when_repeated(string point)
+    public async Task Join_is_atomic_across_a_crash_and_succeeds_on_retry(string point)
     {
         var first = await _host.Start();
         await first.Create("web", Subnet, ("parent", "eth0"), ("ipvlan_mode", "l3"));
@@ -61,7 +61,7 @@ public sealed class CrashTests : IAsyncLifetime
     [InlineData("endpoint-leave.unplugged", true)]
     [InlineData("endpoint-rm.journaled", true)]
     [InlineData("endpoint-rm.released", true)]
-    public async Task An_endpoint_killed_on_its_way_out_goes_when_asked_again(string point, bool forGood)
+    public async Task Endpoint_leave_or_removal_completes_on_retry_after_a_crash(string point, bool forGood)
     {
         var first = await _host.Start();
         await first.Create("web", Subnet, ("parent", "eth0"), ("ipvlan_mode", "l3"));
@@ -87,7 +87,7 @@ public sealed class CrashTests : IAsyncLifetime
     [InlineData("network-rm.freed")]
     [InlineData("network-rm.detached")]
     [InlineData("network-rm.unlinked")]
-    public async Task A_network_killed_on_its_way_out_goes_when_asked_again(string point)
+    public async Task Network_removal_completes_on_retry_after_a_crash(string point)
     {
         var first = await _host.Start();
         var before = _host.Kernel.ToString();
@@ -110,7 +110,7 @@ public sealed class CrashTests : IAsyncLifetime
     [InlineData("cluster-leave.surrendered")]
     [InlineData("host-forget.journaled")]
     [InlineData("host-forget.taken")]
-    public async Task A_host_killed_while_it_leaves_is_as_good_as_new_when_it_is_back(string point)
+    public async Task Host_is_usable_after_crashing_while_leaving_the_cluster(string point)
     {
         var first = await _host.Start();
         await first.Create("web", Subnet, ("parent", "eth0"), ("ipvlan_mode", "l3"));
@@ -129,7 +129,7 @@ public sealed class CrashTests : IAsyncLifetime
     [Theory]
     [InlineData("block-lost.journaled")]
     [InlineData("endpoint-fence.journaled")]
-    public async Task A_host_killed_while_it_is_fenced_is_fenced_when_it_is_back(string point)
+    public async Task Fencing_survives_a_crash(string point)
     {
         var first = await _host.Start();
         var network = await first.Create("web", Subnet, ("parent", "eth0"), ("ipvlan_mode", "l3"));
@@ -157,7 +157,7 @@ public sealed class CrashTests : IAsyncLifetime
 
         await first.HasCrashed();
         var node = await _host.Start();
-        Assert.DoesNotContain("ipvlan", _host.Kernel.ToString(), StringComparison.Ordinal); // before anybody can ask
+        Assert.DoesNotContain("ipvlan", _host.Kernel.ToString(), StringComparison.Ordinal); // already at startup
         await Eventually.True(
             () => node.View.Endpoints.Values.Single().Stage == EndpointStage.Left,
             "the endpoint has lost its link"
@@ -171,7 +171,8 @@ public sealed class CrashTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The node crashes in the command; the next one agrees with its kernel before it is asked anything.
+    /// Crashes the node during the command, restarts it, and checks that it matches the kernel before any further
+    /// command.
     /// </summary>
     private async Task<TestNode> Killed(TestNode node, string point, INodeCommand command)
     {

@@ -13,7 +13,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>What should stand and what can: the reconciler with hops that are dead.</summary>
+/// <summary>Tests how the reconciler handles routes whose next hop is dead.</summary>
 public sealed class DeadHopTests : TestKit
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
@@ -50,7 +50,7 @@ public sealed class DeadHopTests : TestKit
     }
 
     [Fact]
-    public async Task Routes_by_a_dead_hop_go_and_come_back_with_it()
+    public async Task Routes_via_a_dead_hop_are_withdrawn_and_restored_when_it_recovers()
     {
         Want([Peer, Other], []);
         await Pass();
@@ -68,7 +68,7 @@ public sealed class DeadHopTests : TestKit
     }
 
     [Fact]
-    public async Task A_route_that_comes_by_a_dead_hop_waits_for_it()
+    public async Task New_route_via_a_dead_hop_is_installed_only_after_it_recovers()
     {
         Want([Other], []);
         Dead(Hop.Of(Peer)!.Value);

@@ -20,7 +20,7 @@ public sealed class DeciderActorTests : TestKit
     }
 
     [Fact]
-    public async Task Nobody_hears_of_what_is_not_on_disk_yet()
+    public async Task Events_are_not_visible_until_they_are_persisted()
     {
         _gate.Close();
         var answer = _tally.Ask<TallyAnswer>(new Take(3), Patience);
@@ -34,7 +34,7 @@ public sealed class DeciderActorTests : TestKit
     }
 
     [Fact]
-    public async Task What_comes_while_a_write_is_under_way_is_one_write_after_it()
+    public async Task Commands_received_during_a_write_are_batched_into_the_next_write()
     {
         _gate.Close();
         var answers = new List<Task<TallyAnswer>> { _tally.Ask<TallyAnswer>(new Take(1), Patience) };
@@ -52,7 +52,7 @@ public sealed class DeciderActorTests : TestKit
     }
 
     [Fact]
-    public async Task What_is_decided_together_is_one_write_and_nobody_hears_of_a_part_of_it()
+    public async Task Batch_is_persisted_in_one_write_and_becomes_visible_atomically()
     {
         _gate.Close();
         _tally.Tell(new TakeTogether(1, 2, TallyDecider.Limit), TestActor);
@@ -74,7 +74,7 @@ public sealed class DeciderActorTests : TestKit
     }
 
     [Fact]
-    public async Task What_is_on_its_way_counts_when_the_next_is_decided()
+    public async Task Decisions_take_pending_events_into_account()
     {
         _gate.Close();
         var first = _tally.Ask<TallyAnswer>(new Take(TallyDecider.Limit), Patience);
@@ -91,7 +91,7 @@ public sealed class DeciderActorTests : TestKit
     }
 
     [Fact]
-    public async Task Answers_come_in_the_order_of_the_questions()
+    public async Task Replies_are_sent_in_request_order()
     {
         _gate.Close();
         foreach (var count in new[] { 1, TallyDecider.Limit, 2, TallyDecider.Limit, 0 })
@@ -106,7 +106,7 @@ public sealed class DeciderActorTests : TestKit
     }
 
     [Fact]
-    public async Task What_writes_nothing_is_answered_at_once()
+    public async Task Command_without_events_gets_a_reply_without_a_write()
     {
         Assert.Null((await _tally.Ask<TallyAnswer>(new Take(0), Patience)).Refusal);
         Assert.NotNull((await _tally.Ask<TallyAnswer>(new Take(TallyDecider.Limit + 1), Patience)).Refusal);
@@ -114,7 +114,7 @@ public sealed class DeciderActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_journal_that_fails_is_told_to_all_who_wait_and_the_actor_stops()
+    public async Task Journal_failure_fails_all_pending_requests_and_stops_the_actor()
     {
         _gate.Close();
         var answers = new List<Task<TallyAnswer>> { _tally.Ask<TallyAnswer>(new Take(1), Patience) };
@@ -131,7 +131,7 @@ public sealed class DeciderActorTests : TestKit
     }
 
     [Fact]
-    public async Task An_actor_that_throws_leaves_nobody_waiting()
+    public async Task Actor_exception_fails_all_pending_requests()
     {
         _gate.Close();
         var answers = new List<Task<TallyAnswer>> { _tally.Ask<TallyAnswer>(new Take(1), Patience) };
@@ -145,7 +145,7 @@ public sealed class DeciderActorTests : TestKit
     }
 
     [Fact]
-    public async Task What_was_answered_is_what_is_recovered()
+    public async Task Recovery_restores_the_acknowledged_state()
     {
         foreach (var count in new[] { 2, 3, TallyDecider.Limit, 1 })
             await _tally.Ask<TallyAnswer>(new Take(count), Patience);
@@ -159,7 +159,7 @@ public sealed class DeciderActorTests : TestKit
 
     private Task<TallyAnswer> Show() => Show(_tally);
 
-    /// <summary>Answered after everything that was sent before.</summary>
+    /// <summary>Queries the state. Also acts as a barrier, because earlier messages are processed first.</summary>
     private static Task<TallyAnswer> Show(IActorRef tally) => tally.Ask<TallyAnswer>("show", Patience);
 
     private Task Writes(int count) => Eventually.True(() => _gate.Writes.Length == count, $"{count} writes");

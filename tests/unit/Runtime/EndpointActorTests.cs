@@ -22,11 +22,11 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
-    /// <summary>Found idle, it is to stop until somebody wants it; and just then somebody does.</summary>
+    /// <summary>A request arrives just as the idle actor is being passivated.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_comes_while_it_is_being_stopped_is_still_done(bool isRemoved)
+    public async Task Request_received_during_passivation_is_completed(bool isRemoved)
     {
         var (kernel, asker) = (CreateTestProbe(), CreateTestProbe());
         var endpoint = Start(kernel);
@@ -56,7 +56,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         await ExpectTerminatedAsync(endpoint, Patience);
     }
 
-    /// <summary>Otherwise its address would go to another while its journal still has it.</summary>
+    /// <summary>Otherwise the address could be reallocated while the endpoint's journal still records it.</summary>
     [Fact]
     public async Task A_removal_that_cannot_be_journaled_is_refused_and_frees_no_address()
     {
@@ -72,10 +72,10 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         await Handle<UnplugEndpoint>(kernel);
 
         Assert.Equal(RefusalCodes.OutcomeUnknown, (await asker.ExpectMsgAsync<Refusal>(Patience)).Code);
-        await ExpectTerminatedAsync(endpoint, Patience); // and no EndpointEnded before
+        await ExpectTerminatedAsync(endpoint, Patience); // with no preceding EndpointEnded
     }
 
-    /// <summary>Its link is deleted already, and no run brings back what is leaving.</summary>
+    /// <summary>The link is already deleted, and the reconciler does not restore links of leaving endpoints.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -98,9 +98,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         await kernel.ExpectMsgAsync<KeepEndpoint>(Patience);
     }
 
-    /// <summary>
-    /// The container is at work, and a run would delete its link if the journal said that it had failed to join.
-    /// </summary>
+    /// <summary>If the join were journaled as failed, the reconciler would delete a running container's link.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -133,7 +131,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
     }
 
     [Fact]
-    public async Task Who_comes_after_a_refused_join_is_answered_and_gets_no_address_that_is_going_back()
+    public async Task Requests_after_a_refused_join_get_replies_but_not_the_address_being_released()
     {
         var asker = CreateTestProbe();
         var endpoint = Start(CreateTestProbe());
@@ -150,11 +148,9 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         Assert.False((await asker.ExpectMsgAsync<EndpointState>(Patience)).Exists);
     }
 
-    /// <summary>
-    /// Otherwise a run would take the link of a container that is at work for one that nobody wants.
-    /// </summary>
+    /// <summary>Otherwise the reconciler would treat a running container's link as orphaned.</summary>
     [Fact]
-    public async Task What_is_on_disk_though_its_write_failed_is_known_as_soon_as_somebody_asks_again()
+    public async Task Event_persisted_despite_a_write_error_is_recovered_on_retry()
     {
         var (kernel, asker, node) = (CreateTestProbe(), CreateTestProbe(), Node());
         Gate.Of(Sys).Denied = typeof(EndpointJoined);

@@ -8,8 +8,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// An actor throws at one step of a command, and the node goes on. What was answered is true, then and after a restart;
-/// what was there before still is; and the same command, asked again, succeeds.
+/// Injects an actor exception at each step of a command while the node keeps running. The reply must be accurate, also
+/// after a restart, existing state must survive, and a retry must succeed.
 /// </summary>
 public sealed class FaultTests : IAsyncLifetime
 {
@@ -28,7 +28,8 @@ public sealed class FaultTests : IAsyncLifetime
     [InlineData("network-create.granted")]
     [InlineData("network-create.attached")]
     [InlineData("network-create.linked")]
-    public Task A_network_is_created(string point) => Suffers(point, Creation(), HasWeb, RefusalCodes.NetworkExists);
+    public Task Network_creation_recovers_from_a_fault(string point) =>
+        Suffers(point, Creation(), HasWeb, RefusalCodes.NetworkExists);
 
     [Theory]
     [InlineData("block-claim.journaled")]
@@ -37,14 +38,14 @@ public sealed class FaultTests : IAsyncLifetime
     [InlineData("endpoint-join.journaled")]
     [InlineData("kernel-link.handled")]
     [InlineData("endpoint-join.plugged")]
-    public Task An_endpoint_joins(string point) =>
+    public Task Endpoint_join_recovers_from_a_fault(string point) =>
         Suffers(point, Joining(), node => IsJoined(node) == true, "", Creation());
 
     [Theory]
     [InlineData("kernel-link.handled")]
     [InlineData("endpoint-leave.unplugged")]
     [InlineData("endpoint-leave.journaled")]
-    public Task An_endpoint_leaves(string point) =>
+    public Task Endpoint_leave_recovers_from_a_fault(string point) =>
         Suffers(point, new LeaveEndpointCommand("c1"), node => IsJoined(node) == false, "", Creation(), Joining());
 
     [Theory]
@@ -52,7 +53,7 @@ public sealed class FaultTests : IAsyncLifetime
     [InlineData("endpoint-leave.unplugged")]
     [InlineData("endpoint-rm.journaled")]
     [InlineData("endpoint-rm.released")]
-    public Task An_endpoint_is_removed(string point) =>
+    public Task Endpoint_removal_recovers_from_a_fault(string point) =>
         Suffers(
             point,
             new RemoveEndpointCommand("c1"),
@@ -68,7 +69,7 @@ public sealed class FaultTests : IAsyncLifetime
     [InlineData("network-rm.freed")]
     [InlineData("network-rm.detached")]
     [InlineData("network-rm.unlinked")]
-    public Task A_network_is_removed(string point) =>
+    public Task Network_removal_recovers_from_a_fault(string point) =>
         Suffers(
             point,
             new RemoveNetworkCommand("web"),
@@ -81,7 +82,7 @@ public sealed class FaultTests : IAsyncLifetime
 
     [Theory]
     [InlineData("network-bind.journaled")]
-    public Task A_network_is_bound(string point) =>
+    public Task Network_binding_recovers_from_a_fault(string point) =>
         Suffers(
             point,
             new BindNetworkCommand(
@@ -98,14 +99,14 @@ public sealed class FaultTests : IAsyncLifetime
     [Theory]
     [InlineData("endpoint-join.allocated")]
     [InlineData("endpoint-create.journaled")]
-    public Task An_endpoint_is_created_for_a_container_runtime(string point) =>
+    public Task Endpoint_creation_for_a_container_runtime_recovers_from_a_fault(string point) =>
         Suffers(point, Making(), node => node.View.Endpoints.ContainsKey(Endpoint), "", Creation());
 
     [Theory]
     [InlineData("endpoint-handover.journaled")]
     [InlineData("kernel-link.handled")]
     [InlineData("endpoint-handover.made")]
-    public Task A_link_is_handed_over(string point) =>
+    public Task Link_handover_recovers_from_a_fault(string point) =>
         Suffers(
             point,
             new HandOverEndpointCommand(Endpoint, "/run/netns/c1"),
@@ -116,14 +117,15 @@ public sealed class FaultTests : IAsyncLifetime
         );
 
     /// <summary>
-    /// What is under way when the registry fails is in its mailbox, in those of its networks, and in the journal's.
+    /// When the registry fails, requests are pending in the mailboxes of the registry, its network actors and the
+    /// journal.
     /// </summary>
     [Theory]
     [InlineData("network-create.reserved", 1)]
     [InlineData("network-create.reserved", 20)]
     [InlineData("network-create.created", 10)]
     [InlineData("network-create.stands", 10)]
-    public async Task Of_many_networks_created_at_once_none_is_lost_that_was_answered(string point, int time)
+    public async Task Fault_during_concurrent_creation_loses_no_acknowledged_network(string point, int time)
     {
         var node = await _host.Start();
         node.FailAt(point, time);
@@ -169,12 +171,14 @@ public sealed class FaultTests : IAsyncLifetime
 
     private static bool HasWeb(TestNode node) => node.View.Networks.Values.Any(n => n.Spec?.Name == "web");
 
-    /// <returns>Null: there is no such endpoint.</returns>
+    /// <returns>Whether the endpoint is joined, or null if it does not exist.</returns>
     private static bool? IsJoined(TestNode node) =>
         node.View.Endpoints.Values.FirstOrDefault(e => e.Name == "c1")?.IsJoined;
 
-    /// <param name="already">How it is refused if it is done; empty: it is granted again.</param>
-    /// <param name="before">What is done before, and goes well.</param>
+    /// <param name="already">
+    /// The refusal code for repeating a completed command, or empty if repeating it succeeds.
+    /// </param>
+    /// <param name="before">Setup commands, which must succeed.</param>
     private async Task Suffers(
         string point,
         INodeCommand command,

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Whoever asked is told apart what is worth asking again, and a bug is in the log.</summary>
+/// <summary>Verifies that callers can distinguish retryable errors from bugs, and that bugs are logged.</summary>
 public class FaultsTests()
     : TestKit(
         "akka.loglevel = WARNING, akka.stdout-loglevel = OFF, akka.loggers = [\"Akka.TestKit.TestEventListener, "
@@ -14,7 +14,7 @@ public class FaultsTests()
     )
 {
     [Fact]
-    public void An_answer_that_is_late_may_be_asked_for_again()
+    public void Query_timeout_is_reported_as_retryable()
     {
         foreach (
             var late in (Exception[])
@@ -29,9 +29,9 @@ public class FaultsTests()
         }
     }
 
-    /// <summary>Whoever takes it for refused makes it twice, or lets it lie about.</summary>
+    /// <summary>A caller that assumed failure would create the resource twice or leak it.</summary>
     [Fact]
-    public void A_command_that_is_late_may_have_taken_effect()
+    public void Command_timeout_is_reported_as_an_unknown_outcome()
     {
         var refusal = Faults.Refuse(Sys.Log, new AskTimeoutException("50 s"), "POST /v1/networks", changes: true);
         Assert.Equal(RefusalCodes.OutcomeUnknown, refusal.Code);
@@ -41,7 +41,7 @@ public class FaultsTests()
     }
 
     [Fact]
-    public void Anything_else_is_an_internal_error_and_logged() =>
+    public void Unexpected_exception_is_logged_and_reported_as_an_internal_error() =>
         EventFilter
             .Exception<InvalidCastException>(contains: "GET / failed")
             .ExpectOne(() =>

@@ -7,7 +7,7 @@ using Akka.Persistence.Journal;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Holds writes up until a test lets them through, and counts them.</summary>
+/// <summary>Records journal writes and blocks them until the test releases them.</summary>
 internal sealed class Gate
 {
     private static readonly ConditionalWeakTable<ActorSystem, Gate> Gates = [];
@@ -15,7 +15,7 @@ internal sealed class Gate
     private readonly List<ImmutableArray<object>> _writes = [];
     private TaskCompletionSource _open = Opened();
 
-    /// <summary>The events of each write that the journal was asked for, whether it is through or not.</summary>
+    /// <summary>The events of each requested write, including writes that have not completed.</summary>
     public ImmutableArray<ImmutableArray<object>> Writes
     {
         get
@@ -28,11 +28,11 @@ internal sealed class Gate
     /// <summary>Called with the id of each actor that recovers, before its first event.</summary>
     public Func<string, Task> BeforeReplay { get; set; } = static _ => Task.CompletedTask;
 
-    /// <summary>Writes with an event of this type fail, others do not.</summary>
+    /// <summary>Writes that contain an event of this type fail.</summary>
     public Type? Refused { get; set; }
 
     /// <summary>
-    /// Writes with an event of this type are on disk, and yet said to have failed: as when an fsync fails.
+    /// Writes that contain an event of this type are stored but reported as failed, as after an fsync error.
     /// </summary>
     public Type? Denied { get; set; }
 
@@ -44,10 +44,10 @@ internal sealed class Gate
             _open = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    /// <summary>Lets all through that waits, and whoever comes.</summary>
+    /// <summary>Allows pending and future writes to proceed.</summary>
     public void Open() => Current().TrySetResult();
 
-    /// <summary>What waits fails, and whatever comes.</summary>
+    /// <summary>Fails pending and future writes.</summary>
     public void Break(Exception why) => Current().TrySetException(why);
 
     internal Task Pass(IEnumerable<object> events)
@@ -76,7 +76,7 @@ internal sealed class Gate
 }
 
 /// <summary>
-/// Akka's journal in memory, behind a <see cref="Gate"/>; once it fails to write it says so as a full disk would.
+/// Akka's in-memory journal, controlled by a <see cref="Gate"/>. Write failures are reported like disk errors.
 /// </summary>
 internal sealed class GateJournal : MemoryJournal
 {
@@ -95,7 +95,7 @@ internal sealed class GateJournal : MemoryJournal
 
     private readonly Gate _gate = Gate.Of(Context.System);
 
-    /// <summary>What a recovery begins with, also of an actor that has no event yet.</summary>
+    /// <summary>Runs the replay hook. Every recovery starts with this call, even if the actor has no events.</summary>
     public override async Task<long> ReadHighestSequenceNrAsync(
         string persistenceId,
         long fromSequenceNr,

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Option host_access: a host reaches its containers by an endpoint of its own.</summary>
+/// <summary>Tests the host_access option, which gives the host an endpoint for reaching its containers.</summary>
 public sealed class HostAccessTests : IAsyncLifetime
 {
     private static readonly (string, string)[] Options = [("parent", "eth0"), ("host_access", "true")];
@@ -26,7 +26,7 @@ public sealed class HostAccessTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task The_hosts_own_comes_after_the_first_and_goes_with_the_last()
+    public async Task Host_endpoint_is_created_with_the_first_container_and_removed_with_the_last()
     {
         var before = _host.Kernel.ToString();
         await _node.Join("web", "c1");
@@ -44,7 +44,7 @@ public sealed class HostAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task It_does_not_keep_a_network_from_being_removed()
+    public async Task Host_endpoint_does_not_block_network_removal()
     {
         await _node.Join("web", "c1");
         await Reaches("192.168.1.2");
@@ -57,7 +57,7 @@ public sealed class HostAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task It_is_there_again_after_a_restart_and_when_somebody_deletes_it()
+    public async Task Host_link_is_restored_after_a_restart_or_external_deletion()
     {
         await _node.Join("web", "c1");
         await Reaches("192.168.1.2");
@@ -71,7 +71,7 @@ public sealed class HostAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Whoever_would_remove_it_hears_why_it_would_come_again()
+    public async Task Removing_the_host_endpoint_is_refused_with_an_explanation()
     {
         await _node.Join("web", "c1");
         await Reaches("192.168.1.2");

@@ -28,11 +28,11 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
     private static readonly string Id = PersistenceIds.HostNetwork(HostA, Network('1'));
 
     /// <summary>
-    /// As when the endpoint's own journal could not write. It would keep the network from being removed until the node
-    /// is started again.
+    /// An address is orphaned when the endpoint's journal write fails. Unless released, it would block removal of the
+    /// network until the node restarts.
     /// </summary>
     [Fact]
-    public async Task An_address_without_an_endpoint_goes_back_and_a_reservation_stays()
+    public async Task Orphaned_address_is_released_and_a_reservation_is_kept()
     {
         var node = Node();
         var others = CreateTestProbe();
@@ -66,7 +66,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
     }
 
     [Fact]
-    public async Task Who_waits_for_a_block_hears_when_the_network_s_actor_is_no_more()
+    public async Task Request_waiting_for_a_block_fails_when_the_network_actor_stops()
     {
         var others = CreateTestProbe();
         var network = await Start(Node(), others, Attached);
@@ -76,12 +76,12 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         Assert.Equal(RefusalCodes.OutcomeUnknown, Assert.IsType<Refusal>(await reserved).Code);
     }
 
-    /// <summary>The registry may not have heard of it, and no catalogue need come for a long time.</summary>
+    /// <summary>The release request may be lost, and the next catalogue update may be a long time away.</summary>
     [Fact]
-    public async Task What_the_registry_has_for_this_host_and_nobody_holds_is_given_back_at_each_check()
+    public async Task Block_assigned_to_this_host_but_not_held_is_released_at_each_check()
     {
         var node = Node();
-        // before that a container may be in the block
+        // Until the kernel has been surveyed, an unknown container could be using the block.
         node.ReadModels.Kernel.Current = KernelReport.Empty with { IsSurveyed = true };
         var blocks = PrefixMap<BlockOwner>.Empty.Add(P("10.1.0.0/26"), new(HostA, 1));
         node.ReadModels.Catalogue.Current = Catalogue.Empty with
@@ -100,7 +100,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
     }
 
     [Fact]
-    public async Task What_answers_in_a_block_that_was_another_host_s_is_given_to_nobody_until_it_is_silent()
+    public async Task Address_in_a_reassigned_block_is_not_allocated_while_it_responds_to_probes()
     {
         var (node, others) = (Node(), CreateTestProbe());
         var network = await Start(node, others, Attached);
@@ -109,7 +109,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         others.Reply(new BlockGranted(Network('1'), P("10.1.0.0/28"), 1) { Before = HostB });
         var asked = (AskForAddresses)await others.FishForMessageAsync(m => m is AskForAddresses, Patience);
         Assert.Equal(15, asked.Addresses.Length);
-        others.Reply(Answers("10.1.0.1", "10.1.0.2")); // the first is the gateway, which may
+        others.Reply(Answers("10.1.0.1", "10.1.0.2")); // the gateway (.1) is allowed to respond
 
         Assert.Equal(I("10.1.0.3"), (await reserved).Address);
         Assert.Equal([I("10.1.0.2")], node.View.Current.Networks[Network('1')].Blocks.Values.Single().Lent.Keys);

@@ -11,7 +11,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>A node on a journal that was copied, moved or restored, and one that was only switched off.</summary>
+/// <summary>Tests a node that starts from a copied, moved or restored journal, or after a power cut.</summary>
 public sealed class IdentityTests : IAsyncLifetime
 {
     private static readonly (string, string)[] L3 = [("parent", "eth0"), ("ipvlan_mode", "l3")];
@@ -30,7 +30,7 @@ public sealed class IdentityTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task A_node_alone_after_a_power_cut_serves_and_allocates_what_it_had()
+    public async Task Isolated_node_allocates_from_its_existing_blocks_after_a_power_cut()
     {
         _host.IsAlone = true;
         _node = await _host.Start();
@@ -39,7 +39,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_alone_knows_the_catalogue_that_it_saw_last()
+    public async Task Isolated_node_loads_its_cached_catalogue()
     {
         var last = _node.Context.ReadModels.Catalogue.Current;
         await Eventually.True(() => Kept().Equals(last), "the catalogue is kept");
@@ -50,7 +50,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_kept_catalogue_that_cannot_be_read_keeps_no_node_from_starting()
+    public async Task Corrupt_cached_catalogue_does_not_prevent_startup()
     {
         await Eventually.True(() => Kept().Version > 0, "the catalogue is kept");
         await _host.Stop();
@@ -68,13 +68,13 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_journal_from_elsewhere_gives_out_no_new_address_until_the_registry_has_confirmed_it()
+    public async Task Moved_journal_blocks_allocation_until_the_registry_confirms_it()
     {
         (_host.IsAlone, _host.Identity) = (true, "another file");
         _node = await _host.Start();
         var refusal = await _node.IsRefusedWithoutATrace(TestNode.Joining("web", "c2"));
         Refused(RefusalCodes.Fenced, refusal, "copied, moved or restored", "as soon as the registry has confirmed");
-        await _node.Join("web", "c1"); // it has its address
+        await _node.Join("web", "c1"); // already has an address
         Assert.IsType<EndpointReply>(await _node.Ask(new LeaveEndpointCommand("c1")));
 
         _node = await _host.Start();
@@ -88,7 +88,7 @@ public sealed class IdentityTests : IAsyncLifetime
         await _node.Agrees();
     }
 
-    /// <summary>Other programs export these routes, and the blocks may be another host's.</summary>
+    /// <summary>Other programs export these routes, and the blocks may now belong to another host.</summary>
     [Fact]
     public async Task A_host_that_is_fenced_while_it_runs_lists_no_routes_of_its_own()
     {
@@ -108,7 +108,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [Fact]
-    public void What_keeps_a_host_from_giving_out_addresses_is_told_with_the_way_out()
+    public void Fence_reports_its_cause_and_the_fix()
     {
         var sure = new HostState(HostA, 5, "boot");
         var nothing = new RegistrationReadModel(null, 0);

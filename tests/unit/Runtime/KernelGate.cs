@@ -9,15 +9,15 @@ using IpvlanActors.Tests.Unit.Support;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// Where several lanes go into one <see cref="FakeKernel"/>. A test may listen at it, hold somebody up in it, or shut
-/// it: then nobody of that node changes the kernel any more, as after a crash.
+/// Connects several netlink workers to one <see cref="FakeKernel"/>. Tests can observe or block calls, or shut the gate
+/// to simulate a crash, after which the node can no longer change the kernel.
 /// </summary>
 internal sealed class KernelGate(FakeKernel kernel)
 {
     private readonly ConcurrentQueue<ImmutableArray<KernelOp>> _batches = [];
     private volatile bool _isShut;
 
-    /// <summary>What came in as one batch each, in order.</summary>
+    /// <summary>The batches of operations received, in order.</summary>
     public ImmutableArray<ImmutableArray<KernelOp>> Batches => [.. _batches];
 
     public Action<IReadOnlyList<KernelOp>> BeforeApply { get; set; } = static _ => { };
@@ -77,14 +77,14 @@ internal sealed class KernelGate(FakeKernel kernel)
     }
 }
 
-/// <summary>Waits for what comes about by itself; says what is still wrong when it does not.</summary>
+/// <summary>Polls for an asynchronous condition and reports the remaining problems on timeout.</summary>
 internal static class Eventually
 {
-    /// <summary>Seconds, for the slowest machine: only what fails takes them.</summary>
+    /// <summary>The default timeout in seconds, sized for slow machines. Only failing tests wait this long.</summary>
     private const double Patience = 60;
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
 
-    /// <param name="seconds">For what takes its time by itself.</param>
+    /// <param name="seconds">The timeout. Override it for operations that are inherently slow.</param>
     public static Task True(Func<bool> condition, string what, double seconds = Patience) =>
         Nothing(() => condition() ? [] : [what], seconds);
 
@@ -99,7 +99,7 @@ internal static class Eventually
         }
     }
 
-    /// <param name="wrong">What is wrong now; empty at last.</param>
+    /// <param name="wrong">Returns the current problems. The wait ends when there are none.</param>
     public static async Task Nothing(Func<IEnumerable<string>> wrong, double seconds = Patience)
     {
         var until = DateTimeOffset.UtcNow.AddSeconds(seconds);

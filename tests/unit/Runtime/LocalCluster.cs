@@ -8,8 +8,8 @@ using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>In the mesh's place on a host by itself: the real registry, without a cluster around it.</summary>
-/// <param name="isAlone">The registry is on a host that is down.</param>
+/// <summary>Replaces the cluster connection in single-host tests and runs the real registry locally.</summary>
+/// <param name="isAlone">Whether to simulate an unreachable registry.</param>
 internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActor, IWithTimers
 {
     private readonly OwnReport _report = new(node);

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Three hosts, the registry in the journal of the first, and that host never comes back.</summary>
+/// <summary>Tests a three-host cluster that loses the first host, which holds the registry's journal.</summary>
 public sealed class LostRegistryTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;
@@ -34,7 +34,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Another_host_takes_the_registry_over_and_learns_from_the_others_who_owns_what()
+    public async Task Another_host_takes_over_the_registry_and_recovers_block_ownership_from_its_peers()
     {
         var network = Assert
             .IsType<NetworkReply>(
@@ -84,7 +84,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
         var taken = await _two.Join("web", "c2");
         Assert.False(block.Overlaps(taken));
 
-        // the lost host comes back with its old data, and still with ipvland.cluster.registry = true
+        // The lost host returns with its old data and still has ipvland.cluster.registry = true.
         await _one.Start();
         await Eventually.True(
             () => _one.ReadModels.Cluster.Current.Members.Count(m => m is { Status: "Up", Reachable: true }) == 3,
@@ -100,9 +100,9 @@ public sealed class LostRegistryTests : IAsyncLifetime
         Assert.False(again.Overlaps(taken) || again.Overlaps(block));
     }
 
-    /// <summary>Whoever is quick with the manual's steps: the others still count on the host that is gone.</summary>
+    /// <summary>An operator may complete the recovery steps while the lost host is still listed as a member.</summary>
     [Fact]
-    public async Task Another_host_may_take_it_over_before_the_others_have_noticed()
+    public async Task Registry_takeover_succeeds_before_the_other_hosts_detect_the_loss()
     {
         await _one.Kill();
         await _two.Stop();

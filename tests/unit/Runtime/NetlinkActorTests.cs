@@ -24,7 +24,7 @@ public sealed class NetlinkActorTests : TestKit
     }
 
     [Fact]
-    public async Task What_waits_is_one_batch_and_each_asker_hears_of_its_own()
+    public async Task Queued_operations_are_batched_and_each_caller_gets_its_own_results()
     {
         using var held = new ManualResetEventSlim();
         _kernelGate.BeforeApply = _ => held.Wait(Patience);
@@ -43,7 +43,7 @@ public sealed class NetlinkActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_look_comes_after_what_was_asked_before()
+    public async Task Observation_runs_after_previously_queued_operations()
     {
         using var held = new ManualResetEventSlim();
         _kernelGate.BeforeApply = _ => held.Wait(Patience);
@@ -58,7 +58,7 @@ public sealed class NetlinkActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_kernel_that_cannot_be_read_is_a_failure_for_the_asker_alone()
+    public async Task Read_failure_affects_only_its_caller()
     {
         _kernelGate.BeforeObserve = () => throw new IOException("dump interrupted");
         _lane.Tell(new ObserveKernel([]), TestActor);
@@ -71,7 +71,7 @@ public sealed class NetlinkActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_path_leads_to_a_namespace_or_is_refused()
+    public async Task Path_resolves_to_a_namespace_or_a_not_found_fault()
     {
         var web = _kernel.AddSandbox("/run/netns/web");
         Assert.Equal(
@@ -83,7 +83,7 @@ public sealed class NetlinkActorTests : TestKit
     }
 
     [Fact]
-    public async Task Deletes_are_spread_over_the_lanes_and_answered_in_order()
+    public async Task Deletes_are_spread_across_workers_and_results_keep_their_order()
     {
         var other = new KernelGate(_kernel);
         var lanes = new KernelLanes(_lane, [_lane, Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)other.Open))]);

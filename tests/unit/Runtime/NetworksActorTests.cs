@@ -17,7 +17,9 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>What becomes of networks whose journal fails while they come or go, and who hears of a catalogue.</summary>
+/// <summary>
+/// Tests journal failures during attach and detach, and the delivery of catalogue updates to network actors.
+/// </summary>
 public sealed class NetworksActorTests : TestKit
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
@@ -63,7 +65,7 @@ public sealed class NetworksActorTests : TestKit
     private Gate Journal => Gate.Of(Sys);
 
     [Fact]
-    public async Task A_network_that_could_not_be_detached_is_when_it_is_asked_again()
+    public async Task Failed_detach_succeeds_on_retry()
     {
         await Attached();
         Journal.Refused = typeof(NetworkDetached);
@@ -82,9 +84,9 @@ public sealed class NetworksActorTests : TestKit
         Assert.DoesNotContain("eth0.10", _kernel.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>A catalogue may have been on its way when the registry removed the network.</summary>
+    /// <summary>An older catalogue may still be in flight when the registry removes the network.</summary>
     [Fact]
-    public async Task A_network_that_was_removed_is_not_found_any_more_by_whoever_removed_it()
+    public async Task Stale_catalogue_does_not_bring_back_a_removed_network()
     {
         var one = Entry("one", "10.1.0.0/24");
         Tell((One, one));
@@ -98,7 +100,7 @@ public sealed class NetworksActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_network_that_could_not_be_detached_is_when_the_disk_is_well_though_nobody_asks()
+    public async Task Failed_detach_is_retried_automatically_when_the_journal_recovers()
     {
         await Attached();
         Journal.Refused = typeof(NetworkDetached);
@@ -109,7 +111,7 @@ public sealed class NetworksActorTests : TestKit
     }
 
     [Fact]
-    public async Task Who_waits_for_a_network_to_go_is_answered_also_when_its_actor_could_not_start()
+    public async Task Detach_gets_a_reply_even_if_the_network_actor_initially_fails_to_start()
     {
         await Attached();
         Journal.Refused = typeof(NetworkDetached);
@@ -139,9 +141,9 @@ public sealed class NetworksActorTests : TestKit
         await AfterSomePasses(() => _node.View.Current.Networks.ContainsKey(One), "the network is attached");
     }
 
-    /// <summary>A block that is claimed anywhere makes a catalogue on every host.</summary>
+    /// <summary>Every block claim in the cluster sends a catalogue update to every host.</summary>
     [Fact]
-    public async Task Of_a_catalogue_only_those_networks_hear_of_which_it_says_something_new()
+    public async Task Catalogue_update_is_delivered_only_to_changed_networks()
     {
         var (one, two) = (Entry("one", "10.1.0.0/24"), Entry("two", "10.2.0.0/24"));
         Tell((One, one), (Two, two));
@@ -181,7 +183,7 @@ public sealed class NetworksActorTests : TestKit
 
     private Task<DetachResult> Detach() => _networks.Ask<DetachResult>(new Detach(One), Patience);
 
-    /// <summary>Both networks have done what they were told before.</summary>
+    /// <summary>Waits until both network actors have processed all earlier messages.</summary>
     private async Task Processed()
     {
         foreach (var network in new[] { One, Two })

@@ -12,7 +12,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>A whole node, from its commands to its kernel.</summary>
+/// <summary>Tests a complete node, from commands down to the fake kernel.</summary>
 public sealed class NodeTests : IAsyncLifetime
 {
     private const string Subnet = "10.1.0.0/24";
@@ -39,7 +39,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_whole_id_is_that_network_s_though_another_is_named_like_it()
+    public async Task Full_network_id_takes_precedence_over_an_identical_name()
     {
         var web = await _node.Create("web", Subnet, L3);
         var namesake = await _node.Create(web.Value, "10.2.0.0/24", L3);
@@ -50,7 +50,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_network_and_an_endpoint_come_and_go_and_nothing_is_left()
+    public async Task Removing_a_network_and_its_endpoint_restores_the_kernel_state()
     {
         _host.Container("c1");
         var before = _host.Kernel.ToString();
@@ -76,7 +76,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_removes_an_endpoint_at_the_same_time_as_another_is_answered_too()
+    public async Task Concurrent_removals_of_an_endpoint_all_get_a_reply()
     {
         await _node.Create("web", Subnet, L3);
         await _node.Join("web", _host.Container("c1"));
@@ -92,7 +92,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_wrong_is_refused_and_changes_nothing()
+    public async Task Invalid_commands_are_refused_and_change_nothing()
     {
         var c1 = _host.Container("c1");
         await _node.Create("web", Subnet, L3);
@@ -148,7 +148,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_two_joins_with_one_name_one_is_refused()
+    public async Task One_of_two_concurrent_joins_with_the_same_name_is_refused()
     {
         await _node.Create("web", Subnet, L3);
         var (one, two) = (_host.Container("c1"), _host.Container("c2"));
@@ -163,7 +163,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_join_repeated_changes_nothing()
+    public async Task Repeated_join_changes_nothing()
     {
         await _node.Create("web", Subnet, L3);
         var c1 = _host.Container("c1");
@@ -177,7 +177,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Many_joins_at_once_get_an_address_each()
+    public async Task Concurrent_joins_get_distinct_addresses()
     {
         await _node.Create("web", "10.1.0.0/16", L3);
         var containers = Enumerable.Range(0, 100).Select(n => _host.Container($"c{n}")).ToList();
@@ -192,7 +192,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_plug_that_the_kernel_refuses_leaves_nothing()
+    public async Task Join_is_rolled_back_when_the_kernel_refuses_the_link()
     {
         await _node.Create("web", Subnet, L3);
         await _node.Join("web", _host.Container("c1"));
@@ -211,7 +211,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_endpoint_that_had_left_keeps_its_addresses_when_the_kernel_refuses_it_back()
+    public async Task Endpoint_keeps_its_addresses_when_the_kernel_refuses_a_rejoin()
     {
         await _node.Create("web", Subnet, L3);
         var c1 = _host.Container("c1");
@@ -226,7 +226,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_interface_in_the_way_and_a_missing_module_are_told_apart()
+    public async Task Interface_conflict_and_missing_module_have_distinct_error_codes()
     {
         await _node.Create("web", Subnet, L3);
         var c1 = _host.Container("c1");
@@ -243,7 +243,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_vlan_is_shared_by_its_networks_and_goes_with_the_last()
+    public async Task Shared_vlan_is_deleted_with_its_last_network()
     {
         var before = _host.Kernel.ToString();
         await _node.Create("one", Subnet, OnVlan);
@@ -259,7 +259,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_network_that_the_kernel_refuses_is_taken_back_and_its_name_is_free()
+    public async Task Network_creation_is_rolled_back_when_the_kernel_refuses_it()
     {
         var before = _host.Kernel.ToString();
         Refuse<CreateVlan>(Errno.EPERM);
@@ -291,7 +291,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_parent_that_went_and_came_back_has_its_slaves_again()
+    public async Task Slaves_are_restored_when_their_parent_is_recreated()
     {
         await _node.Create("web", Subnet, OnVlan);
         await _node.Join("web", _host.Container("c1"));
@@ -305,7 +305,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_starts_anew_writes_nothing_into_a_kernel_that_is_right()
+    public async Task Restart_makes_no_changes_to_an_up_to_date_kernel()
     {
         await _node.Create("web", Subnet, OnVlan);
         await _node.Join("web", _host.Container("c1"));
@@ -325,7 +325,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_networks_that_are_attached_at_once_one_alone_says_the_mode_of_a_parent()
+    public async Task Only_one_of_two_concurrent_attaches_with_conflicting_modes_succeeds()
     {
         const int Parents = 10;
         var networks = Enumerable
@@ -342,7 +342,7 @@ public sealed class NodeTests : IAsyncLifetime
                     PrefixMap<BlockOwner>.Empty
                 )
             );
-        await _node.Catalogue(); // what the registry says as it starts must not come after this
+        await _node.Catalogue(); // let the registry's initial catalogue arrive first
         _node.Networks.Tell(new CatalogueUpdate(Catalogue.Empty with { Version = 99, Networks = networks }));
         await Eventually.Nothing(() =>
             (_node.View.Networks.Count, _node.Context.ReadModels.Waiting.Current.Count) is var (attached, waiting)
@@ -356,7 +356,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_host_that_cannot_leave_has_all_its_networks_still()
+    public async Task Refused_cluster_leave_keeps_all_networks_attached()
     {
         await _node.Create("idle", Subnet, L3);
         var used = await _node.Create("used", "10.2.0.0/24", L3);
@@ -371,7 +371,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// However often it is asked: a run of the reconciler's own may come before the one that the test means.
+    /// Fails the operation repeatedly, because a background reconciler pass could consume a single injected fault.
     /// </summary>
     private void Refuse<T>(int errno)
         where T : KernelOp

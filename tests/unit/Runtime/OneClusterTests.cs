@@ -8,9 +8,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>
-/// Three hosts, of which some end as by kill -9 and come back: there is one cluster, and nobody ever begins another.
-/// </summary>
+/// <summary>Kills and restarts hosts of a three-host cluster and verifies that no second cluster forms.</summary>
 public sealed class OneClusterTests : IAsyncLifetime
 {
     private readonly ClusterHost[] _hosts;
@@ -36,7 +34,7 @@ public sealed class OneClusterTests : IAsyncLifetime
             () => _hosts.All(h => h.View.Host.Cluster?.Members.Length == 3),
             "each host remembers all"
         );
-        _alone.Clear(); // the first was, until the others had started
+        _alone.Clear(); // the first host was alone until the others started
     }
 
     public async Task DisposeAsync()
@@ -46,16 +44,16 @@ public sealed class OneClusterTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The others do not speak to its address for two seconds after they have lost it, and it must not conclude that
-    /// they are gone.
+    /// Peers gate a lost host's address for two seconds. The restarted seed must not conclude from this that they are
+    /// down.
     /// </summary>
     [Fact]
-    public async Task The_first_seed_comes_back_to_the_others()
+    public async Task Restarted_first_seed_rejoins_the_existing_cluster()
     {
         for (var round = 0; round < 3; round++)
         {
             await _hosts[0].Kill();
-            await Task.Delay(TimeSpan.FromMilliseconds(700)); // until they have tried
+            await Task.Delay(TimeSpan.FromMilliseconds(700)); // let the peers try to reconnect
             await _hosts[0].Start();
             await AreOne(_hosts);
         }
@@ -67,7 +65,7 @@ public sealed class OneClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task All_restart_at_once_and_are_the_same_cluster_again()
+    public async Task Cluster_keeps_its_identity_when_all_hosts_restart_together()
     {
         var cluster = _hosts[0].View.Host.Cluster!.Id;
         await Task.WhenAll(_hosts.Select(h => h.Kill()));
@@ -78,7 +76,7 @@ public sealed class OneClusterTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Akka removes nobody while another member is out of reach, and lets no host in whose last instance is not
+    /// Akka removes no member while another is unreachable, and admits a host only after its previous instance is
     /// removed.
     /// </summary>
     [Fact]
@@ -93,11 +91,11 @@ public sealed class OneClusterTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Two restart, and remoting of the third still speaks to their former instances: they are most of the hosts, and
-    /// must not conclude that the third is down.
+    /// Two hosts restart while the third is still connected to their previous instances. They are a majority, but must
+    /// not conclude that the third host is down.
     /// </summary>
     [Fact]
-    public async Task Most_hosts_form_no_second_cluster_beside_one_that_they_do_not_hear()
+    public async Task Majority_forms_no_second_cluster_while_a_running_host_is_unresponsive()
     {
         var others = _hosts[1..];
         await Task.WhenAll(others.Select(h => h.Kill()));
@@ -124,7 +122,7 @@ public sealed class OneClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_host_that_finds_nobody_begins_nothing_and_says_whom_it_looks_for()
+    public async Task Host_that_finds_no_peers_forms_no_cluster_and_reports_the_missing_hosts()
     {
         await Task.WhenAll(_hosts.Select(h => h.Kill()));
         await _hosts[0].Start();
@@ -167,8 +165,8 @@ public sealed class OneClusterTests : IAsyncLifetime
             seconds: 20
         );
 
-    /// <summary>Who is a member of a cluster in which nobody else is.</summary>
-    /// <returns>Nothing, so that it can be asked at each look.</returns>
+    /// <summary>Records the hosts that are the only member of their cluster.</summary>
+    /// <returns>Always null, so that it can be chained into a polling expression.</returns>
     private IEnumerable<string>? SeeWhoIsAlone()
     {
         _alone.UnionWith(

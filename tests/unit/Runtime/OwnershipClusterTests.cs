@@ -9,7 +9,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// Two hosts, a cluster between them: who may give out which address, when one lends, leaves, or is given up.
+/// Tests address ownership in a two-host cluster when a host lends an address, leaves or is forgotten.
 /// </summary>
 public sealed class OwnershipClusterTests : IAsyncLifetime
 {
@@ -47,7 +47,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_address_of_another_host_s_block_is_lent_routed_and_given_back()
+    public async Task Address_in_a_remote_block_is_borrowed_routed_and_returned()
     {
         Assert.Equal(Prefix.Parse("10.1.0.0/26"), await _one.Join("web", "c1"));
         Assert.Equal(Prefix.Parse("10.1.0.9/32"), await _two.Join("web", "c2", "10.1.0.9"));
@@ -83,9 +83,9 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         Assert.DoesNotContain(Prefix.Parse("10.1.0.9/32"), _two.View.Networks[_network].Blocks.Keys);
     }
 
-    /// <summary>Blocks of four: .2 and .3, .4 to .7, .8 to .11, .12 to .14.</summary>
+    /// <summary>The usable addresses of the /30 blocks are .2 to .3, .4 to .7, .8 to .11 and .12 to .14.</summary>
     [Fact]
-    public async Task Where_one_host_has_every_block_the_other_borrows_until_all_is_used()
+    public async Task Host_without_blocks_borrows_addresses_until_the_subnet_is_exhausted()
     {
         var small = Assert
             .IsType<NetworkReply>(
@@ -133,7 +133,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     public async Task No_container_gets_the_address_of_another_host()
     {
         await _one.Join("web", "c1");
-        await _two.Join("web", "c2"); // each tells by which address it is reached
+        await _two.Join("web", "c2"); // both hosts now advertise their addresses
         await Eventually.True(
             () => _one.ReadModels.OtherHosts.Current.ContainsKey(Ip.Parse("10.0.0.2")),
             "the first host knows the address of the second"
@@ -152,7 +152,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_host_that_was_given_up_finds_itself_fenced_when_it_is_back()
+    public async Task Forgotten_host_is_fenced_when_it_returns()
     {
         var block = await _two.Join("web", "c2");
         await Eventually.True(
@@ -197,7 +197,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_host_that_is_just_stopping_is_given_up_when_it_has_stopped()
+    public async Task Forgetting_a_stopping_host_succeeds_once_it_has_stopped()
     {
         await Eventually.True(IsUp, "the other host is a full member");
         var stopped = _two.Stop();
@@ -211,7 +211,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_machine_that_was_off_gives_out_no_address_before_it_knows_which_blocks_are_still_its_own()
+    public async Task Rebooted_host_confirms_its_blocks_before_allocating()
     {
         var block = await _two.Join("web", "c2");
         await _two.Stop();
@@ -220,7 +220,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
             "the other host is out of reach"
         );
         var id = _one.ReadModels.Catalogue.Current.Hosts.Single(h => h.Value.Name == "h2").Key.ToString();
-        Assert.IsType<HostReply>(await _one.Ask(new ForgetHostCommand(id[..12]))); // as other commands take ids
+        Assert.IsType<HostReply>(await _one.Ask(new ForgetHostCommand(id[..12]))); // an ID prefix is accepted
 
         _two.BootId = "another boot";
         await _two.Start();
@@ -229,7 +229,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         await _two.Stop();
         _two.BootId = "yet another";
         await _two.Start();
-        await _two.Join("web", "c4"); // nobody is there to say so, and it goes on with what it knows
+        await _two.Join("web", "c4"); // no registry is reachable, so the host uses its local state
     }
 
     [Fact]
@@ -253,7 +253,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_host_that_leaves_gives_everything_up_and_is_known_no_more()
+    public async Task Leaving_host_releases_its_blocks_and_is_unregistered()
     {
         await _two.Join("web", "c2");
         var used = Assert.IsType<Refused>(await _two.Ask(new LeaveClusterCommand()));

@@ -7,8 +7,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// Two hosts whose parent links differ, come late, go down, go away and are renamed. Nobody asks for a run: the
-/// kernel's events do.
+/// Tests two hosts whose parent links differ, appear late, go down, are deleted or are renamed. Only kernel events
+/// trigger reconciliation.
 /// </summary>
 public sealed class ParentTests : IAsyncLifetime
 {
@@ -36,7 +36,7 @@ public sealed class ParentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_host_without_the_parent_waits_for_it_and_then_has_routes_by_it()
+    public async Task Host_waits_for_a_missing_parent_and_then_installs_routes_through_it()
     {
         var network = await Create(("parent", "eth0"), ("parent@h2", "ens5"));
         await Eventually.True(() => _two.ReadModels.Waiting.Current.ContainsKey(network), "h2 says what it waits for");
@@ -60,7 +60,7 @@ public sealed class ParentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_parent_that_goes_down_or_away_takes_its_routes_along_and_brings_them_back()
+    public async Task Routes_are_withdrawn_while_the_parent_is_down_or_missing()
     {
         var network = await Create(("parent", "eth0"));
         await Eventually.True(() => _two.View.Networks.ContainsKey(network), "h2 has attached it");
@@ -83,7 +83,7 @@ public sealed class ParentTests : IAsyncLifetime
 
         _two.Kernel.RemoveLink("eth0");
         await ShowsNot(_one, "via 10.0.0.2");
-        Assert.Single(_two.View.Endpoints); // it waits, and nothing is forgotten
+        Assert.Single(_two.View.Endpoints); // the endpoint is kept until the parent returns
         _two.Kernel.AddLink("eth0", "10.0.0.2/24");
         await Shows(_one, $"{there} via 10.0.0.2 dev eth0");
         await Shows(_two, "type ipvlan");
@@ -91,7 +91,7 @@ public sealed class ParentTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Another_address_of_the_parent_is_told_at_once()
+    public async Task Parent_address_change_is_advertised_immediately()
     {
         await Create(("parent", "eth0"));
         await Eventually.True(() => !_two.View.Networks.IsEmpty, "h2 has attached it");

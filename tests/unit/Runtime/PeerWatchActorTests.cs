@@ -42,7 +42,7 @@ public sealed class PeerWatchActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_hop_is_dead_when_neither_witness_answers_and_alive_when_one_does()
+    public async Task Hop_is_dead_only_while_neither_its_daemon_nor_its_kernel_responds()
     {
         Start(_echo.Open);
         await Becomes(
@@ -65,7 +65,7 @@ public sealed class PeerWatchActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_daemon_that_is_silent_withdraws_nothing()
+    public async Task Unresponsive_daemon_alone_does_not_mark_a_hop_dead()
     {
         _echo.Answers = false;
         Start(_echo.Open);
@@ -74,7 +74,7 @@ public sealed class PeerWatchActorTests : TestKit
     }
 
     [Fact]
-    public async Task Answers_that_nobody_asked_for_prove_nothing()
+    public async Task Unsolicited_replies_are_ignored()
     {
         _echo.Answers = false;
         _kernel.SetNeighbour(Hop, NeighbourState.Failed);
@@ -88,7 +88,7 @@ public sealed class PeerWatchActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_kernel_that_cannot_be_read_now_is_asked_again()
+    public async Task Failed_neighbour_lookup_is_retried()
     {
         var failing = true;
         _kernelGate.BeforeObserve = () => _ = failing ? throw new IOException("lost") : 0;
@@ -102,7 +102,7 @@ public sealed class PeerWatchActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_port_that_is_taken_is_told_and_tried_again()
+    public async Task Port_in_use_is_reported_and_retried()
     {
         var taken = true;
         Start(answered => taken ? throw new IOException("UDP port 4054 cannot be used") : _echo.Open(answered));
@@ -112,7 +112,7 @@ public sealed class PeerWatchActorTests : TestKit
     }
 
     [Fact]
-    public async Task Members_are_what_the_cluster_says_and_withdraw_nothing()
+    public async Task Peer_state_follows_membership_without_marking_hops_dead()
     {
         Start(null);
         Assert.Equal(PeerState.Stale, _node.ReadModels.Peers.Current.StateOf(Peer));

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>What feeds systemd's watchdog.</summary>
+/// <summary>Tests the systemd watchdog heartbeat.</summary>
 public sealed class PulseTests : IAsyncLifetime
 {
     private static readonly Config Config = ConfigurationFactory.ParseString(
@@ -36,7 +36,7 @@ public sealed class PulseTests : IAsyncLifetime
     public Task DisposeAsync() => _system.Terminate();
 
     [Fact]
-    public async Task It_beats_once_for_each_run_of_the_reconciler_that_the_journal_outlives()
+    public async Task Heartbeat_follows_each_reconciler_pass_while_the_journal_responds()
     {
         await Task.Delay(100);
         Assert.Equal(0, _beats);
@@ -44,11 +44,11 @@ public sealed class PulseTests : IAsyncLifetime
         await Beats(2);
 
         SlowJournal.Answer = static () => Task.FromException(new IOException("No space left on device"));
-        await Beats(3); // which a restart would not change
+        await Beats(3); // a restart would not fix a full disk
     }
 
     [Fact]
-    public async Task A_journal_that_hangs_is_silence()
+    public async Task Heartbeat_stops_when_the_journal_hangs()
     {
         await Beats(1);
         SlowJournal.Answer = static () => Task.Delay(Timeout.Infinite);
@@ -63,7 +63,7 @@ public sealed class PulseTests : IAsyncLifetime
             () =>
             {
                 if (_beats < times)
-                    _system.EventStream.Publish(KernelReport.Empty); // the actor may not listen yet
+                    _system.EventStream.Publish(KernelReport.Empty); // the actor may not be subscribed yet
                 return _beats >= times;
             },
             "it does not beat"

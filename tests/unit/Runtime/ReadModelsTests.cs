@@ -13,7 +13,7 @@ public class ReadModelsTests
     private readonly ReadModels _models = new(new HostViewStore(HostView.Empty));
 
     [Fact]
-    public async Task Whoever_waits_for_a_condition_goes_on_at_the_change_that_meets_it()
+    public async Task WaitUntil_completes_when_a_change_satisfies_the_condition()
     {
         var seen = _models.WaitUntil(() => _models.Catalogue.Current.Version == 2, Long);
         _models.Catalogue.Current = Catalogue.Empty with { Version = 1 };
@@ -48,13 +48,13 @@ public class ReadModelsTests
     [InlineData("ipvland@10.0.0.1:4053", "10.0.0.1")]
     [InlineData("ipvland@[fd00::1]:4053", "fd00::1")]
     [InlineData("ipvland@host.example:4053", null)]
-    public void A_member_is_known_by_the_address_that_Akka_writes_with_a_name_before_it(string address, string? ip) =>
+    public void Member_IP_is_parsed_from_its_Akka_address(string address, string? ip) =>
         Assert.Equal(
             ip is null ? null : Ip.Parse(ip),
             new ClusterMember(null, address, "Up", true, false, IsSelf: false).Ip
         );
 
     [Fact]
-    public async Task A_wait_has_an_end() =>
+    public async Task WaitUntil_returns_false_on_timeout() =>
         Assert.False(await _models.WaitUntil(static () => false, TimeSpan.FromMilliseconds(20)).WaitAsync(Long));
 }

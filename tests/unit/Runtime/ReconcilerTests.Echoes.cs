@@ -6,15 +6,17 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>The kernel tells of what we did ourselves like of anything else.</summary>
+/// <summary>
+/// Tests kernel notifications caused by the reconciler's own changes, which look the same as external ones.
+/// </summary>
 public sealed partial class ReconcilerTests
 {
     [Fact]
-    public async Task The_echo_of_routes_that_we_wrote_is_one_look_when_they_have_ceased_and_not_one_each()
+    public async Task Notifications_for_own_route_changes_are_coalesced_into_one_scan()
     {
         _reconciler.Tell(All());
         await Processed();
-        Clock.Advance(TimeSpan.FromMilliseconds(20)); // the first is followed by a run of its own
+        Clock.Advance(TimeSpan.FromMilliseconds(20)); // the first route set triggers a pass
         await Pass();
         var looks = _kernel.Observations;
         for (var n = 0; n < 3; n++)
@@ -30,14 +32,14 @@ public sealed partial class ReconcilerTests
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
         Clock.Advance(TimeSpan.FromMilliseconds(700));
         Assert.Equal(0, (await ExpectMsgAsync<KernelReport>(Patience)).Writes);
-        _reconciler.Tell(new KernelChanged(KernelChanges.Routes)); // by others: nothing of ours is under way
+        _reconciler.Tell(new KernelChanged(KernelChanges.Routes)); // external change: no own writes are pending
         await Processed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
         await ExpectMsgAsync<KernelReport>(Patience);
     }
 
     [Fact]
-    public async Task A_slave_and_a_route_of_ours_that_are_told_of_in_one_breath_are_no_reason_to_look()
+    public async Task Combined_notification_for_own_slave_and_route_changes_triggers_no_scan()
     {
         Attach("eth0");
         await Pass();
@@ -51,14 +53,14 @@ public sealed partial class ReconcilerTests
         Clock.Advance(TimeSpan.FromMilliseconds(500));
         await Processed();
         Assert.Equal(looks, _kernel.Observations);
-        _reconciler.Tell(new KernelChanged(KernelChanges.All)); // messages were lost, so nothing is known
+        _reconciler.Tell(new KernelChanged(KernelChanges.All)); // overrun: notifications were lost
         await Processed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
         await Eventually.True(() => _kernel.Observations > looks, "a look");
     }
 
     [Fact]
-    public async Task Routes_that_never_cease_to_come_and_go_are_looked_at_all_the_same()
+    public async Task Continuous_route_changes_do_not_postpone_the_scan_indefinitely()
     {
         _reconciler.Tell(All());
         await Processed();
@@ -78,7 +80,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task What_the_parent_tells_of_our_own_slaves_is_no_reason_to_look_into_containers()
+    public async Task Notification_for_own_slave_changes_triggers_no_container_scan()
     {
         Attach("eth0");
         await Pass();
@@ -95,7 +97,7 @@ public sealed partial class ReconcilerTests
 
         Clock.Advance(TimeSpan.FromMilliseconds(500));
         await Processed();
-        _kernel.RemoveSandboxLink(_sandbox.Path, "eth0"); // by others: nothing of ours is under way
+        _kernel.RemoveSandboxLink(_sandbox.Path, "eth0"); // external change: no own writes are pending
         _reconciler.Tell(new KernelChanged(KernelChanges.Slaves));
         await Processed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));

@@ -8,13 +8,13 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// A network that comes or goes is followed without a run, which costs as much as there is on the host.
+/// Networks are attached and detached without a full pass, whose cost grows with the number of objects on the host.
 /// </summary>
 public partial class ReconcilerTests
 {
-    /// <summary>A BGP daemon announces what stands there: others may have the block by now.</summary>
+    /// <summary>A BGP daemon would announce the route, although another host may own the block by now.</summary>
     [Fact]
-    public async Task The_route_of_a_block_goes_while_the_host_is_fenced_and_comes_back()
+    public async Task Block_route_is_withdrawn_while_the_host_is_fenced()
     {
         Attach("eth0");
         await Pass();
@@ -40,12 +40,12 @@ public partial class ReconcilerTests
     [Theory]
     [InlineData("eth0")]
     [InlineData("")]
-    public async Task A_network_that_comes_gets_what_it_needs_without_a_pass_and_once(string parent)
+    public async Task New_network_is_set_up_once_without_a_full_pass(string parent)
     {
         await Pass();
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
         Attach(parent);
-        var (first, again) = (Follow(), Follow()); // by whoever made it, and by the catalogue
+        var (first, again) = (Follow(), Follow()); // triggered by the create command and the catalogue
         Assert.Equal((true, true), (await first, await again));
         await ExpectNoMsgAsync(TimeSpan.Zero);
         Assert.Equal(0, (await Pass()).Writes);
@@ -56,7 +56,7 @@ public partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task Of_parents_that_we_make_one_after_the_other_a_pass_a_second_is_enough()
+    public async Task Creating_parents_triggers_at_most_one_pass_per_second()
     {
         await Processed();
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
@@ -76,7 +76,7 @@ public partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task What_a_parent_lacks_is_left_to_a_pass_which_says_so()
+    public async Task Parent_problem_is_deferred_to_a_full_pass_and_reported()
     {
         Attach("eth0");
         _kernel.SetLink("eth0", up: false);
@@ -85,7 +85,7 @@ public partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_network_that_goes_takes_its_routes_along_without_a_pass()
+    public async Task Routes_of_a_detached_network_are_removed_without_a_full_pass()
     {
         Attach("eth0");
         await Pass();

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Single slaves, which are made and deleted between passes.</summary>
+/// <summary>Tests creating and deleting individual slaves between passes.</summary>
 public sealed partial class ReconcilerTests
 {
     [Fact]
@@ -34,11 +34,11 @@ public sealed partial class ReconcilerTests
     }
 
     /// <summary>
-    /// Whoever asked gave up long ago: the address may be another's by now, and no run looks for the link of an
-    /// endpoint that is gone.
+    /// The caller has already timed out. The address may have been reallocated, and no pass would clean up the link of
+    /// a removed endpoint.
     /// </summary>
     [Fact]
-    public async Task A_plug_of_an_endpoint_that_is_joined_no_more_makes_nothing()
+    public async Task Plug_creates_no_link_for_an_endpoint_that_is_no_longer_joined()
     {
         Attach("eth0");
         Join();
@@ -58,7 +58,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_plug_whose_endpoint_gives_up_while_the_kernel_is_at_it_is_undone()
+    public async Task Plug_is_undone_if_the_join_fails_while_it_is_in_progress()
     {
         Attach("eth0");
         await Pass();
@@ -76,9 +76,9 @@ public sealed partial class ReconcilerTests
         Assert.DoesNotContain("ipvlan", _kernel.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Whoever changes links all the time makes each run be followed by another.</summary>
+    /// <summary>Continuous link changes cause back-to-back passes, which must not starve other requests.</summary>
     [Fact]
-    public async Task What_waited_for_a_pass_is_done_before_the_next_one()
+    public async Task Request_queued_during_a_pass_runs_before_the_next_pass()
     {
         Attach("eth0");
         Join();
@@ -99,7 +99,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_plug_finds_what_a_pass_has_made_between_the_journal_and_it()
+    public async Task Plug_succeeds_when_a_pass_has_already_created_the_link()
     {
         Attach("eth0");
         Join();
@@ -110,7 +110,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_pass_waits_for_the_plug_under_way()
+    public async Task Pass_waits_for_a_plug_in_progress()
     {
         Attach("eth0");
         await Pass();
@@ -131,7 +131,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task What_was_unplugged_does_not_come_back_before_the_journal_says_so()
+    public async Task Unplugged_link_is_not_recreated_until_a_new_join_is_journaled()
     {
         Attach("eth0");
         Join();
@@ -149,13 +149,12 @@ public sealed partial class ReconcilerTests
     }
 
     /// <summary>
-    /// Whoever asked for the unplug may have given up before it was its turn, so it is said to stay while the unplug
-    /// still waits.
+    /// The caller may time out before the unplug runs, so KeepEndpoint can arrive while the unplug is still queued.
     /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_was_unplugged_and_stays_all_the_same_comes_back(bool isLate)
+    public async Task Unplugged_link_is_restored_when_the_endpoint_is_kept(bool isLate)
     {
         Attach("eth0");
         Join();
@@ -177,7 +176,7 @@ public sealed partial class ReconcilerTests
         Assert.Equal(1, (await ExpectMsgAsync<KernelReport>(Patience)).Writes);
         Assert.Contains("ipvlan", _kernel.ToString(), StringComparison.Ordinal);
 
-        _reconciler.Tell(new KeepEndpoint(Web)); // nothing was deleted, so there is no reason to look
+        _reconciler.Tell(new KeepEndpoint(Web)); // nothing was deleted, so no scan is needed
         await Processed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
         await Processed();
@@ -185,7 +184,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task A_slave_that_is_gone_already_is_said_to_be_not_found()
+    public async Task Unplugging_a_missing_slave_returns_not_found()
     {
         Attach("eth0");
         Join();
@@ -193,7 +192,8 @@ public sealed partial class ReconcilerTests
     }
 
     /// <summary>
-    /// Passes wait for what is under way, and everybody for them: one that never ended would stop all.
+    /// Passes wait for running operations and new operations wait for passes, so an operation that never completed
+    /// would block the reconciler.
     /// </summary>
     [Fact]
     public async Task An_unplug_that_fails_is_refused_and_changes_nothing()

@@ -9,7 +9,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 public sealed partial class ReconcilerTests
 {
     [Fact]
-    public async Task A_tunnel_comes_before_the_first_route_into_it_and_goes_after_the_last()
+    public async Task Tunnel_is_created_before_its_first_route_and_deleted_after_its_last()
     {
         Attach("eth0");
         _reconciler.Tell(All());
@@ -33,9 +33,9 @@ public sealed partial class ReconcilerTests
         Assert.Equal(0, (await Pass()).Writes);
     }
 
-    /// <summary>After a restart nobody has been heard yet, and containers go on.</summary>
+    /// <summary>Containers keep using the tunnels after a restart, before any peer has sent an update.</summary>
     [Fact]
-    public async Task Tunnels_stay_with_the_routes_that_a_restart_finds()
+    public async Task Tunnels_of_existing_routes_survive_a_restart()
     {
         Attach("eth0");
         var route = ByTunnel("10.1.0.64/26");

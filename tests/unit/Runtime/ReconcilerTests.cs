@@ -18,7 +18,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>The clock of these tests moves only when they move it.</summary>
+/// <summary>Tests the reconciler with virtual time.</summary>
 public sealed partial class ReconcilerTests : TestKit
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
@@ -69,14 +69,14 @@ public sealed partial class ReconcilerTests : TestKit
     private TestScheduler Clock => (TestScheduler)Sys.Scheduler;
 
     [Fact]
-    public async Task A_pass_makes_what_is_missing_and_a_second_writes_nothing()
+    public async Task First_pass_converges_and_a_second_pass_writes_nothing()
     {
         Attach("eth0");
         Join();
         _kernel.AddRoute(Route.Unreachable(Prefix.Parse("10.9.0.0/24"), Ownership.BlockUnreachableMetric));
 
         var first = await Pass();
-        Assert.Equal(4, first.Writes); // two guards and the slave are made, the leftover is deleted
+        Assert.Equal(4, first.Writes); // adds two unreachable routes and the slave, deletes the stale route
         Assert.Contains("ip -n web addr add 10.1.0.2/16 dev eth0", _kernel.Log);
         Assert.DoesNotContain("10.9.0.0", _kernel.ToString(), StringComparison.Ordinal);
 
@@ -85,7 +85,7 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task What_others_break_is_repaired()
+    public async Task External_changes_are_repaired()
     {
         Attach("");
         await Pass();
@@ -100,7 +100,7 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task A_change_in_the_kernel_is_followed_by_a_pass_of_its_own()
+    public async Task Kernel_change_triggers_one_pass()
     {
         Attach("eth0");
         await Pass();
@@ -121,14 +121,14 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task Routes_to_peers_stay_until_they_are_known()
+    public async Task Existing_peer_routes_are_kept_until_the_full_route_set_arrives()
     {
         _kernel.AddRoute(Peer);
         Assert.Equal(0, (await Pass()).Writes);
         Assert.Contains(Peer.ToString(), _kernel.ToString(), StringComparison.Ordinal);
 
         var other = Peer with { NextHop = Ip.Parse("10.0.0.3") };
-        _reconciler.Tell(Routes([other]), TestActor); // it was started again, and hears of a change first
+        _reconciler.Tell(Routes([other]), TestActor); // after a restart, a delta arrives before the full set
         await ExpectMsgAsync<AllPeerRoutes>(Patience);
         Assert.Equal(0, (await Pass()).Writes);
         _reconciler.Tell(All(other));
@@ -140,7 +140,7 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task A_route_that_comes_or_goes_is_written_without_a_look_at_the_rest()
+    public async Task Route_change_is_applied_without_a_kernel_scan()
     {
         _reconciler.Tell(All());
         await Pass();
@@ -178,7 +178,7 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task A_route_that_comes_while_a_pass_looks_round_waits_for_it()
+    public async Task Route_received_during_a_scan_is_applied_after_the_pass()
     {
         _reconciler.Tell(All());
         await Pass();
@@ -197,7 +197,7 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task What_the_kernel_refuses_is_tried_again_after_one_second_and_then_after_two()
+    public async Task Failed_operation_is_retried_after_one_second_and_then_two()
     {
         Attach("eth0");
         var busy = Errno.Fault(Errno.ENOBUFS, "injected");
@@ -216,7 +216,7 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task A_kernel_that_cannot_be_read_is_read_again()
+    public async Task Failed_kernel_scan_is_retried()
     {
         Attach("eth0");
         _kernelGate.BeforeObserve = () => throw new IOException("dump interrupted");
@@ -230,7 +230,7 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task A_namespace_that_is_no_more_is_reported_and_left_alone()
+    public async Task Destroyed_namespace_is_reported_without_kernel_writes()
     {
         Attach("eth0");
         Join();
@@ -240,16 +240,18 @@ public sealed partial class ReconcilerTests : TestKit
         Assert.Equal((Web, 0), (Assert.Single(report.Gone), report.Writes));
     }
 
-    /// <summary>It is searched for through all of /proc, and whoever left it may be there for years.</summary>
+    /// <summary>
+    /// Searching for a namespace scans all of /proc, and an endpoint that has left may exist indefinitely.
+    /// </summary>
     [Fact]
-    public async Task A_namespace_that_is_no_more_is_not_looked_for_again_for_an_endpoint_that_has_left_it()
+    public async Task Destroyed_namespace_is_not_searched_for_again_after_its_endpoint_has_left()
     {
         Attach("eth0");
         Join();
         await Pass();
         await Unplug();
         Happened(new EndpointLeft(At, LeaveReason.Asked));
-        // something of ours may have been left there
+        // The namespace is still scanned because it may contain leftover links.
         Assert.True(Assert.Single((await Pass()).Observed.Sandboxes).Exists);
         _kernel.RemoveSandbox(_sandbox.Path);
         Assert.False(Assert.Single((await Pass()).Observed.Sandboxes).Exists);
@@ -257,13 +259,13 @@ public sealed partial class ReconcilerTests : TestKit
         Assert.Empty((await Pass()).Observed.Sandboxes);
         Assert.Empty((await Pass()).Observed.Sandboxes);
 
-        _kernel.AddSandbox(_sandbox.Path, _sandbox.Inode); // the kernel gives numbers again
+        _kernel.AddSandbox(_sandbox.Path, _sandbox.Inode); // the kernel reuses inode numbers
         Happened(new EndpointJoined(At, _sandbox, LinkName.Parse("eth0")));
         Assert.Equal(1, (await Pass()).Writes);
     }
 
     [Fact]
-    public async Task Every_minute_there_is_a_look_into_every_container()
+    public async Task Containers_are_scanned_every_minute()
     {
         Attach("eth0");
         Join();
@@ -284,12 +286,12 @@ public sealed partial class ReconcilerTests : TestKit
     private Task<KernelReport> Pass(IActorRef? reconciler = null) =>
         (reconciler ?? _reconciler).Ask<KernelReport>(new Reconcile(WithSandboxes: true), Patience);
 
-    /// <summary>The reconciler has taken in what was sent to it before.</summary>
+    /// <summary>Waits until the reconciler has processed all earlier messages.</summary>
     private Task Processed() => _reconciler.Ask<ActorIdentity>(new Identify(null), Patience);
 
     private async Task ComesAfter(TimeSpan wait, int failed)
     {
-        await Processed(); // it starts its timer after it has told
+        await Processed(); // the timer starts after the report is published
         var early = TimeSpan.FromMilliseconds(1);
         Clock.Advance(wait - early);
         await Processed();

@@ -8,7 +8,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// The journal of one network fails: the registry starts again, and nobody hears of what was not written.
+/// Verifies that a journal failure restarts the registry and that unpersisted changes are never visible.
 /// </summary>
 public sealed partial class RegistryActorTests
 {
@@ -29,7 +29,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task A_network_that_makes_a_mistake_stops_the_registry_which_knows_as_much_when_it_is_back()
+    public async Task Network_actor_exception_stops_the_registry_without_losing_state()
     {
         await Create(Id('a'), "web");
         (_crashAt, _crash) = ("block-claim.journaled", new InvalidOperationException("a mistake"));
@@ -50,7 +50,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task A_dead_host_is_not_gone_while_a_network_could_not_take_its_blocks()
+    public async Task Forgetting_a_host_fails_until_its_blocks_can_be_reclaimed()
     {
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
@@ -61,7 +61,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task A_host_is_not_forgotten_by_a_registry_that_could_not_write_it()
+    public async Task Host_is_not_forgotten_when_the_journal_write_fails()
     {
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
@@ -72,7 +72,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task A_host_is_heard_only_when_what_it_told_is_written()
+    public async Task Host_report_takes_effect_only_after_it_is_persisted()
     {
         var two = CreateTestProbe();
         _hosts.Known[Two] = two;

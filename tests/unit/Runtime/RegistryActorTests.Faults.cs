@@ -8,12 +8,12 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// The registry or one of its networks throws at one step, and whoever speaks to the registry goes on speaking to it.
+/// Injects an exception into the registry or a network actor and verifies that callers can keep using the registry.
 /// </summary>
 public sealed partial class RegistryActorTests
 {
     [Fact]
-    public async Task A_block_whose_claim_failed_half_way_is_granted_to_who_asks_again()
+    public async Task Interrupted_claim_succeeds_on_retry()
     {
         await StartForGood();
         var other = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -24,7 +24,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task A_release_that_failed_half_way_is_done_when_it_is_asked_again()
+    public async Task Interrupted_release_succeeds_on_retry()
     {
         await StartForGood();
         var block = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -37,7 +37,7 @@ public sealed partial class RegistryActorTests
     [Theory]
     [InlineData("host-forget.journaled")]
     [InlineData("host-forget.taken")]
-    public async Task A_host_that_was_forgotten_half_way_loses_its_blocks_by_itself(string point)
+    public async Task Blocks_are_reclaimed_automatically_after_an_interrupted_forget(string point)
     {
         await StartForGood();
         await Claim(One, Id('a'));
@@ -53,7 +53,7 @@ public sealed partial class RegistryActorTests
     [InlineData("loan.offered", false)]
     [InlineData("loan.agreed", true)]
     [InlineData("loan.lent", true)]
-    public async Task A_loan_that_failed_half_way_is_whole_when_it_is_asked_again(string point, bool isAsked)
+    public async Task Interrupted_loan_succeeds_on_retry(string point, bool isAsked)
     {
         await StartForGood();
         var two = CreateTestProbe();
@@ -78,7 +78,9 @@ public sealed partial class RegistryActorTests
         }
     }
 
-    /// <summary>A registry as the mesh has it, with one network; it is always the same reference.</summary>
+    /// <summary>
+    /// Starts a supervised registry with one network. As in production, its actor reference survives restarts.
+    /// </summary>
     private async Task StartForGood()
     {
         await Stop();
@@ -90,7 +92,9 @@ public sealed partial class RegistryActorTests
         await Create(Id('a'), "web");
     }
 
-    /// <summary>The next question may come while the registry is still on its way down.</summary>
+    /// <summary>
+    /// Retries transient refusals, because a request may arrive while the registry is still stopping.
+    /// </summary>
     private static async Task<IClusterMessage> Again(Func<Task<IClusterMessage>> ask)
     {
         var answer = await ask();
@@ -110,7 +114,7 @@ public sealed partial class RegistryActorTests
         return answer;
     }
 
-    /// <summary>Whoever asked hears at once that nobody knows what became of it, and not that nothing has.</summary>
+    /// <summary>Injects a fault and asserts that the caller promptly learns that the outcome is unknown.</summary>
     private async Task Fails(string point, Task<IClusterMessage> asked)
     {
         (_crashAt, _crash) = (point, new InvalidOperationException("a mistake"));

@@ -7,11 +7,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Hosts that go, blocks that come back, addresses that are lent.</summary>
+/// <summary>Tests forgetting hosts, reclaiming blocks and lending addresses.</summary>
 public sealed partial class RegistryActorTests
 {
     [Fact]
-    public async Task A_dead_host_s_blocks_are_taken_and_rest_and_it_gets_nothing_before_it_registers_again()
+    public async Task Forgotten_host_loses_its_blocks_and_must_register_before_claiming_again()
     {
         await Create(Id('a'), "web");
         Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -33,13 +33,13 @@ public sealed partial class RegistryActorTests
         Assert.Equal(new HostGone(Two), await Ask(new ForgetHostRequest(At(One), Two)));
 
         var other = Assert.IsType<BlockGranted>(await Claim(One, Id('a')));
-        Assert.NotEqual(Prefix.Parse("10.1.0.0/28"), other.Block); // that one rests
+        Assert.NotEqual(Prefix.Parse("10.1.0.0/28"), other.Block); // that block is in cooldown
         await Ask(new RegisterHostRequest(At(Two), "h2"));
         Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
     }
 
     [Fact]
-    public async Task Who_gets_a_block_hears_whose_it_was()
+    public async Task Grant_names_the_previous_block_owner()
     {
         await Create(Id('a'), "web");
         var first = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -49,11 +49,11 @@ public sealed partial class RegistryActorTests
         );
         var wanted = new ClaimBlockRequest(At(One), Id('a'), Subnet, first.Block.First.Offset(2));
         Assert.Equal(Two, Assert.IsType<BlockGranted>(await Ask(wanted)).Before);
-        Assert.Equal(Two, Assert.IsType<BlockGranted>(await Ask(wanted)).Before); // its answer was lost
+        Assert.Equal(Two, Assert.IsType<BlockGranted>(await Ask(wanted)).Before); // retry after a lost reply
     }
 
     [Fact]
-    public async Task Forgetting_cut_short_goes_on_when_the_registry_is_back()
+    public async Task Interrupted_forget_resumes_after_a_registry_restart()
     {
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
@@ -66,9 +66,9 @@ public sealed partial class RegistryActorTests
         await AwaitAssertAsync(async () => Assert.Empty((await Catalogue()).Networks[Id('a')].Blocks), Patience);
     }
 
-    /// <summary>Its containers run on: no block of theirs may be free for a moment.</summary>
+    /// <summary>The machine's containers keep running, so their blocks must never become free.</summary>
     [Fact]
-    public async Task A_machine_that_lost_its_data_directory_gets_as_another_host_what_it_had()
+    public async Task New_host_identity_on_the_same_machine_inherits_the_blocks()
     {
         await Create(Id('a'), "web");
         await Ask(new RegisterHostRequest(At(Two), "h2") { Machine = "m2" });
@@ -100,7 +100,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task What_a_lost_host_had_that_never_said_its_machine_goes_to_the_one_of_its_name_when_it_is_forgotten()
+    public async Task Blocks_of_a_forgotten_host_without_a_machine_id_pass_to_the_host_of_the_same_name()
     {
         await Create(Id('a'), "web");
         var had = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -114,7 +114,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Inheriting_cut_short_goes_on_when_the_heir_registers_again()
+    public async Task Interrupted_inheritance_resumes_when_the_new_host_registers_again()
     {
         await Create(Id('a'), "web");
         await Ask(new RegisterHostRequest(At(Two), "h2") { Machine = "m2" });
@@ -136,7 +136,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task A_late_release_frees_nothing()
+    public async Task Release_with_a_stale_epoch_frees_nothing()
     {
         await Create(Id('a'), "web");
         var first = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -181,7 +181,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task An_offer_that_nobody_was_told_of_is_closed_when_the_registry_is_back()
+    public async Task Pending_loan_offer_is_closed_after_a_registry_restart()
     {
         await Create(Id('a'), "web");
         var two = CreateTestProbe();
@@ -197,7 +197,7 @@ public sealed partial class RegistryActorTests
     [Theory]
     [InlineData("loan.agreed", 1)]
     [InlineData("loan.lent", 2)]
-    public async Task A_loan_cut_short_is_whole_or_gone(string point, int owned)
+    public async Task Loan_is_atomic_across_a_crash(string point, int owned)
     {
         await Create(Id('a'), "web");
         var two = CreateTestProbe();

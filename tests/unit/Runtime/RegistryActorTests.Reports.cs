@@ -6,13 +6,13 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>What a host has seen is long, and comes in parts, which may be lost, said twice, or begun anew.</summary>
+/// <summary>Tests large host reports, whose parts may be lost, duplicated or restarted.</summary>
 public sealed partial class RegistryActorTests
 {
     private const int Blocks = 3_000;
 
     [Fact]
-    public async Task A_long_report_is_taken_over_part_by_part_whatever_happens_to_the_parts()
+    public async Task Large_report_is_merged_despite_lost_duplicate_and_stale_parts()
     {
         var (one, two) = (CreateTestProbe(), CreateTestProbe());
         await Ask(new RegisterHostRequest(At(Two), "h2"));
@@ -23,7 +23,7 @@ public sealed partial class RegistryActorTests
 
         Refused("grants nothing", await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 5_000)));
         await Wanted(0);
-        two.Reply(HostReportParts.Split(Two, Seen(version: 4_999))[0]); // of an earlier moment
+        two.Reply(HostReportParts.Split(Two, Seen(version: 4_999))[0]); // part of an older report
         await Wanted(1);
         two.Reply(parts[1]);
         await Wanted(0);
@@ -33,7 +33,7 @@ public sealed partial class RegistryActorTests
             two.Reply(parts[n]);
             if (n == 1)
             {
-                await Wanted(2); // lost; the next registration asks again
+                await Wanted(2); // dropped; the next registration requests it again
                 Refused("grants nothing", await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 5_000)));
             }
 
@@ -53,9 +53,9 @@ public sealed partial class RegistryActorTests
         async Task Wanted(int part) => Assert.Equal(part, (await two.ExpectMsgAsync<HostReportRequest>(Patience)).Part);
     }
 
-    /// <summary>As after its database was restored: a claim comes before any host has registered again.</summary>
+    /// <summary>After a database restore, a claim can arrive before any host has registered again.</summary>
     [Fact]
-    public async Task A_registry_behind_what_its_own_host_has_seen_grants_nothing_from_the_first_moment()
+    public async Task Registry_older_than_the_local_catalogue_refuses_claims_from_startup()
     {
         await Create(Id('a'), "web");
         await Stop();
@@ -66,7 +66,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task A_registry_waits_for_its_own_host_too_though_its_journal_does_not_know_it()
+    public async Task Recovering_registry_waits_for_its_own_host_even_if_it_is_unregistered()
     {
         await Ask(new ForgetHostRequest(At(Two), One));
         await Stop();

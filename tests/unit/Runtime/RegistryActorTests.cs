@@ -14,7 +14,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>The registry and its networks; the hosts are the test itself.</summary>
+/// <summary>Tests the registry and its network actors with simulated hosts.</summary>
 public sealed partial class RegistryActorTests : TestKit
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
@@ -91,7 +91,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_name_whose_network_never_came_to_be_is_free_again()
+    public async Task Name_is_freed_after_an_interrupted_network_creation()
     {
         _crashAt = "network-create.reserved";
         Watch(_registry);
@@ -104,7 +104,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_create_repeated_is_granted_again_and_another_of_that_name_refused()
+    public async Task Create_is_idempotent_and_a_duplicate_name_is_refused()
     {
         var first = await Create(Id('a'), "web");
         Assert.Equal(first, await Create(Id('a'), "web"));
@@ -116,7 +116,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task No_two_hosts_own_one_block_and_a_lost_answer_is_given_again()
+    public async Task Hosts_get_distinct_blocks_and_a_lost_grant_is_repeated()
     {
         await Create(Id('a'), "web");
         var granted = new List<BlockGranted>();
@@ -132,7 +132,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_network_goes_when_every_owner_has_given_its_blocks_up()
+    public async Task Network_is_removed_once_every_owner_has_surrendered_its_blocks()
     {
         await Create(Id('a'), "web");
         var (one, two) = (CreateTestProbe(), CreateTestProbe());
@@ -165,7 +165,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task An_owner_out_of_reach_keeps_the_network()
+    public async Task Unreachable_block_owner_prevents_network_removal()
     {
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
@@ -176,7 +176,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_start_on_record_is_told_to_another_life_of_the_host_until_it_counts_beyond_it()
+    public async Task Recorded_incarnation_is_reported_to_a_new_host_process_until_it_is_exceeded()
     {
         var (life, other) = (Guid.NewGuid(), Guid.NewGuid());
         Assert.Equal(0, await Later(5, life));
@@ -187,7 +187,7 @@ public sealed partial class RegistryActorTests : TestKit
         Assert.Equal(new KnownHost("h2", 6), (await Catalogue()).Hosts[Two]);
         await Stop();
         Start();
-        Assert.Equal(6, await Later(6, other)); // it may have been either; the host itself knows
+        Assert.Equal(6, await Later(6, other)); // the restarted registry cannot tell the processes apart
         Assert.Equal(0, await Later(7, other));
 
         async Task<long> Later(long incarnation, Guid by)
@@ -217,7 +217,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_registry_behind_its_hosts_grants_nothing_until_it_has_taken_over_what_all_of_them_know()
+    public async Task Outdated_registry_grants_nothing_until_all_host_reports_are_merged()
     {
         var (one, two) = (CreateTestProbe(), CreateTestProbe());
         (_hosts.Known[One], _hosts.Known[Two]) = (one, two);
@@ -287,7 +287,7 @@ public sealed partial class RegistryActorTests : TestKit
         Assert.Contains(words, Assert.IsType<RegistryRefused>(answer).Reason.Text, StringComparison.Ordinal);
 
     [Fact]
-    public async Task The_catalogue_s_version_never_goes_back()
+    public async Task Catalogue_version_never_decreases()
     {
         var last = (await Catalogue()).Version;
         foreach (var (name, digit) in new[] { ("one", 'a'), ("two", 'b'), ("three", 'c') })
@@ -352,7 +352,7 @@ public sealed partial class RegistryActorTests : TestKit
         if (point != _crashAt)
             return;
         if (_crash is not ActorKilledException)
-            _crashAt = ""; // a mistake is made once
+            _crashAt = ""; // inject the exception only once
         throw _crash;
     }
 
@@ -363,15 +363,15 @@ public sealed partial class RegistryActorTests : TestKit
         public ICanTell? Find(HostId host) => Known.GetValueOrDefault(host);
 
         /// <summary>
-        /// Where somebody else says that it is the host; with whether that counts only against one that must be
-        /// confirmed.
+        /// The address of another member that claims each host ID, and whether the conflict applies only to hosts that
+        /// need confirmation.
         /// </summary>
         public Dictionary<HostId, (Address At, bool OnlyUnconfirmed)> Others { get; } = [];
 
         public Address? OtherOf(HostId host, Address asker, bool mustConfirm) =>
             Others.TryGetValue(host, out var other) && (mustConfirm || !other.OnlyUnconfirmed) ? other.At : null;
 
-        /// <summary>Of whom members were said to be lost for good, and where they were left alone.</summary>
+        /// <summary>The hosts whose members were downed, each with the address that was exempt.</summary>
         public List<(HostId Host, Address? But)> Downed { get; } = [];
 
         public bool DownLost(HostId host, Address? but = null)
@@ -381,7 +381,7 @@ public sealed partial class RegistryActorTests : TestKit
         }
     }
 
-    /// <summary>A host that gives up whatever it is asked for.</summary>
+    /// <summary>A fake host that accepts every surrender request and reports an empty catalogue.</summary>
     private sealed class Willing(HostId self) : UntypedActor
     {
         protected override void OnReceive(object message)

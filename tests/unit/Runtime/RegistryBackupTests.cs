@@ -6,9 +6,9 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 
 public sealed class RegistryBackupTests
 {
-    /// <summary>The registry must wait for a host that it hears of only now, because that one has seen more.</summary>
+    /// <summary>The registry must wait for a previously unknown host if that host has seen a newer catalogue.</summary>
     [Fact]
-    public async Task A_registry_restored_from_before_a_host_joined_learns_from_it_what_is_lost()
+    public async Task Restored_registry_recovers_state_from_a_host_that_joined_after_the_backup()
     {
         var ports = FreePort.Take(2);
         await using var one = new ClusterHost("h1", "10.0.0.1", ports[0], ports);

@@ -75,11 +75,11 @@ public sealed class RouteTableTests : TestKit
         Look();
         _table = Sys.ActorOf(Props.Create<RouteTableActor>(_node, _reconciler.Ref, _mesh.Ref));
         _table.Tell(new Identify(null), TestActor);
-        ExpectMsg<ActorIdentity>(Patience); // it reads the models when it starts, so none may change before
+        ExpectMsg<ActorIdentity>(Patience); // the read models must not change until the actor has started
     }
 
     [Fact]
-    public async Task The_own_set_is_told_when_it_has_changed_and_only_then()
+    public async Task Local_routes_are_advertised_only_when_they_change()
     {
         _table.Tell(OwnRoutesChanged.Instance);
         Assert.Equal((1, 0), await Told() is var first ? (first.Version, first.All.Count) : default);
@@ -93,7 +93,7 @@ public sealed class RouteTableTests : TestKit
             (told.Incarnation, told.Version, Assert.Single(told.Told), Assert.Single(told.All))
         );
 
-        _table.Tell(OwnRoutesChanged.Instance); // nothing has: what comes next has the next version
+        _table.Tell(OwnRoutesChanged.Instance); // no change, so the version must not advance
         Happened(new AddressReleased(At, Ip.Parse("10.1.0.2"), Web));
         _table.Tell(OwnRoutesChanged.Instance);
         told = await Told();
@@ -102,7 +102,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task A_journal_that_must_be_confirmed_says_nothing_and_then_speaks_with_a_later_incarnation()
+    public async Task Unconfirmed_host_advertises_only_after_confirmation_with_the_new_incarnation()
     {
         _table.Tell(OwnRoutesChanged.Instance);
         await Told();
@@ -117,7 +117,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task A_parent_that_goes_down_takes_the_own_routes_back()
+    public async Task Local_routes_are_withdrawn_when_the_parent_goes_down()
     {
         Happened(new AddressAllocated(At, Ip.Parse("10.1.0.2"), Web, "web", AddressKind.Dynamic));
         _table.Tell(OwnRoutesChanged.Instance);
@@ -129,7 +129,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task A_route_is_taken_when_the_registry_says_so_and_not_before()
+    public async Task Route_is_accepted_only_after_the_catalogue_lists_its_block()
     {
         Hear(Hop("10.0.0.2"));
         await Processed();
@@ -144,7 +144,7 @@ public sealed class RouteTableTests : TestKit
     [Theory]
     [InlineData("10.7.0.2", "not on-link")]
     [InlineData("10.0.0.1", "own address")]
-    public async Task A_hop_that_cannot_be_is_rejected_and_the_reason_shown(string hop, string why)
+    public async Task Invalid_next_hop_is_rejected_with_a_reason(string hop, string why)
     {
         Catalogue(Theirs);
         Assert.Empty(await Wanted());
@@ -159,7 +159,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task Only_what_has_changed_is_told_to_the_reconciler()
+    public async Task Only_changed_routes_are_sent_to_the_reconciler()
     {
         var next = Prefix.Parse("10.1.0.128/26");
         Catalogue(Theirs);
@@ -172,10 +172,10 @@ public sealed class RouteTableTests : TestKit
         Catalogue(next);
         changed = await Changed();
         Assert.Equal((false, Theirs), (changed.IsWhole, Assert.Single(changed.Removes).Destination));
-        _table.Tell(AllPeerRoutes.Instance, _reconciler.Ref); // it was started again
+        _table.Tell(AllPeerRoutes.Instance, _reconciler.Ref); // simulates a reconciler restart
         changed = await Changed();
         Assert.Equal((true, next), (changed.IsWhole, Assert.Single(changed.Adds).Destination));
-        Sys.EventStream.Publish(_node.ReadModels.Kernel.Current); // nothing of it judges routes
+        Sys.EventStream.Publish(_node.ReadModels.Kernel.Current); // no change that affects routes
         await Processed();
         await _reconciler.ExpectNoMsgAsync(TimeSpan.Zero);
     }
@@ -204,7 +204,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task A_network_that_may_still_be_attached_is_counted_only_if_it_never_is()
+    public async Task Not_attached_rejection_is_counted_only_after_a_grace_period()
     {
         Happened(new NetworkDetached(At));
         Catalogue(Theirs);
@@ -216,7 +216,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task Routes_of_a_peer_that_has_not_spoken_stay_and_those_of_nobody_go()
+    public async Task Routes_to_a_silent_peer_are_kept_and_routes_to_unowned_blocks_are_removed()
     {
         var kept = Route.ToPeer(Theirs, Ip.Parse("10.0.0.2"), LinkName.Parse("eth0"));
         _kernel.AddRoute(kept);
@@ -231,7 +231,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task What_the_kernel_prefers_to_our_routes_is_shown_with_the_way_out()
+    public async Task Shadowed_routes_are_reported_with_the_cause()
     {
         Hear(Hop("10.0.0.2"));
         Catalogue(Theirs);
@@ -283,10 +283,10 @@ public sealed class RouteTableTests : TestKit
             _node.View.Update(v => v.Apply(PersistenceIds.HostNetwork(Self, Network), @event));
     }
 
-    /// <summary>As if a run had read the kernel now.</summary>
+    /// <summary>Updates the kernel read model as a reconciler pass would.</summary>
     private void Look() => _node.ReadModels.Kernel.Current = KernelReport.Empty with { Observed = _kernel.Observe([]) };
 
-    /// <summary>Of which these are the other host's.</summary>
+    /// <summary>Publishes a catalogue in which the other host owns the given blocks.</summary>
     private void Catalogue(params Prefix[] theirs)
     {
         var blocks = theirs.ToPrefixMap(b => b, _ => new BlockOwner(Other, 2)).Add(Own, new(Self, 1));
@@ -299,13 +299,13 @@ public sealed class RouteTableTests : TestKit
 
     private ValueTask<PeerRoutes> Changed() => _reconciler.ExpectMsgAsync<PeerRoutes>(Patience);
 
-    /// <summary>The table has taken in what was sent to it before.</summary>
+    /// <summary>Waits until the route table has processed all earlier messages.</summary>
     private Task Processed() => _table.Ask<ActorIdentity>(new Identify(null), Patience);
 
     private async Task<IEnumerable<Route>> Wanted()
     {
         var routes = (await Changed()).Adds;
-        await Processed(); // the read model is written after it
+        await Processed(); // the read model is updated after the message is sent
         return routes;
     }
 }

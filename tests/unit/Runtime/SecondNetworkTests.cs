@@ -10,7 +10,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>A container in several networks, and what becomes of its endpoints when links go.</summary>
+/// <summary>Tests containers in several networks, and endpoints whose links are deleted.</summary>
 public sealed class SecondNetworkTests : IAsyncLifetime
 {
     private readonly TestHost _host = new();
@@ -26,7 +26,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task The_default_route_leads_by_the_first_of_its_networks_also_after_a_restart()
+    public async Task Default_route_uses_the_first_network_across_restarts()
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         await _node.Join("one", "c1");
@@ -41,7 +41,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_default_route_leads_by_the_next_when_the_first_has_left_and_stays_there()
+    public async Task Default_route_moves_permanently_to_the_next_network_when_the_first_is_left()
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         await _node.Join("one", "c1");
@@ -65,7 +65,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task The_default_route_leads_by_the_network_that_was_told_to_bring_it(bool isLast)
+    public async Task Default_route_uses_the_endpoint_that_requests_it(bool isLast)
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         var wanted = Second("two") with { BringsDefault = true };
@@ -95,7 +95,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_endpoint_that_was_told_not_to_brings_no_default_route_though_there_is_none()
+    public async Task Endpoint_that_opts_out_never_provides_the_default_route()
     {
         await _node.Granted<EndpointReply>(Second("one") with { BringsDefault = false });
         Assert.Empty(Defaults());
@@ -109,7 +109,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_default_route_of_somebody_else_stays_also_where_an_endpoint_was_told_to_bring_it()
+    public async Task Foreign_default_route_is_kept_even_if_an_endpoint_requests_the_default()
     {
         _host.Kernel.AddSandboxLink("/run/netns/c1", "veth0");
         var foreign = Route.Default(IpFamily.V4, Ip.Parse("10.9.0.1"), LinkName.Parse("veth0"));
@@ -120,7 +120,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_pass_sees_to_a_default_route_that_is_missing_since_the_first_has_left_but_not_beside_somebody_else_s()
+    public async Task Pass_restores_a_missing_default_route_unless_a_foreign_one_exists()
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         var first = await _node.Join("one", "c1");
@@ -138,7 +138,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_two_that_join_at_once_one_brings_the_default_route()
+    public async Task Concurrent_joins_install_one_default_route()
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         await Task.WhenAll(_node.Join("one", "c1"), _node.Granted<EndpointReply>(Second("two")));
@@ -147,10 +147,10 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The kernel gives the next namespace the number of one that has gone, before anybody has noticed that.
+    /// The kernel can reuse a namespace's inode number before the daemon notices that it was destroyed.
     /// </summary>
     [Fact]
-    public async Task What_a_dead_container_had_is_not_taken_for_a_living_one_s()
+    public async Task New_container_with_a_reused_inode_gets_its_own_default_route()
     {
         var dead = await _node.Join("one", "c1");
         _host.EndContainer("c1");
@@ -160,7 +160,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_other_family_has_its_default_route_by_the_second()
+    public async Task Second_network_provides_the_default_route_of_a_family_that_the_first_lacks()
     {
         await _node.Granted<NetworkReply>(
             new CreateNetworkCommand(
@@ -180,7 +180,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_default_route_of_somebody_else_is_named_with_the_way_out()
+    public async Task Conflicting_foreign_default_route_is_reported_with_a_fix()
     {
         _host.Kernel.AddSandboxLink("/run/netns/c1", "veth0");
         _host.Kernel.AddSandboxRoute(
@@ -194,7 +194,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_endpoint_whose_link_went_with_its_parent_is_shown_so_and_keeps_its_address()
+    public async Task Endpoint_is_degraded_but_stays_joined_while_its_parent_is_missing()
     {
         await _node.Join("one", "c1");
         Assert.Equal("joined", Showing.Endpoint(Named("c1"), _node.Context.ReadModels).Word);
@@ -215,7 +215,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
         );
     }
 
-    /// <summary>What was found gone, it may have left meanwhile.</summary>
+    /// <summary>The endpoint may have moved to another namespace since the old one was found missing.</summary>
     [Fact]
     public async Task An_endpoint_is_not_released_for_a_namespace_that_it_is_not_in()
     {
@@ -229,7 +229,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
 
     private EndpointState Named(string name) => _node.View.Endpoints.Values.Single(e => e.Name == name);
 
-    /// <summary>Of the container, by whatever link.</summary>
+    /// <summary>Returns the container's default routes on all links.</summary>
     private IEnumerable<string> Defaults() =>
         _host
             .Kernel.ToString()

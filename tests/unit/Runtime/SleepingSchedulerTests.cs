@@ -16,7 +16,7 @@ public class SleepingSchedulerTests()
     private static readonly TimeSpan Later = TimeSpan.FromMilliseconds(200);
 
     [Fact]
-    public void What_is_due_comes_once_in_the_order_of_its_time_and_what_was_cancelled_never()
+    public void Messages_are_delivered_once_in_due_order_unless_cancelled()
     {
         using var cancelled = new Cancelable(Sys.Scheduler);
         Sys.Scheduler.ScheduleTellOnce(Later, TestActor, "later", TestActor);
@@ -30,7 +30,7 @@ public class SleepingSchedulerTests()
     }
 
     [Fact]
-    public void What_is_repeated_comes_until_it_is_cancelled_even_by_itself_and_after_a_failure()
+    public void Repeating_action_survives_exceptions_and_can_cancel_itself()
     {
         using var cancelable = new Cancelable(Sys.Scheduler);
         var times = 0;
@@ -49,7 +49,7 @@ public class SleepingSchedulerTests()
     }
 
     [Fact]
-    public async Task Nothing_comes_when_the_system_has_ended()
+    public async Task Nothing_runs_after_the_actor_system_terminates()
     {
         var came = 0;
         var scheduler = Sys.Scheduler;

@@ -6,12 +6,12 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 
 internal sealed record Take(int Count);
 
-/// <summary>Each is decided after the one before, and all are one write.</summary>
+/// <summary>Commands that are decided in order and persisted in a single write.</summary>
 internal sealed record TakeTogether(params int[] Counts);
 
 internal sealed record Taken(int Count);
 
-/// <summary>What is there is ten, and nobody gets more.</summary>
+/// <summary>A counter that refuses to exceed ten.</summary>
 internal sealed class TallyDecider : IDecider<Take, Taken, int>
 {
     public const int Limit = 10;
@@ -30,7 +30,7 @@ internal sealed class TallyDecider : IDecider<Take, Taken, int>
 }
 
 /// <summary>
-/// Answered to each <see cref="Take"/>; the number that is on disk then, and the number that had "happened".
+/// The reply to <see cref="Take"/>, with the persisted total and the total seen by the event callback.
 /// </summary>
 internal sealed record TallyAnswer(Refusal? Refusal, int Stored, int Happened) : INoSerializationVerificationNeeded;
 

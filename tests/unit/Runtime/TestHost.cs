@@ -5,7 +5,7 @@ using IpvlanActors.Tests.Unit.Support;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// What outlives a node: the kernel, the containers and the journal of one host with the link eth0, 10.0.0.1/24.
+/// The host state that survives node restarts: kernel, containers and journal. The host has 10.0.0.1/24 on eth0.
 /// </summary>
 internal sealed class TestHost : IAsyncDisposable
 {
@@ -17,24 +17,24 @@ internal sealed class TestHost : IAsyncDisposable
 
     public FakeKernel Kernel { get; } = new();
 
-    /// <summary>What a node is told of where its journal lies.</summary>
+    /// <summary>The journal file identity passed to the node.</summary>
     public string Identity { get; set; } = "the file on the machine";
 
-    /// <summary>Of the kernel that the next node finds.</summary>
+    /// <summary>The boot ID for the next node start.</summary>
     public string BootId { get; set; } = FakeKernel.BootId;
 
-    /// <summary>Of the next node; none: there is no default route.</summary>
+    /// <summary>The default route's link for the next node start, or null if there is no default route.</summary>
     public string? DefaultLink { get; set; }
 
-    /// <summary>No registry answers the next node.</summary>
+    /// <summary>Whether the registry is unreachable after the next node start.</summary>
     public bool IsAlone { get; set; }
 
     public string Journal => Path.Combine(_folder, "journal.db");
 
     public IReadOnlyList<Sandbox> Sandboxes => _sandboxes;
 
-    /// <returns>What to join: the name that <c>ip netns</c> would have.</returns>
-    /// <param name="inode">Of its namespace, which may have been another's before.</param>
+    /// <param name="inode">The namespace's inode number, to simulate reuse.</param>
+    /// <returns>The <c>ip netns</c> name to use in a join.</returns>
     public string Container(string name, ulong? inode = null)
     {
         _sandboxes.Add(Kernel.AddSandbox("/run/netns/" + name, inode));
@@ -49,9 +49,7 @@ internal sealed class TestHost : IAsyncDisposable
         return _node = await TestNode.Start(this);
     }
 
-    /// <summary>
-    /// As after kill -9: whatever the node has not journaled is forgotten, the kernel holds what it held.
-    /// </summary>
+    /// <summary>Simulates kill -9. Unjournaled state is lost and the kernel is unchanged.</summary>
     public async Task Stop()
     {
         if (_node is null)
@@ -61,7 +59,7 @@ internal sealed class TestHost : IAsyncDisposable
         await SqliteDatabase.WhenClosed(Journal).WaitAsync(TimeSpan.FromSeconds(20));
     }
 
-    /// <summary>The data directory is lost while no node runs.</summary>
+    /// <summary>Stops the node and deletes its journal.</summary>
     public async Task LoseJournal()
     {
         await Stop();
@@ -69,7 +67,7 @@ internal sealed class TestHost : IAsyncDisposable
             File.Delete(file);
     }
 
-    /// <summary>A copy of the journal as it is now.</summary>
+    /// <summary>Backs up the journal and returns the path of the copy.</summary>
     public string Backup()
     {
         var file = Path.Combine(_folder, $"backup-{Guid.NewGuid():N}.db");
@@ -77,7 +75,7 @@ internal sealed class TestHost : IAsyncDisposable
         return file;
     }
 
-    /// <summary>As the manual says: the copy takes the place of the stopped node's journal.</summary>
+    /// <summary>Stops the node and replaces its journal with the backup, as the manual describes.</summary>
     public async Task Restore(string backup)
     {
         await LoseJournal();

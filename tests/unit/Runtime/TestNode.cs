@@ -25,8 +25,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// A node as NodeActor puts it together, with a registry of its own in the place of the mesh. It can be told to crash
-/// at a named point: from there on it changes neither kernel nor journal, and a new one may be started on what it left.
+/// A node wired as NodeActor does it, but with a local registry instead of a cluster. It can crash at a named point,
+/// after which it changes neither kernel nor journal and a new node can start from that state.
 /// </summary>
 internal sealed class TestNode
 {
@@ -81,7 +81,7 @@ internal sealed class TestNode
 
     public HostView View => Context.View.Current;
 
-    /// <summary>Done once the point that <see cref="CrashAt"/> named was reached.</summary>
+    /// <summary>Completes when the point passed to <see cref="CrashAt"/> is reached.</summary>
     public Task HasCrashed() => _crashed.Task.WaitAsync(Patience);
 
     public IActorRef Cluster { get; private set; } = ActorRefs.Nobody;
@@ -94,7 +94,7 @@ internal sealed class TestNode
 
     public ActorSystem System => _system;
 
-    /// <summary>What the APIs ask.</summary>
+    /// <summary>The node object that the APIs call.</summary>
     public IpvlanActors.Daemon.Node Behind => new(_system, Context, Commands, View.Host.Incarnation);
 
     public static async Task<TestNode> Start(TestHost host)
@@ -106,10 +106,10 @@ internal sealed class TestNode
 
     public void CrashAt(string point) => _crashAt = point;
 
-    /// <summary>Whoever passes that point for the given time throws there, once, and the node goes on.</summary>
+    /// <summary>Throws once, the nth time the point is reached. The node keeps running.</summary>
     public void FailAt(string point, int time = 1) => (_passes, _failAt) = (time, point);
 
-    /// <summary>The point that <see cref="FailAt"/> named was reached.</summary>
+    /// <summary>Whether the point passed to <see cref="FailAt"/> was reached.</summary>
     public bool HasFailed => Volatile.Read(ref _passes) <= 0;
 
     public async Task Stop()
@@ -158,7 +158,9 @@ internal sealed class TestNode
             var other => throw new InvalidOperationException($"{command} was answered by {other}"),
         };
 
-    /// <summary>Asks, expects a refusal of one reason, and that neither journal nor kernel has changed.</summary>
+    /// <summary>
+    /// Asserts that the command is refused for exactly one reason and changes neither journal nor kernel.
+    /// </summary>
     public async Task<Refusal> IsRefusedWithoutATrace(INodeCommand command)
     {
         var (kernel, events) = (_host.Kernel.ToString(), View.Events);
@@ -171,13 +173,13 @@ internal sealed class TestNode
     public async Task<Refusal> IsRefused(INodeCommand command) =>
         Assert.Single(Assert.IsType<Refused>(await Ask(command)).Reasons);
 
-    /// <summary>A run that looks into every container; what it found and did.</summary>
+    /// <summary>Runs a reconciler pass that scans every container and returns its report.</summary>
     public Task<KernelReport> Reconcile() => Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: true), Patience);
 
     public async Task<Catalogue> Catalogue() =>
         (await Cluster.Ask<CatalogueUpdate>(new CatalogueRequest(), Patience)).Catalogue;
 
-    /// <summary>Waits until journal, kernel, view and registry say the same.</summary>
+    /// <summary>Waits until the journal, kernel, view and registry are consistent.</summary>
     public async Task Agrees()
     {
         var catalogue = await Catalogue();
@@ -232,8 +234,8 @@ internal sealed class TestNode
         _system.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)KernelGate.Open), name);
 
     /// <summary>
-    /// An actor that is killed is not restarted; and as the gate to the kernel is shut, the others are deaf and dumb
-    /// from now on.
+    /// Injects the configured fault or crash. A killed actor is not restarted, and shutting the gate cuts the other
+    /// actors off from the kernel.
     /// </summary>
     private void Reached(string point)
     {

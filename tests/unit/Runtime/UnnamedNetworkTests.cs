@@ -11,7 +11,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// Journals in which the registry has freed the names of networks that exist, as earlier versions did when it failed.
+/// Tests journals in which the names of existing networks were freed, as earlier versions did after a registry failure.
 /// </summary>
 public sealed class UnnamedNetworkTests : IAsyncLifetime
 {
@@ -23,7 +23,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task They_have_their_names_again_after_a_start()
+    public async Task Wrongly_freed_network_names_are_restored_at_startup()
     {
         var node = await _host.Start();
         var web = await node.Create("web", "10.1.0.0/24", ("parent", "eth0"));
@@ -48,7 +48,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_whose_subnet_has_gone_to_another_is_told_of_and_comes_back_when_that_one_goes()
+    public async Task Network_whose_subnet_was_reused_is_reported_and_restored_when_the_conflict_ends()
     {
         var node = await _host.Start();
         var web = await node.Create("web", "10.1.0.0/24", ("parent", "eth0"));
