@@ -9,7 +9,7 @@ using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
-/// <summary>The API of one host, and whoever asks there.</summary>
+/// <summary>Tests the client API of a single host.</summary>
 public sealed class ClientApiActorTests : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -27,11 +27,8 @@ public sealed class ClientApiActorTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _host.DisposeAsync();
 
-    /// <summary>
-    /// Whatever bytes come in are answered, by a refusal if they make no sense; and who is refused has changed nothing.
-    /// </summary>
     [Fact]
-    public async Task Any_bytes_are_answered_and_what_is_refused_changes_nothing()
+    public async Task Arbitrary_bytes_get_a_reply_and_refused_requests_change_nothing()
     {
         var serializer = new ClientSerializer((ExtendedActorSystem)_node.System);
         var refused = 0;
@@ -55,7 +52,7 @@ public sealed class ClientApiActorTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_in_much_trouble_still_fits_into_an_answer()
+    public async Task Status_with_many_problems_fits_the_message_size_limit()
     {
         var all = new Wire.Reply
         {
@@ -81,7 +78,7 @@ public sealed class ClientApiActorTests : IAsyncLifetime
     [InlineData("auto", false)]
     [InlineData("true", true)]
     [InlineData("false", false)]
-    public void Without_certificates_it_is_shut_unless_somebody_opens_it(string setting, bool open) =>
+    public void Client_API_without_certificates_is_disabled_unless_explicitly_enabled(string setting, bool open) =>
         Assert.Equal(
             open,
             DaemonSettings
@@ -94,7 +91,7 @@ public sealed class ClientApiActorTests : IAsyncLifetime
         );
 
     [Fact]
-    public void No_other_word_is_taken() =>
+    public void Invalid_client_enabled_value_is_rejected() =>
         Assert.Contains(
             "client.enabled = perhaps",
             Assert

@@ -12,11 +12,11 @@ using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
-/// <summary>The client as a service uses it, against hosts of which all is real but the kernel.</summary>
+/// <summary>Tests the client library against real hosts with fake kernels.</summary>
 public sealed class ClientTests : ServedCluster
 {
     [Fact]
-    public async Task A_service_does_everything_on_hosts_that_it_chooses_without_being_a_member()
+    public async Task Non_member_client_manages_networks_and_endpoints_on_chosen_hosts()
     {
         var web = await Web();
         var detail = await Client.On("h3").Network("web");
@@ -65,10 +65,10 @@ public sealed class ClientTests : ServedCluster
     }
 
     /// <summary>
-    /// From the service over the host that it talks to, to the one that carries the command out, down to its kernel.
+    /// The trace runs from the service through the contact host to the executing host and its kernel call.
     /// </summary>
     [Fact]
-    public async Task A_services_trace_goes_on_in_the_node_that_carries_its_command_out()
+    public async Task Trace_context_propagates_to_the_executing_node()
     {
         await Web();
         var ended = new ConcurrentQueue<Activity>();
@@ -100,7 +100,7 @@ public sealed class ClientTests : ServedCluster
     }
 
     [Fact]
-    public async Task What_cannot_be_is_refused_with_codes_and_changes_nothing()
+    public async Task Invalid_requests_are_refused_with_error_codes_and_change_nothing()
     {
         await Web();
         await Eventually.True(() => Hosts.All(h => h.View.Networks.Count == 1), "every host has the network");
@@ -149,9 +149,9 @@ public sealed class ClientTests : ServedCluster
             + string.Join(' ', host.View.Endpoints.Keys);
     }
 
-    /// <summary>Lists come in pages that fit, whatever their length.</summary>
+    /// <summary>Long lists are split into pages that fit the message size limit.</summary>
     [Fact]
-    public async Task A_long_list_is_whole()
+    public async Task Long_list_is_returned_completely()
     {
         await Web();
         foreach (var n in Enumerable.Range(0, 400))
@@ -173,7 +173,7 @@ public sealed class ClientTests : ServedCluster
     }
 
     [Fact]
-    public async Task Who_follows_misses_nothing_when_the_host_that_it_talks_to_goes_and_when_the_one_that_it_follows_starts_again()
+    public async Task Follower_misses_nothing_when_its_contact_stops_or_the_followed_host_restarts()
     {
         var contact = (await Client.Cluster()).Self.Name;
         var followed = Hosts.Select(h => $"h{Hosts.IndexOf(h) + 1}").First(n => n != contact && n != "h1");
@@ -199,7 +199,7 @@ public sealed class ClientTests : ServedCluster
 
         await HostNamed(followed).Stop();
         await HostNamed(followed).Start();
-        // a removal is said once, so not before the others have met the host's new instance
+        // Removals are not retried, so wait until the restarted host has rejoined.
         await Eventually.True(
             async () => (await Client.Cluster()).Hosts.Count(h => h is { Status: "Up", Reachable: true }) == 2,
             "both are members"
@@ -220,9 +220,9 @@ public sealed class ClientTests : ServedCluster
         Assert.Equal(Enumerable.Range(1, cursors.Count).Select(n => (long)n), cursors);
     }
 
-    /// <summary>What one service has not taken in yet, its successor gets by the same marks.</summary>
+    /// <summary>A new service instance uses the saved cursors to receive the changes that it missed.</summary>
     [Fact]
-    public async Task A_service_goes_on_where_its_last_life_ended()
+    public async Task Follower_resumes_from_saved_cursors()
     {
         await Web();
         FollowFrom next;
@@ -242,7 +242,7 @@ public sealed class ClientTests : ServedCluster
     }
 
     [Fact]
-    public async Task A_service_that_is_a_member_goes_straight_to_a_host_and_troubles_none()
+    public async Task Member_client_reaches_hosts_directly_and_does_not_prevent_them_from_rejoining()
     {
         await Web();
         var config = ConfigurationFactory
@@ -269,7 +269,7 @@ public sealed class ClientTests : ServedCluster
         Hosts[2].Kernel.AddSandbox("/run/netns/c3");
         Assert.Equal("joined", (await member.On("h3").JoinEndpoint(new("web", "c3"))).State);
         await Hosts[1].Stop();
-        await Hosts[1].Start(); // younger than the service, which is no misfit
+        await Hosts[1].Start(); // the older service member must not prevent the host from rejoining
         await Eventually.True(
             () => Hosts[1].ReadModels.Cluster.Current is { Trouble: null, Members.Length: >= 4 },
             "a host that is younger than the service is a member again",
@@ -280,7 +280,7 @@ public sealed class ClientTests : ServedCluster
     }
 
     [Fact]
-    public async Task Who_is_newer_than_a_host_is_refused_and_not_misunderstood()
+    public async Task Unsupported_request_from_a_newer_client_is_refused()
     {
         using var system = ActorSystem.Create(
             "service",

@@ -16,17 +16,17 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
-/// <summary>Whoever shows a certificate of the cluster's CA is served, and nobody else.</summary>
+/// <summary>Verifies that only clients with a certificate from the cluster's CA are served.</summary>
 public sealed class ClientTlsTests
 {
     private static readonly TestAuthority Ours = new("our CA");
     private static readonly TestAuthority Theirs = new("their CA");
 
-    /// <summary>Seconds after which nobody will answer.</summary>
+    /// <summary>The number of seconds to wait before concluding that no reply will arrive.</summary>
     private const int Silence = 4;
 
     [Fact]
-    public async Task A_service_with_a_certificate_is_served_and_one_without_gets_nothing_and_breaks_nothing()
+    public async Task Only_clients_with_a_trusted_certificate_are_served()
     {
         var port = FreePort.Next();
         await using var host = new ClusterHost("h1", "10.0.0.1", port, port)
@@ -46,7 +46,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task A_client_may_use_the_API_a_reader_look_and_the_journal_keeps_who_asked()
+    public async Task Certificate_roles_are_enforced_and_the_caller_is_journaled()
     {
         var port = FreePort.Next();
         await using var host = new ClusterHost("h1", "10.0.0.1", port, port)
@@ -69,7 +69,7 @@ public sealed class ClientTlsTests
         Assert.Equal("lab-1", (await limited.CreateNetwork(new("lab-1") { Subnets = ["10.2.0.0/24"] })).Name);
     }
 
-    /// <summary>What somebody could write who knows Akka, and has a client's certificate.</summary>
+    /// <summary>Uses raw Akka remoting with a client certificate instead of the client library.</summary>
     [Fact]
     public async Task A_client_reaches_no_actor_but_the_API_whatever_it_sends()
     {
@@ -95,7 +95,7 @@ public sealed class ClientTlsTests
         Assert.True(await Answers(client, port, "/system/receptionist", new Identify("it is still there")));
     }
 
-    /// <param name="wait">An answer that is to come may take long on a busy machine.</param>
+    /// <param name="wait">The timeout in seconds. The default allows for a busy machine.</param>
     private static async Task<bool> Answers(
         HostCredentials credentials,
         int port,
@@ -121,7 +121,7 @@ public sealed class ClientTlsTests
                 Stopwatch.StartNew(),
                 system.ActorSelection($"akka.ssl.tcp://ipvland@127.0.0.1:{port}{path}")
             );
-            // what cannot be sent is answered here, in the name of nobody
+            // An undeliverable Identify gets a local reply with a null subject, so retry.
             while (await there.Ask<object>(message, Left()) is ActorIdentity { Subject: null })
                 await Task.Delay(100);
             return true;
@@ -142,7 +142,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public async Task Who_is_revoked_on_one_host_is_cut_off_on_all_at_once()
+    public async Task Revocation_on_one_host_takes_effect_on_all_hosts_immediately()
     {
         var (one, two) = (FreePort.Next(), FreePort.Next());
         await using var first = new ClusterHost("h1", "10.0.0.1", one, one)
@@ -168,9 +168,9 @@ public sealed class ClientTlsTests
         Assert.NotEmpty((await again.Cluster()).Self.Name);
     }
 
-    /// <summary>One that looked at its own certificate would not have come so far.</summary>
+    /// <summary>A host that validated its own certificate would fail before reaching the registry.</summary>
     [Fact]
-    public async Task A_host_that_shows_the_certificate_of_another_name_gets_no_addresses()
+    public async Task Host_with_a_certificate_for_another_name_is_fenced()
     {
         var (one, two) = (FreePort.Next(), FreePort.Next());
         await using var host = new ClusterHost("h1", "10.0.0.1", one, one)
@@ -203,7 +203,7 @@ public sealed class ClientTlsTests
     }
 
     [Fact]
-    public void Plain_text_beyond_this_machine_must_be_wanted()
+    public void Plaintext_to_a_remote_host_requires_InsecureRemoting()
     {
         var e = Assert.Throws<ArgumentException>(() =>
             IpvlanClient.Connect(new() { Contacts = ["10.0.0.1:4053"], Bind = System.Net.IPAddress.Parse("10.0.0.9") })

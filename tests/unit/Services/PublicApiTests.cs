@@ -6,20 +6,20 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>
-/// What others have built on. Lines may be added; one that goes or changes breaks somebody, and wants a new major
+/// Guards the client's public API. Additions are allowed. Removals and changes are breaking and require a new major
 /// version.
 /// </summary>
 public sealed class PublicApiTests
 {
     [Fact]
-    public void The_public_face_of_the_package_is_the_one_that_is_written_down()
+    public void Public_API_matches_the_approved_baseline()
     {
         var today = typeof(IpvlanClient).Assembly.GeneratePublicApi(new() { IncludeAssemblyAttributes = false });
         Repository.MustHave("actors/client/PublicApi.txt", today.ReplaceLineEndings("\n").TrimEnd() + "\n");
     }
 
     [Fact]
-    public void Nobody_sees_the_house_through_it()
+    public void Client_references_only_System_Akka_and_Protobuf_assemblies()
     {
         var names = typeof(IpvlanClient).Assembly.GetReferencedAssemblies().Select(a => a.Name!);
         Assert.All(names, n =>

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
-/// <summary>A cluster of three with a client that is no member; the registry is on the first.</summary>
+/// <summary>A three-host cluster with the registry on the first host, and a non-member client.</summary>
 public abstract class ServedCluster : IAsyncLifetime
 {
     private protected List<ClusterHost> Hosts { get; } = [];
@@ -72,7 +72,7 @@ public abstract class ServedCluster : IAsyncLifetime
         await Assert.ThrowsAsync<IpvlanRefusedException>(what);
 }
 
-/// <summary>Takes in all news, as a service does.</summary>
+/// <summary>Collects all updates, as a service would.</summary>
 internal sealed class Follower : IAsyncDisposable
 {
     private readonly CancellationTokenSource _end = new();
@@ -86,7 +86,7 @@ internal sealed class Follower : IAsyncDisposable
 
     public IEnumerable<string> Names => Events.Select(e => e.Name);
 
-    /// <summary>What there is, by what was told.</summary>
+    /// <summary>The current state, rebuilt from the received updates.</summary>
     public IReadOnlyDictionary<(ItemKind, string), ItemInfo> State
     {
         get

@@ -4,7 +4,7 @@ using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
-/// <summary>Every question and answer, with every field.</summary>
+/// <summary>Samples of every request and reply, covering every field.</summary>
 internal static class WireSamples
 {
     private static readonly Wire.Pair Pair = new() { Key = "k", Value = "v" };

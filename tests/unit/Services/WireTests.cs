@@ -13,7 +13,7 @@ using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
-/// <summary>Services and nodes of different versions understand each other, for years.</summary>
+/// <summary>Tests wire compatibility between clients and nodes of different versions.</summary>
 public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config))
 {
     private static readonly string[] Manifests = ["Q1", "A1", "Q2", ""];
@@ -22,10 +22,10 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
 
     public static TheoryData<int> Lines => [.. Enumerable.Range(0, WireSamples.All.Length)];
 
-    /// <summary>Bytes of an earlier version. Lines are added, never changed.</summary>
+    /// <summary>The golden bytes come from earlier versions. Add new lines, but never change existing ones.</summary>
     [Theory]
     [MemberData(nameof(Lines))]
-    public void What_an_earlier_version_said_is_still_understood_and_still_said(int sample)
+    public void Wire_format_matches_earlier_versions(int sample)
     {
         var message = WireSamples.All[sample];
         var serializer = Serializer();
@@ -37,7 +37,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     }
 
     [Fact]
-    public void Every_question_and_every_answer_has_a_sample()
+    public void Every_request_and_reply_has_a_sample()
     {
         Assert.Equal(
             Enum.GetValues<Wire.Request.AskOneofCase>().Where(c => c != 0),
@@ -60,7 +60,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     }
 
     [Fact]
-    public void They_go_by_this_serializer_and_no_other()
+    public void Client_messages_use_the_client_serializer()
     {
         Assert.All(WireSamples.All, m =>
             Assert.Equal(ClientSerializer.Id, Sys.Serialization.FindSerializerFor(m).Identifier)
@@ -77,10 +77,10 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     }
 
     /// <summary>
-    /// Of a version to come: fields 90 to 92 in every message, a question, an answer and a kind that nobody knows yet.
+    /// Simulates a future version with fields 90 to 92 in every message and an unknown request, reply and item kind.
     /// </summary>
     [Fact]
-    public void What_a_newer_version_adds_is_left_out_by_an_older_one()
+    public void Unknown_fields_from_a_newer_version_are_ignored()
     {
         foreach (var message in WireSamples.All)
         {
@@ -109,7 +109,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     }
 
     [Fact]
-    public void What_an_older_version_does_not_say_is_as_if_it_was_not_there()
+    public void Fields_omitted_by_an_older_version_get_defaults()
     {
         var news = FromWire.News(new(), new() { Events = "7", State = "m" });
         Assert.Equal(("7", "m", "", false), (news.Next.Events, news.Next.State, news.Host, news.More));
@@ -134,7 +134,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     }
 
     [Fact]
-    public void Other_bytes_are_said_to_be_unreadable()
+    public void Invalid_payloads_are_reported_as_unreadable()
     {
         Assert.Contains("cannot be read", Unreadable("Q1", 0xFF), StringComparison.Ordinal);
         Assert.Contains("'Q2' is not known here", Unreadable("Q2"), StringComparison.Ordinal);
@@ -142,10 +142,10 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     }
 
     /// <summary>
-    /// Whatever comes, the reader comes to an end, and what it read can be translated in both directions.
+    /// Deserialization must always terminate, and every resulting request or reply must be convertible.
     /// </summary>
     [Fact]
-    public void Cut_altered_and_random_bytes_are_a_message_or_unreadable()
+    public void Truncated_corrupted_and_random_bytes_yield_a_message_or_Unreadable()
     {
         foreach (var message in WireSamples.All)
         {
@@ -187,7 +187,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
         }
     }
 
-    // 91 is a varint
+    // Field 91 is a varint.
     private static byte[] Future => [.. Field(90, "new"u8.ToArray()), 0xD8, 0x05, 0x96, 0x01, .. Field(92, [1, 2, 3])];
 
     private static byte[] Field(int number, byte[] bytes)
