@@ -7,9 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Support;
 
-/// <summary>
-/// Small words for tests of the domain: values by a letter or a number, and what properties are tried with.
-/// </summary>
+/// <summary>Shorthand factories, assertions and property-test generators for domain tests.</summary>
 internal static class Domains
 {
     public static readonly DateTimeOffset Noon = new(2026, 11, 23, 12, 0, 0, TimeSpan.Zero);
@@ -17,11 +15,11 @@ internal static class Domains
     public static readonly HostId HostA = Host('a');
     public static readonly HostId HostB = Host('b');
 
-    /// <summary>Edges of both families as well as any address.</summary>
+    /// <summary>Generates random addresses and boundary values of both families.</summary>
     public static readonly Gen<Ip> AnyIp = Gen.OneOf(
         Gen.UInt.Select(bits => Ip.FromBits(0, bits, IpFamily.V4)),
         Gen.Select(Gen.ULong, Gen.ULong, (high, low) => Ip.FromBits(high, low, IpFamily.V6))
-            // mapped addresses are none of ours
+            // IPv4-mapped addresses are not supported.
             .Where(ip => (ip.High, ip.Low >> 32) != (0, 0xFFFF)),
         OneOf(
                 "0.0.0.0",
@@ -53,7 +51,7 @@ internal static class Domains
     public static VlanId Vlan(int number) =>
         VlanId.TryCreate(number, out var id) ? id : throw new ArgumentOutOfRangeException(nameof(number));
 
-    /// <summary>Noon and so many seconds, by a host.</summary>
+    /// <summary>Creates a stamp for a host at the given number of seconds after noon.</summary>
     public static Stamp At(double seconds = 0, HostId? host = null) => new(Noon.AddSeconds(seconds), host ?? HostA);
 
     public static Prefix P(string text) => Prefix.Parse(text);
@@ -63,7 +61,9 @@ internal static class Domains
     public static ImmutableSortedDictionary<string, string> Texts(params (string Key, string Value)[] pairs) =>
         pairs.ToImmutableSortedDictionary(p => p.Key, p => p.Value);
 
-    /// <summary>A network as <c>docker network create</c> would be told of it: options are <c>key=value</c>.</summary>
+    /// <summary>
+    /// Builds a request from <c>docker network create</c> style arguments. Options are <c>key=value</c> pairs.
+    /// </summary>
     public static NetworkRequest Request(
         string subnets = "",
         string options = "",
@@ -93,7 +93,9 @@ internal static class Domains
             ? throw new Xunit.Sdk.XunitException($"refused: {refused.Why}")
             : [.. ((Decision<TEvent>.Accepted)decision).Events];
 
-    /// <summary>The refusal, if its code is this one and its text holds these words.</summary>
+    /// <summary>
+    /// Asserts that the decision is a refusal with the given code and text fragments, and returns it.
+    /// </summary>
     public static Refusal Refused<TEvent>(string code, Decision<TEvent> decision, params string[] words)
     {
         var why = Assert.IsType<Decision<TEvent>.Refused>(decision).Why;

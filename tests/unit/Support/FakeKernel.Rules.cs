@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Tests.Unit.Support;
 
 /// <summary>
-/// What the kernel allows and what follows from it, as measured on 6.1 (tests/lab/Kernel checks the real one).
+/// Validation and side effects of operations, as measured on Linux 6.1. tests/lab/Kernel checks the real kernel.
 /// </summary>
 public sealed partial class FakeKernel
 {
@@ -107,7 +107,7 @@ public sealed partial class FakeKernel
     }
 
     /// <summary>
-    /// Slaves follow both ways (ipvlan_device_event), VLANs only to a smaller one (vlan_device_event).
+    /// Sets the MTU. Slaves follow any change (ipvlan_device_event), VLANs only a decrease (vlan_device_event).
     /// </summary>
     private void SetMtu(FakeLink link, int mtu)
     {
@@ -175,7 +175,7 @@ public sealed partial class FakeKernel
                 : Errno.Fault(Errno.EHOSTUNREACH, words);
         }
 
-        // after the gateway: on a link that is down no IPv4 gateway is on-link any more, and that is found first
+        // The kernel checks the gateway first, so an IPv4 gateway on a down link fails as not on-link.
         if (device is { Up: false })
             return Errno.Fault(Errno.ENETDOWN, words);
         return table.Exists(r => r.Key == route.Key) ? Errno.Fault(Errno.EEXIST, words) : null;
@@ -191,7 +191,7 @@ public sealed partial class FakeKernel
     {
         link.Up = up;
         Change(KernelChanges.Links);
-        // an 802.1q link follows its base both ways (vlan_device_event)
+        // An 802.1Q link goes up and down with its base link (vlan_device_event).
         foreach (var vlan in _links.Where(l => l.Kind == "vlan" && l.ParentIndex == link.Index).ToArray())
             SetUp(vlan, up);
         if (up)
@@ -233,7 +233,7 @@ public sealed partial class FakeKernel
         : _sandboxes.TryGetValue(sandbox.Path, out var found) && Is(found, sandbox) ? found
         : null;
 
-    /// <summary>Also where only another path leads.</summary>
+    /// <summary>Finds the sandbox even if it is reachable only through another path.</summary>
     private FakeSandbox? FindAnywhere(Sandbox sandbox) =>
         Find(sandbox) ?? _sandboxes.Values.FirstOrDefault(s => Is(s, sandbox));
 

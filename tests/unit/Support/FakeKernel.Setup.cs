@@ -3,13 +3,13 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Tests.Unit.Support;
 
-/// <summary>What others do to this host: its links, addresses, routes and containers come and go.</summary>
+/// <summary>Simulates external changes to the host's links, addresses, routes and containers.</summary>
 public sealed partial class FakeKernel
 {
     /// <summary>
-    /// Adds a link of the host's own, up and running (<c>AddLink("eth0", "10.0.0.1/24", "2001:db8::1/64")</c>).
+    /// Adds a host link that is up and running, e.g. <c>AddLink("eth0", "10.0.0.1/24", "2001:db8::1/64")</c>.
     /// </summary>
-    /// <returns>Its index.</returns>
+    /// <returns>The link's index.</returns>
     public int AddLink(string name, params string[] addresses) =>
         Outside(() =>
         {
@@ -20,16 +20,16 @@ public sealed partial class FakeKernel
             return link.Index;
         });
 
-    /// <summary>Removes a link with all that hangs on it: its VLANs, its slaves in every sandbox, its routes.</summary>
+    /// <summary>Removes a link along with its VLANs, its routes and its slaves in every sandbox.</summary>
     public void RemoveLink(string name) => Outside(() => Destroy(Named(name)));
 
     /// <summary>
-    /// Sets a link up or down. Down takes its IPv4 routes without a word, its IPv6 routes and addresses with one, and
-    /// none of them comes back by itself.
+    /// Sets a link up or down. Going down removes IPv4 routes silently, and IPv6 routes and addresses with a
+    /// notification. They are not restored when the link comes up.
     /// </summary>
     public void SetLink(string name, bool up) => Outside(() => SetUp(Named(name), up));
 
-    /// <summary>Plugs or pulls the cable. Routes stay.</summary>
+    /// <summary>Sets the carrier state. Routes are unaffected.</summary>
     public void SetCarrier(string name, bool running) =>
         Outside(() =>
         {
@@ -62,7 +62,7 @@ public sealed partial class FakeKernel
             Change(KernelChanges.Addresses);
         });
 
-    /// <summary>Removes an address, and without a word the routes whose next hop was on-link by it alone.</summary>
+    /// <summary>Removes an address and silently drops the routes whose next hop is no longer on-link.</summary>
     public void RemoveAddress(string link, string address) =>
         Outside(() =>
         {
@@ -72,14 +72,16 @@ public sealed partial class FakeKernel
             Change(KernelChanges.Addresses);
         });
 
-    /// <summary>What <see cref="Neighbours"/> says of a hop; of all others that they answer.</summary>
+    /// <summary>Sets the state that <see cref="Neighbours"/> reports for a hop. The default is reachable.</summary>
     public void SetNeighbour(Hop hop, NeighbourState state)
     {
         lock (_lock)
             _neighbours[hop] = state;
     }
 
-    /// <summary>Somebody else on the segment answers for an address, or does no more.</summary>
+    /// <summary>
+    /// Makes another device on the segment respond to probes for an address, or stop if the MAC is null.
+    /// </summary>
     public void SetAnswer(string address, string? mac)
     {
         lock (_lock)
@@ -91,7 +93,7 @@ public sealed partial class FakeKernel
         }
     }
 
-    /// <summary>A route of anybody's; only one of our protocol is told to watchers.</summary>
+    /// <summary>Adds a route. Watchers are notified only if it has the daemon's protocol number.</summary>
     public void AddRoute(Route route) =>
         Outside(() =>
         {
@@ -106,8 +108,10 @@ public sealed partial class FakeKernel
                 Change(KernelChanges.Routes);
         });
 
-    /// <summary>A container starts. The same path gives another namespace each time.</summary>
-    /// <param name="inode">That of one which has ended: the kernel gives numbers again.</param>
+    /// <summary>
+    /// Simulates a container start. Each call creates a new namespace, even for a previously used path.
+    /// </summary>
+    /// <param name="inode">The inode number of a destroyed namespace, to simulate reuse.</param>
     public Sandbox AddSandbox(string path, ulong? inode = null) =>
         Outside(() =>
         {
@@ -117,13 +121,15 @@ public sealed partial class FakeKernel
             return sandbox.Identity;
         });
 
-    /// <summary>Another path to the same namespace.</summary>
+    /// <summary>Adds another path to the same namespace.</summary>
     public void AddPath(string path, string other) => Outside(() => _sandboxes.Add(other, _sandboxes[path]));
 
-    /// <summary>A container ends; its links end with it, unless another path leads to them.</summary>
+    /// <summary>
+    /// Simulates a container exit. Its links are destroyed unless another path refers to the namespace.
+    /// </summary>
     public void RemoveSandbox(string path) => Outside(() => _sandboxes.Remove(path));
 
-    /// <summary>A slave of an endpoint's in the host's own namespace, as a crash may leave it.</summary>
+    /// <summary>Adds an endpoint's slave to the host namespace, where a crash can leave it.</summary>
     public void AddSlaveLink(string name, string parent, NetworkId network, EndpointId endpoint) =>
         Outside(() =>
         {
@@ -138,7 +144,7 @@ public sealed partial class FakeKernel
             Change(KernelChanges.Links);
         });
 
-    /// <summary>A container runtime takes a link of the host's into a sandbox, names it and sets it up.</summary>
+    /// <summary>Moves a host link into a sandbox, renames it and brings it up, as a container runtime does.</summary>
     public void TakeLink(string name, string path, string newName, params string[] addresses) =>
         Outside(() =>
         {
@@ -150,7 +156,7 @@ public sealed partial class FakeKernel
             Change(KernelChanges.Links);
         });
 
-    /// <summary>It gives the link back: down, and under the name that it had.</summary>
+    /// <summary>Moves a link back to the host, down and with its original name.</summary>
     public void GiveBackLink(string path, string name, string oldName) =>
         Outside(() =>
         {
@@ -162,7 +168,7 @@ public sealed partial class FakeKernel
             Change(KernelChanges.Links);
         });
 
-    /// <summary>A link of somebody else's in a sandbox (the <c>eth0</c> of another driver).</summary>
+    /// <summary>Adds a foreign link to a sandbox, such as another driver's <c>eth0</c>.</summary>
     public void AddSandboxLink(string path, string name) =>
         Outside(() =>
             _sandboxes[path].Links.Add(new(_nextIndex, name) { Up = true, Mac = $"02:00:00:00:01:{_nextIndex++:x2}" })
@@ -171,7 +177,7 @@ public sealed partial class FakeKernel
     public void SetSandboxLink(string path, string name, bool up) =>
         Outside(() => _sandboxes[path].Links.Single(l => l.Name.Value == name).Up = up);
 
-    /// <summary>Somebody in the container deletes a link there, or renames it.</summary>
+    /// <summary>Simulates a process in the container deleting a link.</summary>
     public void RemoveSandboxLink(string path, string name) =>
         Outside(() =>
         {
@@ -179,7 +185,7 @@ public sealed partial class FakeKernel
             Change(KernelChanges.Slaves);
         });
 
-    /// <summary>Somebody in the container gives a link other limits, or none.</summary>
+    /// <summary>Simulates a process in the container changing or removing a link's rate limits.</summary>
     public void SetBandwidth(string path, string name, Bandwidth? limits) =>
         Outside(() => _sandboxes[path].Links.Find(l => l.Name.Value == name)!.Bandwidth = limits);
 
@@ -187,7 +193,7 @@ public sealed partial class FakeKernel
 
     public void RemoveSandboxRoute(string path, Route route) => Outside(() => _sandboxes[path].Routes.Remove(route));
 
-    /// <summary>Tells watchers that messages were lost.</summary>
+    /// <summary>Notifies watchers that messages were lost.</summary>
     public void Overrun() => Outside(() => Change(KernelChanges.All));
 
     private void Outside(Action change) =>

@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Tests.Unit.Support;
 
-/// <summary>ipvlan slaves: born in their sandbox, whole or not at all.</summary>
+/// <summary>Operations on ipvlan slaves, which are created atomically inside their sandbox.</summary>
 public sealed partial class FakeKernel
 {
     private KernelFault? Plug(Slave slave)
@@ -48,7 +48,7 @@ public sealed partial class FakeKernel
             return fault;
         }
 
-        // mode and flag belong to the port: the last writer's hold for all its slaves
+        // Mode and flag belong to the parent's port, so the last values written apply to all its slaves.
         foreach (var sibling in SlavesOf(parent.Index))
             (sibling.Mode, sibling.Flag) = (slave.Mode, slave.Flag);
         Record(lines);

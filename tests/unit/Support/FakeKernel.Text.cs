@@ -4,9 +4,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Tests.Unit.Support;
 
-/// <summary>
-/// What this kernel holds, as the iproute2 commands that would make it: sorted, so that equal kernels read equal.
-/// </summary>
+/// <summary>Renders the state as iproute2 commands, sorted so that equal states produce equal text.</summary>
 public sealed partial class FakeKernel
 {
     public override string ToString()

@@ -6,12 +6,13 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Tests.Unit.Support;
 
 /// <summary>
-/// A small kernel in memory, for tests without root. It refuses what the real one refuses, with the same class, errno
-/// and text; it keeps what the real one keeps and forgets what that forgets (routes when a link goes down, slaves when
-/// their parent goes). <see cref="Log"/> has each change in iproute2's words, <see cref="ToString"/> what there is now.
+/// An in-memory kernel for tests that run without root. It returns the same fault classes, errnos and messages as
+/// Linux, and has the same side effects: routes are dropped when a link goes down, and slaves when their parent is
+/// deleted. <see cref="Log"/> lists each change as an iproute2 command, and <see cref="ToString"/> shows the current
+/// state.
 /// </summary>
 /// <remarks>
-/// Setting up is in FakeKernel.Setup.cs, its rules in FakeKernel.Rules.cs, its text in FakeKernel.Text.cs.
+/// See FakeKernel.Setup.cs for test setup, FakeKernel.Rules.cs for validation and FakeKernel.Text.cs for rendering.
 /// </remarks>
 public sealed partial class FakeKernel : IKernel
 {
@@ -48,9 +49,7 @@ public sealed partial class FakeKernel : IKernel
         _host = new(new(Sandbox.HostPath, 4_026_531_840, BootId), _links, _routes);
     }
 
-    /// <summary>
-    /// Every change that <see cref="IKernel.Apply"/> made, one line per request, in iproute2's words.
-    /// </summary>
+    /// <summary>The changes made by <see cref="IKernel.Apply"/>, as one iproute2 command per request.</summary>
     public IReadOnlyList<string> Log
     {
         get
@@ -60,7 +59,7 @@ public sealed partial class FakeKernel : IKernel
         }
     }
 
-    /// <summary>The text of every fault that was answered, injected ones among them.</summary>
+    /// <summary>The text of every returned fault, including injected ones.</summary>
     public IReadOnlyList<string> Refused
     {
         get
@@ -70,27 +69,27 @@ public sealed partial class FakeKernel : IKernel
         }
     }
 
-    /// <summary>Operations asked for so far; <see cref="FailAt"/> counts them from 0.</summary>
+    /// <summary>The number of operations requested so far. <see cref="FailAt"/> indexes them from 0.</summary>
     public int Attempts { get; private set; }
 
-    /// <summary>Operations that changed something.</summary>
+    /// <summary>The number of successful operations.</summary>
     public int Writes { get; private set; }
 
     public int Observations { get; private set; }
 
     public bool IsDisposed { get; private set; }
 
-    /// <summary>What <see cref="Probe"/> says.</summary>
+    /// <summary>The result of <see cref="Probe"/>.</summary>
     public KernelAbilities Abilities { get; set; } = new(true, true, true, []);
 
-    /// <summary>The next operation that fits is refused with this and changes nothing. Several may wait.</summary>
+    /// <summary>Fails the next matching operation without applying it. Several faults can be queued.</summary>
     public void FailNext(Func<KernelOp, bool> which, KernelFault fault)
     {
         lock (_lock)
             _failNext.Add((which, fault));
     }
 
-    /// <summary>The n-th operation since birth (from 0, see <see cref="Attempts"/>) is refused with this.</summary>
+    /// <summary>Fails the operation with the given zero-based index (see <see cref="Attempts"/>).</summary>
     public void FailAt(int n, KernelFault fault)
     {
         lock (_lock)

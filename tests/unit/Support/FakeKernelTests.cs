@@ -12,7 +12,7 @@ public class FakeKernelTests
     private readonly FakeKernel _kernel = new();
 
     [Fact]
-    public void A_join_reads_as_iproute2()
+    public void Join_is_logged_as_iproute2_commands()
     {
         _kernel.AddLink("eth0", "10.0.0.1/24");
         var web = _kernel.AddSandbox("/run/netns/web");
@@ -32,7 +32,7 @@ public class FakeKernelTests
     }
 
     [Fact]
-    public void An_address_of_a_sibling_is_refused_and_nothing_is_left()
+    public void Duplicate_address_on_a_parent_is_refused_without_side_effects()
     {
         _kernel.AddLink("eth0");
         var (one, two) = (_kernel.AddSandbox("/run/netns/one"), _kernel.AddSandbox("/run/netns/two"));
@@ -47,7 +47,7 @@ public class FakeKernelTests
     }
 
     [Fact]
-    public void A_parent_that_goes_takes_its_vlans_slaves_and_routes_along()
+    public void Removing_a_parent_removes_its_vlans_slaves_and_routes()
     {
         _kernel.AddLink("eth0", "10.0.0.1/24");
         var web = _kernel.AddSandbox("/run/netns/web");
@@ -62,7 +62,7 @@ public class FakeKernelTests
     }
 
     [Fact]
-    public void A_prefix_is_refused_twice_and_deleted_only_by_its_full_name()
+    public void Duplicate_route_is_refused_and_deletion_requires_a_matching_protocol()
     {
         var guard = Route.Unreachable(Prefix.Parse("10.1.0.0/26"), Ownership.BlockUnreachableMetric);
         Assert.Null(Apply(new AddRoute(guard)));
@@ -73,7 +73,7 @@ public class FakeKernelTests
     }
 
     [Fact]
-    public void An_injected_fault_is_answered_once()
+    public void Injected_fault_is_returned_once()
     {
         var busy = Errno.Fault(Errno.ENOBUFS, "injected");
         var dummy = new CreateDummy(Ownership.DummyName(Network), Ownership.DummyAlias(Network));

@@ -4,15 +4,15 @@ using System.Net.Sockets;
 namespace IpvlanActors.Tests.Unit.Support;
 
 /// <summary>
-/// Ports on loopback, for TCP and UDP, each given to one test only. They lie below those that the kernel gives to who
-/// asks for any, so that none is taken between the choice and its use, or while its host starts again.
+/// Allocates each test its own loopback ports for TCP and UDP. They are below the ephemeral range, so the kernel cannot
+/// assign them elsewhere before use or while a host restarts.
 /// </summary>
 internal static class FreePort
 {
     private const int First = 20_000,
         Last = 32_000;
 
-    // two test programs at once should not look at the same ports
+    // Offset by process ID so that concurrent test runs use different ports.
     private static int _last = First + (Environment.ProcessId * 97 % (Last - First - 2_000));
 
     public static int[] Take(int count) => [.. Enumerable.Range(0, count).Select(_ => Next())];

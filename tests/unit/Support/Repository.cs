@@ -14,7 +14,7 @@ internal static class Repository
             .Where(f => !f.Contains("/obj/", StringComparison.Ordinal))
             .Where(f => !f.Contains("/bin/", StringComparison.Ordinal));
 
-    /// <summary>For a file that is made from the code: writes it if IPVLAND_WRITE=1, and compares it.</summary>
+    /// <summary>Asserts that a generated file has the given content. Regenerates it first if IPVLAND_WRITE=1.</summary>
     public static void MustHave(string file, string text)
     {
         var path = Path.Combine(Root, file);
