@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Watching;
 
-/// <summary>Follows a node by its marks, and holds what it has been told.</summary>
+/// <summary>Watches a node using cursors and accumulates the received events and state.</summary>
 internal sealed class Follower(WatchCommand command)
 {
     public WatchCommand Command { get; private set; } = command;
@@ -17,7 +17,7 @@ internal sealed class Follower(WatchCommand command)
 
     public IEnumerable<string> Names => Events.Select(e => e.Name);
 
-    /// <summary>One question and its answer.</summary>
+    /// <summary>Sends one watch request and applies the reply.</summary>
     public async Task<WatchReply> Ask(TestNode node, TimeSpan wait = default)
     {
         var reply = Assert.IsType<WatchReply>(await node.Ask(Command with { Wait = wait }));
@@ -37,7 +37,7 @@ internal sealed class Follower(WatchCommand command)
         return reply;
     }
 
-    /// <summary>Asks until there is no more for now.</summary>
+    /// <summary>Polls until no more changes are pending.</summary>
     public async Task CatchUp(TestNode node)
     {
         while ((await Ask(node)).More) { }

@@ -12,7 +12,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Watching;
 
-/// <summary>Of each host an operator sees what is thought of its routes, and why.</summary>
+/// <summary>Tests the route state and reason shown to operators for each host.</summary>
 public class ShownHostsTests
 {
     private readonly ReadModels _models = new(new HostViewStore(HostView.Empty));
@@ -25,10 +25,10 @@ public class ShownHostsTests
     }
 
     [Fact]
-    public void One_that_is_there_is_live_and_needs_no_reason() => Assert.Equal(("live", ""), Shown("h2"));
+    public void Reachable_host_is_live_with_an_empty_reason() => Assert.Equal(("live", ""), Shown("h2"));
 
     [Fact]
-    public void One_that_cannot_be_reached_is_suspect_and_then_stale_with_the_time_since_when()
+    public void Unreachable_host_is_shown_as_suspect_then_stale_with_a_timestamp()
     {
         Member(reachable: false);
         Thought(PeerState.Suspect);
@@ -44,7 +44,7 @@ public class ShownHostsTests
     }
 
     [Fact]
-    public void One_with_a_dead_hop_is_withdrawn_whatever_the_membership_says()
+    public void Host_with_a_dead_hop_is_withdrawn_regardless_of_membership()
     {
         var route = Route.ToPeer(P("10.9.0.0/26"), I("10.0.0.2"), Link("eth0"));
         var told = new[] { route }.ToHashMap(r => r.Destination, r => new RouteVerdict(Network('9'), r, null));
@@ -60,7 +60,7 @@ public class ShownHostsTests
     }
 
     [Fact]
-    public void One_that_the_registry_knows_and_that_is_no_member_is_listed_as_gone()
+    public void Registered_non_member_is_listed_as_gone()
     {
         var gone = ShownHosts.Of(_models).Single(h => h.Name == "h3");
         Assert.Equal(("gone", "stale", Host('c').ToString()), (gone.Status, gone.State, gone.Key));

@@ -10,18 +10,16 @@ public class StateTableTests
     private static readonly NetworkId Network = NetworkId.From(new Guid(1, 2, 3, new byte[8]));
     private static readonly HostId Host = new(Guid.Empty);
 
-    /// <summary>
-    /// Whatever is put, whoever asks whenever and for however little at a time: in the end all hold what is there.
-    /// </summary>
+    /// <summary>The result must not depend on the updates, the polling schedule or the page size.</summary>
     [Fact]
-    public void Whoever_follows_ends_with_what_there_is() =>
+    public void Follower_converges_to_the_current_state() =>
         Gen.Select(
-                // states: which things, each in one of three shapes
+                // Each state is a set of blocks, each in one of three variants.
                 Gen.Select(Gen.Int[1, 12], Gen.Int[0, 2]).Array[0, 10].Array[1, 12],
-                Gen.Bool.Array[1, 40], // does the follower ask after this step?
-                Gen.Int[1, 4], // how many at a time
+                Gen.Bool.Array[1, 40], // whether the follower polls after each step
+                Gen.Int[1, 4], // page size
                 Gen.Int[0, 3]
-            ) // how many gone are remembered
+            ) // number of tombstones retained
             .Sample(
                 (states, asks, limit, gone) =>
                 {
@@ -56,7 +54,7 @@ public class StateTableTests
             );
 
     [Fact]
-    public void What_did_not_change_is_not_told_again()
+    public void Unchanged_items_are_not_sent_again()
     {
         var table = new StateTable(7);
         table.Put(ShownKind.Block, Of(Block(1, 0), Block(2, 0)));
@@ -69,7 +67,7 @@ public class StateTableTests
     }
 
     [Fact]
-    public void A_mark_of_another_life_is_a_reset()
+    public void Mark_from_another_instance_causes_a_reset()
     {
         var table = new StateTable(7);
         table.Put(ShownKind.Block, Of(Block(1, 0)));
@@ -79,7 +77,7 @@ public class StateTableTests
     }
 
     [Fact]
-    public void Marks_and_cursors_are_read_as_they_are_written()
+    public void Marks_and_cursors_round_trip()
     {
         Assert.True(StateMark.TryParse(new StateMark(0xFEDC, 3, 9).ToString(), out var mark));
         Assert.Equal(new StateMark(0xFEDC, 3, 9), mark);

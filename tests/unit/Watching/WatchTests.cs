@@ -7,7 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Watching;
 
-/// <summary>Who follows a node misses nothing and hears nothing twice.</summary>
+/// <summary>Verifies that a follower receives every change exactly once.</summary>
 public sealed class WatchTests : IAsyncLifetime
 {
     private static readonly (string, string)[] L3 = [("parent", "eth0"), ("ipvlan_mode", "l3")];
@@ -19,7 +19,7 @@ public sealed class WatchTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Every_event_comes_once_and_in_order_over_restarts_of_the_node()
+    public async Task Events_are_delivered_once_and_in_order_across_node_restarts()
     {
         var follower = new Follower(new() { Events = WatchCommand.Beginning, Limit = 3 });
         await _node.Create("web", "10.1.0.0/24", L3);
@@ -34,7 +34,7 @@ public sealed class WatchTests : IAsyncLifetime
             _node = await _host.Start();
         }
 
-        var file = SqliteJournalFile.Read(_host.Journal).ToList(); // a node that has just started writes on
+        var file = SqliteJournalFile.Read(_host.Journal).ToList(); // a newly started node is still appending
         await follower.CatchUp(_node);
 
         Assert.True(file.Count > 50, $"{file.Count} events");
@@ -46,7 +46,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_waits_is_answered_when_something_happens_and_not_before()
+    public async Task Long_poll_returns_only_new_events()
     {
         var follower = new Follower(new() { Events = WatchCommand.Now });
         await follower.Ask(_node);
@@ -59,7 +59,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_waits_in_vain_is_told_so()
+    public async Task Long_poll_returns_an_empty_reply_on_timeout()
     {
         var follower = new Follower(new() { Events = WatchCommand.Now, State = WatchCommand.Now });
         await follower.CatchUp(_node);
@@ -71,7 +71,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_cursor_of_another_journal_is_told_from_one_of_this()
+    public async Task Cursor_from_another_journal_causes_a_reset()
     {
         var other = new TestHost();
         await using (other)
@@ -92,7 +92,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_number_that_the_journal_has_not_come_to_is_a_reset_and_nonsense_a_refusal()
+    public async Task Future_cursor_causes_a_reset_and_a_malformed_cursor_is_refused()
     {
         Assert.True(Assert.IsType<WatchReply>(await _node.Ask(new WatchCommand { Events = "999999" })).EventsReset);
         Assert.Equal(
@@ -110,7 +110,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_followed_can_be_one_network_or_one_endpoint()
+    public async Task Watch_can_be_filtered_by_network_or_endpoint()
     {
         var one = await _node.Create("one", "10.1.0.0/24", L3);
         await _node.Create("two", "10.2.0.0/24", L3);
@@ -163,7 +163,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task State_comes_as_a_whole_and_then_by_its_changes()
+    public async Task State_is_sent_as_a_snapshot_followed_by_changes()
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
@@ -190,7 +190,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_was_restarted_shows_everything_anew()
+    public async Task Restarted_node_sends_a_new_snapshot()
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         var follower = new Follower(new() { State = WatchCommand.Now });
@@ -206,7 +206,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Many_who_wait_are_all_answered_and_nothing_is_kept_of_them()
+    public async Task Concurrent_followers_all_receive_the_same_events()
     {
         var first = new Follower(new() { Events = WatchCommand.Beginning });
         await first.Until(_node, () => first.Names.Contains("HostRegistered"), "the start, which may still be news");
@@ -237,7 +237,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_event_is_told_in_words_and_as_a_whole()
+    public async Task Event_includes_a_text_summary_and_JSON()
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         var endpoint = await _node.Join("web", _host.Container("c1"));
