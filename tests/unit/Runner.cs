@@ -10,11 +10,11 @@ using Xunit.Sdk;
 namespace IpvlanActors.Tests;
 
 /// <summary>
-/// Runs the xunit tests of this very program in one process: <c>dotnet X.dll [part of a test's name]...</c>. The lab
-/// kernel is slow, and the usual test hosts take three times as long to start there. Prints each failure, each skip
-/// with its reason, at the end each failure once more in a line, and last <c>N passed, N failed, N skipped</c>; exit
-/// code 0 only if something passed and nothing failed. With <c>--shared DIR</c> first, several programs (one lab kernel
-/// each) divide the test classes among them: whoever comes first to a class takes it.
+/// Runs this assembly's xunit tests in one process: <c>dotnet X.dll [part of a test name]...</c>. The standard test
+/// hosts take three times as long to start on the slow lab kernel. Prints each failure and skip reason, then a one-line
+/// summary per failure, and finally <c>N passed, N failed, N skipped</c>. Exits with 0 if at least one test passed and
+/// none failed. If the first arguments are <c>--shared DIR</c>, several runners (one per lab kernel) share the work:
+/// each test class runs in the first runner to claim it, and running no tests is not an error.
 /// </summary>
 internal static class Runner
 {
@@ -48,15 +48,18 @@ internal static class Runner
         return results.Failed > 0 || (results.Passed == 0 && shared is null) ? 1 : 0;
     }
 
-    /// <summary>What takes long, <c>[Trait("run", "by name")]</c>, runs only for whoever asks for it.</summary>
+    /// <summary>
+    /// Identifies slow tests, marked <c>[Trait("run", "by name")]</c>, which run only when selected by name.
+    /// </summary>
     private static bool OnlyByName(ITestCase test) => Runs(test, "by name");
 
     private static bool Runs(ITestCase test, string wanted) =>
         test.Traits.TryGetValue("run", out var how) && how.Contains(wanted);
 
     /// <summary>
-    /// Class by class, those that nobody else has taken: the largest first, and before them what is long by itself,
-    /// <c>[Trait("run", "first")]</c>, or one kernel would wait for the other in the end.
+    /// Lazily claims the test classes that no other runner has claimed. Slow classes, marked <c>[Trait("run",
+    /// "first")]</c>, come first and the rest follow by descending size, so that the runners finish at about the same
+    /// time.
     /// </summary>
     private static IEnumerable<IEnumerable<ITestCase>> Share(IEnumerable<ITestCase> cases, string folder) =>
         cases
@@ -66,7 +69,9 @@ internal static class Runner
             .ThenBy(g => g.Key, StringComparer.Ordinal)
             .Where(g => MakeDirectory(Path.Combine(folder, g.Key), 0x1C0) == 0);
 
-    /// <summary>mkdir(2), which succeeds once for whoever asks, from whichever kernel on the same files.</summary>
+    /// <summary>
+    /// Calls mkdir(2), which succeeds for exactly one caller, even across kernels that share a file system.
+    /// </summary>
     [DllImport(
         "libc",
         EntryPoint = "mkdir",
@@ -119,7 +124,7 @@ internal static class Runner
         public int Skipped { get; private set; }
 
         /// <summary>
-        /// In order, each with what was wrong, in a line: the first is often why the others failed.
+        /// One line per failure, in order of occurrence, because the first failure often causes the others.
         /// </summary>
         public List<string> Failures { get; } = [];
 
