@@ -15,7 +15,7 @@ public class IpTests
     [InlineData("::1")]
     [InlineData("2001:db8::9")]
     [InlineData("ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff")]
-    public void An_address_reads_as_it_is_written(string text)
+    public void Address_round_trips_through_text(string text)
     {
         Assert.True(Ip.TryParse(text, out var ip));
         Assert.Equal(text, ip.ToString());
@@ -26,7 +26,7 @@ public class IpTests
     [InlineData("2001:DB8:0:0:0:0:0:9", "2001:db8::9")]
     [InlineData("2001:0db8::0009", "2001:db8::9")]
     [InlineData("64:ff9b::1.2.3.4", "64:ff9b::102:304")]
-    public void IPv6_is_shown_in_one_form_only(string text, string shown) =>
+    public void IPv6_address_is_formatted_in_canonical_form(string text, string shown) =>
         Assert.Equal(shown, Ip.Parse(text).ToString());
 
     [Theory]
@@ -58,7 +58,7 @@ public class IpTests
     [InlineData("g::1")]
     [InlineData("12345::1")]
     [InlineData("eth0")]
-    public void What_is_no_address_to_the_letter_is_refused(string? text)
+    public void Malformed_address_is_rejected(string? text)
     {
         Assert.False(Ip.TryParse(text, out var ip));
         Assert.Equal(default, ip);
@@ -73,7 +73,7 @@ public class IpTests
     }
 
     [Fact]
-    public void Addresses_stand_in_numeric_order_and_IPv4_before_IPv6()
+    public void Addresses_sort_numerically_with_IPv4_before_IPv6()
     {
         string[] ordered =
         [
@@ -98,7 +98,7 @@ public class IpTests
     }
 
     [Fact]
-    public void Text_bytes_and_number_are_three_forms_of_one_address() =>
+    public void Address_round_trips_through_text_bits_and_bytes() =>
         AnyIp.Sample(ip =>
         {
             Assert.Equal(ip, Ip.Parse(ip.ToString()));
@@ -110,7 +110,7 @@ public class IpTests
         });
 
     [Fact]
-    public void Arithmetic_is_that_of_a_number_of_128_bits() =>
+    public void Address_arithmetic_matches_UInt128() =>
         Gen.Select(AnyIp, Gen.ULong, Gen.Int[0, 128], Gen.Int[0, 127])
             .Sample(
                 (ip, by, count, shift) =>
@@ -129,7 +129,7 @@ public class IpTests
             );
 
     [Fact]
-    public void The_order_is_total() =>
+    public void Address_comparison_is_a_total_order() =>
         Gen.Select(AnyIp, AnyIp, AnyIp)
             .Sample(
                 (a, b, c) =>
@@ -170,7 +170,7 @@ public class IpTests
     [InlineData("128.0.0.1", "")]
     [InlineData("::2", "")]
     [InlineData("fe00::1", "")]
-    public void An_address_is_of_one_kind_at_most(string text, string kind)
+    public void Address_belongs_to_at_most_one_special_category(string text, string kind)
     {
         var ip = Ip.Parse(text);
         Assert.Equal(
@@ -189,10 +189,10 @@ public class IpTests
     }
 
     [Fact]
-    public void No_address_at_all_says_so() => Assert.Equal("none", default(Ip).ToString());
+    public void Default_address_is_formatted_as_a_placeholder() => Assert.Equal("none", default(Ip).ToString());
 
     [Fact]
-    public void Families_have_the_kernel_s_numbers_and_people_s_names()
+    public void Address_families_have_kernel_values_display_names_and_bit_widths()
     {
         Assert.Equal((2, 10), ((int)IpFamily.V4, (int)IpFamily.V6));
         Assert.Equal(("IPv4", "IPv6"), (IpFamily.V4.Name(), IpFamily.V6.Name()));

@@ -5,9 +5,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Addressing;
 
-/// <summary>
-/// Addresses on links, VLAN ids, link names and ids: what is let in, and that it comes out as it went in.
-/// </summary>
+/// <summary>Tests validation and round-tripping of interface addresses, VLAN IDs, link names and IDs.</summary>
 public class NameTests
 {
     [Theory]
@@ -27,7 +25,7 @@ public class NameTests
     [InlineData("10.1.0.2/33")]
     [InlineData("10.1.0.2/x")]
     [InlineData("eth0/16")]
-    public void What_is_no_interface_address_is_refused(string? text)
+    public void Malformed_interface_address_is_rejected(string? text)
     {
         Assert.False(InterfaceAddress.TryParse(text, out _));
         Assert.Throws<FormatException>(() => InterfaceAddress.Parse(text!));
@@ -77,7 +75,7 @@ public class NameTests
     [InlineData("a b", false)]
     [InlineData("a\tb", false)]
     [InlineData("a\0b", false)]
-    public void A_link_name_is_what_the_kernel_takes(string? text, bool valid)
+    public void Link_name_validation_matches_the_kernel_rules(string? text, bool valid)
     {
         Assert.Equal(valid, LinkName.TryParse(text, out var name));
         Assert.Equal(valid ? text : "", name.Value);

@@ -5,7 +5,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Addressing;
 
-/// <summary>Beside a plain dictionary, which must always say the same.</summary>
+/// <summary>Compares the map with a plain dictionary as the reference model.</summary>
 public class PrefixMapTests
 {
     private static readonly Gen<Prefix> AnyPrefix = Gen.Select(
@@ -20,7 +20,7 @@ public class PrefixMapTests
         .Select((p, v) => (p, v == 0 ? null : (int?)v));
 
     [Fact]
-    public void Any_changes_leave_what_a_dictionary_has_in_order() =>
+    public void Map_matches_a_sorted_dictionary_after_random_changes() =>
         AnyChange
             .Array[0, 60]
             .Sample(changes =>
@@ -32,7 +32,7 @@ public class PrefixMapTests
             });
 
     [Fact]
-    public void What_lies_around_and_inside_a_prefix_is_found() =>
+    public void Lookups_find_the_enclosing_prefix_and_the_nested_prefixes() =>
         Gen.Select(AnyChange.Array[0, 60], AnyPrefix)
             .Sample(
                 (changes, prefix) =>
@@ -52,12 +52,12 @@ public class PrefixMapTests
             );
 
     [Fact]
-    public void A_row_ends_before_its_first_gap() =>
+    public void EndOfRow_returns_the_last_prefix_before_the_first_gap() =>
         Gen.Select(Gen.Int[0, 63].Array[0, 200], Gen.Int[0, 63])
             .Sample(
                 (numbers, first) =>
                 {
-                    // no address comes after the last of these
+                    // The last of these prefixes is at the very end of the address space.
                     static Prefix Nth(int n) => P("255.255.255.0/24").Nth(30, (ulong)n);
                     var map = numbers.Distinct().ToPrefixMap(Nth, n => n).Add(P("10.0.0.0/30"), 0);
                     var last = first;
@@ -67,9 +67,9 @@ public class PrefixMapTests
                 }
             );
 
-    /// <summary>Two that parted somewhere: one is the other's successor, or both are of a third.</summary>
+    /// <summary>Covers a map derived from the other, maps with a common ancestor, and unrelated maps.</summary>
     [Fact]
-    public void The_difference_of_any_two_is_what_differs() =>
+    public void ChangedSince_returns_exactly_the_keys_that_differ() =>
         Gen.Select(AnyChange.Array[0, 20], AnyChange.Array[0, 400], AnyChange.Array[0, 20])
             .Sample(
                 (common, here, there) =>
@@ -79,13 +79,13 @@ public class PrefixMapTests
                     IsTheDifference(one, root);
                     IsTheDifference(root, one);
                     IsTheDifference(one, other);
-                    IsTheDifference(other, Both(there).Map); // of another root
+                    IsTheDifference(other, Both(there).Map); // no common ancestor
                 },
                 iter: 300
             );
 
     [Fact]
-    public void The_difference_to_a_close_relative_needs_no_walk_over_all()
+    public void ChangedSince_avoids_a_full_scan_for_closely_related_maps()
     {
         var large = Enumerable.Range(0, 100_000).ToPrefixMap(n => P("10.0.0.0/8").Nth(30, (ulong)n), n => n);
         var next = large.SetItem(P("10.0.0.4/30"), -1).Remove(P("10.0.0.8/30"));
@@ -95,7 +95,7 @@ public class PrefixMapTests
     }
 
     [Fact]
-    public void What_is_there_cannot_be_added_nor_what_is_not_be_read()
+    public void Adding_a_duplicate_key_or_reading_a_missing_key_throws()
     {
         var map = PrefixMap<int>.Empty.Add(P("10.0.0.0/24"), 1);
         Assert.Throws<ArgumentException>(() => map.Add(P("10.0.0.0/24"), 2));

@@ -15,7 +15,7 @@ public class PrefixTests
     [InlineData("2001:db8::ffff/64", "2001:db8::/64")]
     [InlineData("2001:db8::ffff/128", "2001:db8::ffff/128")]
     [InlineData("ffff::1/0", "::/0")]
-    public void Host_bits_are_masked_and_told_apart(string text, string masked)
+    public void Host_bits_are_masked_by_Parse_and_rejected_by_TryParseExact(string text, string masked)
     {
         var prefix = Prefix.Parse(text);
         Assert.Equal(masked, prefix.ToString());
@@ -40,7 +40,7 @@ public class PrefixTests
     [InlineData("2001:db8::/129")]
     [InlineData("2001:db8::/4294967296")]
     [InlineData("2001:db8::/64/64")]
-    public void What_is_no_prefix_is_refused(string? text)
+    public void Malformed_prefix_is_rejected(string? text)
     {
         Assert.False(Prefix.TryParse(text, out _));
         Assert.False(Prefix.TryParseExact(text, out _));
@@ -76,14 +76,19 @@ public class PrefixTests
     [InlineData("0.0.0.0/0", "::/0", false, false)]
     [InlineData("::/0", "2001:db8::1/128", true, true)]
     [InlineData("2001:db8::/127", "2001:db8::2/127", false, false)]
-    public void Prefixes_lie_in_each_other_or_apart(string left, string right, bool contains, bool overlaps)
+    public void Contains_and_Overlaps_distinguish_nested_from_disjoint_prefixes(
+        string left,
+        string right,
+        bool contains,
+        bool overlaps
+    )
     {
         var (a, b) = (Prefix.Parse(left), Prefix.Parse(right));
         Assert.Equal((contains, overlaps, overlaps), (a.Contains(b), a.Overlaps(b), b.Overlaps(a)));
     }
 
     [Fact]
-    public void Parts_are_counted_and_numbered()
+    public void CountOf_and_Nth_count_and_index_subprefixes()
     {
         Assert.Equal(1024UL, Prefix.Parse("10.1.0.0/16").CountOf(26));
         Assert.Equal(1UL, Prefix.Parse("10.1.0.0/16").CountOf(16));
@@ -100,7 +105,7 @@ public class PrefixTests
     }
 
     [Fact]
-    public void A_length_outside_the_family_is_a_programming_error()
+    public void Prefix_length_out_of_range_for_the_family_throws()
     {
         Assert.Throws<ArgumentOutOfRangeException>(() => Prefix.Of(Ip.Parse("10.0.0.0"), 33));
         Assert.Throws<ArgumentOutOfRangeException>(() => Prefix.Of(Ip.Parse("::"), 129));
@@ -108,7 +113,7 @@ public class PrefixTests
     }
 
     [Fact]
-    public void A_wider_prefix_stands_before_what_lies_in_it()
+    public void Prefix_sorts_before_the_prefixes_it_contains()
     {
         string[] ordered = ["9.0.0.0/8", "10.0.0.0/8", "10.0.0.0/16", "10.0.0.0/32", "10.0.1.0/24", "::/0", "::/128"];
         Assert.Equal(ordered, ordered.Reverse().Select(t => Prefix.Parse(t)).Order().Select(p => p.ToString()));
@@ -127,7 +132,7 @@ public class PrefixTests
         });
 
     [Fact]
-    public void Containing_is_being_masked_to_the_same() =>
+    public void Prefix_contains_exactly_the_addresses_that_mask_to_it() =>
         Gen.Select(AnyPrefix, AnyIp)
             .Sample(
                 (prefix, ip) =>
@@ -142,7 +147,7 @@ public class PrefixTests
         Gen.Select(AnyPrefix, AnyPrefix).Sample((a, b) => Assert.Equal(a.Contains(b) || b.Contains(a), a.Overlaps(b)));
 
     [Fact]
-    public void A_prefix_contains_its_own_wider_forms_only() =>
+    public void Wider_prefix_contains_a_narrower_one_but_not_the_reverse() =>
         Gen.Select(AnyIp, Gen.Int[0, 128], Gen.Int[0, 128])
             .Sample(
                 (ip, a, b) =>
@@ -155,7 +160,7 @@ public class PrefixTests
             );
 
     [Fact]
-    public void The_parts_of_a_prefix_lie_in_it_side_by_side() =>
+    public void Subprefixes_are_contiguous_and_cover_the_prefix() =>
         Gen.Select(AnyPrefix, Gen.Int[0, 12], Gen.ULong)
             .Sample(
                 (prefix, bits, any) =>

@@ -5,7 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Addressing;
 
 /// <summary>
-/// Beside a plain sorted dictionary, which must always say the same; with keys of which many have one hash.
+/// Compares the map with a sorted dictionary as the reference model, using keys with many hash collisions.
 /// </summary>
 public class SortedMapTests
 {
@@ -15,7 +15,7 @@ public class SortedMapTests
         .Array[0, 40];
 
     [Fact]
-    public void Any_changes_leave_what_a_dictionary_has_and_tell_what_differs_from_any_other() =>
+    public void Contents_and_differences_match_a_dictionary_after_random_changes() =>
         Gen.Select(AnyChanges, AnyChanges, AnyChanges)
             .Sample(
                 (first, second, third) =>
@@ -50,7 +50,7 @@ public class SortedMapTests
             );
 
     [Fact]
-    public void What_differs_is_found_without_a_look_at_what_does_not()
+    public void ChangedSince_skips_unchanged_subtrees()
     {
         const int Many = 5_000;
         var map = Enumerable.Range(0, Many).ToSortedMap(n => new Key(n), n => n);
@@ -84,7 +84,7 @@ public class SortedMapTests
 
     private sealed record Both(SortedMap<Key, int> Map, SortedDictionary<Key, int> Plain);
 
-    /// <summary>Every third has the same hash.</summary>
+    /// <summary>A key whose hash code collides for all multiples of three.</summary>
     private readonly record struct Key(int Number) : IComparable<Key>
     {
         public int CompareTo(Key other) => Number.CompareTo(other.Number);
