@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Architecture;
 
-/// <summary>The walls of the house. A red test here is a line of code in the wrong room.</summary>
+/// <summary>Enforces architectural boundaries. A failure means that code is in the wrong project or folder.</summary>
 public class WallTests
 {
     private static readonly Assembly Domain = typeof(IDecider<,,>).Assembly;
@@ -29,9 +29,9 @@ public class WallTests
     public void The_domain_references_nothing_but_the_base_class_library() =>
         Assert.All(References("Domain"), name => Assert.StartsWith("System.", name, StringComparison.Ordinal));
 
-    /// <summary>Each folder of the domain knows those above it in this list, and none below.</summary>
+    /// <summary>A domain folder may depend only on the folders listed before it.</summary>
     [Fact]
-    public void Folders_of_the_domain_do_not_depend_on_each_other_in_circles()
+    public void Domain_folders_have_no_dependency_cycles()
     {
         string[] order =
         [
@@ -64,11 +64,11 @@ public class WallTests
         }
     }
 
-    /// <summary>What is sent and received, the rooms of links, addresses and routes know.</summary>
+    /// <summary>Message contents belong in the folders for links, addresses and routes.</summary>
     [Theory]
     [InlineData("Sockets")]
     [InlineData("Wire")]
-    public void Netlink_sockets_know_no_kind_of_message(string room)
+    public void Netlink_socket_layer_does_not_depend_on_message_types(string room)
     {
         var netlink = Path.Combine(Repository.Root, "host", "netlink");
         string[] plain = ["Sockets", "Wire", "Uapi"];
@@ -85,7 +85,7 @@ public class WallTests
     }
 
     [Fact]
-    public void Runtime_journal_netlink_and_client_never_meet()
+    public void Runtime_journal_netlink_and_client_projects_have_no_forbidden_references()
     {
         Never(
             "Runtime",
@@ -111,7 +111,7 @@ public class WallTests
     }
 
     [Fact]
-    public void Only_the_room_of_PostgreSQL_knows_Npgsql()
+    public void Only_the_PostgreSQL_project_references_Npgsql()
     {
         foreach (
             var name in (string[])["ipvland", "IpvlanActors.Journal", "IpvlanActors.Runtime", "IpvlanActors.Sqlite"]
@@ -124,7 +124,7 @@ public class WallTests
     [Fact]
     public void Only_netlink_writes_unsafe_code()
     {
-        // LibraryImport's generated code is what the two others have the permission for
+        // The other two projects allow unsafe blocks only for the code that LibraryImport generates.
         Assert.Equal(
             ["IpvlanActors.Cni.csproj", "IpvlanActors.Ctl.csproj", "IpvlanActors.Netlink.csproj"],
             Repository
@@ -154,7 +154,7 @@ public class WallTests
     }
 
     [Fact]
-    public void Every_family_is_closed_and_every_case_sealed()
+    public void Event_command_and_operation_hierarchies_are_closed_with_sealed_cases()
     {
         Assert.Equal(Families.Order(), Domain.GetTypes().Where(IsFamily).Select(t => t.Name).Order());
         foreach (var family in Domain.GetTypes().Where(IsFamily))
@@ -194,7 +194,7 @@ public class WallTests
     }
 
     [Fact]
-    public void Every_refusal_code_is_written_once_in_one_form()
+    public void Refusal_codes_are_unique_and_in_kebab_case()
     {
         var codes = typeof(RefusalCodes).GetFields().Select(f => (string)f.GetRawConstantValue()!).ToList();
         Assert.Equal(codes.Count, codes.Distinct().Count());
@@ -211,7 +211,7 @@ public class WallTests
             || t.Name == "KernelOp"
         );
 
-    // a record's copy constructor: the language says protected, and it takes an instance of the family itself
+    // C# requires a record's copy constructor to be protected. It needs an existing instance of the hierarchy.
     private static bool IsCopy(ConstructorInfo c) =>
         c.GetParameters() is [var only] && only.ParameterType == c.DeclaringType;
 
