@@ -6,7 +6,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Cluster;
 
 /// <summary>
-/// The judge of the whole-system test, itself on trial: it finds each kind of violation, and none in a sound run.
+/// Verifies that the system test's invariant checker detects every kind of violation and reports none for a valid run.
 /// </summary>
 public class CheckerTests
 {
@@ -16,27 +16,27 @@ public class CheckerTests
     private static readonly HostId HostC = Host('c');
 
     [Fact]
-    public void A_sound_run_has_no_violation() => Assert.Empty(Checker.Check(Sound()));
+    public void Valid_run_has_no_violations() => Assert.Empty(Checker.Check(Sound()));
 
     [Fact]
-    public void I1_an_address_that_joined_on_a_second_host_before_it_had_left_the_first_is_found() =>
+    public void I1_detects_an_address_joined_on_a_second_host_before_leaving_the_first() =>
         Finds("I1", Sound(two: h2 => h2.Joined(20, "10.9.0.2", 7)), "10.9.0.2", "h1", "h2");
 
     [Fact]
-    public void I1_an_address_that_moved_is_none() =>
+    public void I1_allows_an_address_to_move_between_hosts() =>
         Assert.DoesNotContain(
             Checker.Check(Sound(h1 => h1.Removed(19, "10.9.0.2", 1), h2 => h2.Joined(20, "10.9.0.2", 7))),
             v => v.Invariant == "I1"
         );
 
     [Fact]
-    public void I1_an_address_of_a_host_without_power_is_active_nowhere() =>
+    public void I1_ignores_addresses_of_a_powered_off_host() =>
         Assert.DoesNotContain(Checker.Check(Sound(h1 => h1.PowerCut(19), h2 => h2.Joined(20, "10.9.0.2", 7))), v =>
             v.Invariant == "I1"
         );
 
     [Fact]
-    public void I1_an_address_in_two_kernels_is_found_though_no_journal_knows_of_it() =>
+    public void I1_detects_an_unjournaled_address_in_two_kernels() =>
         Finds(
             "I1",
             With(Look("h1", containers: "10.9.0.99"), Look("h2", containers: "10.9.0.99")),
@@ -46,7 +46,7 @@ public class CheckerTests
         );
 
     [Fact]
-    public void I1_what_a_copied_disk_tells_of_its_first_machine_is_none()
+    public void I1_ignores_events_inherited_from_a_cloned_disk()
     {
         var (h1, h2, h3) = Hosts();
         var copy = new Story("h4", HostB, "10.0.0.4").CopyOf(h2);
@@ -55,7 +55,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void I2_one_claim_with_two_owners_is_found() =>
+    public void I2_detects_a_claim_with_two_owners() =>
         Finds(
             "I2",
             Sound(h1 => h1.Released(10, Block2, 2).Claimed(11, Block2, HostC, 2)),
@@ -65,19 +65,19 @@ public class CheckerTests
         );
 
     [Fact]
-    public void I2_a_block_with_two_owners_at_once_is_found() =>
+    public void I2_detects_a_block_with_two_concurrent_owners() =>
         Finds("I2", Sound(h1 => h1.Claimed(11, "10.9.0.64/27", HostC, 3)), "10.9.0.64/27", "h3", "while h2");
 
     [Fact]
-    public void I2_a_claim_that_two_hosts_received_is_found() =>
+    public void I2_detects_a_claim_received_by_two_hosts() =>
         Finds("I2", Sound(two: h2 => h2.Received(11, Block1, 1)), Block1, "received by h1 and h2");
 
     [Fact]
-    public void I2_an_address_given_out_of_a_block_that_is_anothers_is_found() =>
+    public void I2_detects_an_allocation_from_a_block_owned_by_another_host() =>
         Finds("I2", Sound(two: h2 => h2.Joined(20, "10.9.0.3", 7)), "h2 gave out 10.9.0.3", "h1");
 
     [Fact]
-    public void I2_an_address_given_out_of_a_block_that_was_taken_by_force_is_found() =>
+    public void I2_detects_an_allocation_from_a_forcibly_reclaimed_block() =>
         Finds(
             "I2",
             Sound(h1 => h1.Fenced(10, Block2, HostB, 3), h2 => h2.Joined(20, "10.9.0.67", 7)),
@@ -86,7 +86,7 @@ public class CheckerTests
         );
 
     [Fact]
-    public void A_lent_address_is_its_borrowers_and_the_lender_has_a_route_to_it()
+    public void Borrowed_address_routed_to_the_borrower_is_not_a_violation()
     {
         const string One = "10.9.0.9/32";
         var lent = Sound(
@@ -102,7 +102,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void I2_a_block_held_at_rest_against_the_registrys_word_is_found() =>
+    public void I2_detects_a_released_block_still_held_in_steady_state() =>
         Finds(
             "I2",
             Sound(h1 => h1.Released(30, Block2, 2)) with
@@ -115,15 +115,15 @@ public class CheckerTests
         );
 
     [Fact]
-    public void I3_a_route_to_a_host_that_never_owned_the_prefix_is_found() =>
+    public void I3_detects_a_route_to_a_host_that_never_owned_the_prefix() =>
         Finds("I3", With(Look("h3", $"{Block1} 10.0.0.2")), Block1, "h2 has never owned");
 
     [Fact]
-    public void I3_a_route_to_nobody_is_found() =>
+    public void I3_detects_a_route_to_an_unknown_host() =>
         Finds("I3", With(Look("h3", $"{Block1} 10.0.0.99")), "10.0.0.99", "no host");
 
     [Fact]
-    public void I3_a_route_of_an_older_claim_after_a_newer_one_is_found()
+    public void I3_detects_a_route_that_reverts_to_an_older_claim()
     {
         var moved = Sound(h1 => h1.Released(30, Block2, 2).Claimed(31, Block2, HostC, 3));
         Finds(
@@ -138,7 +138,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void I3_a_route_to_an_earlier_owner_at_rest_is_found()
+    public void I3_detects_a_route_to_a_previous_owner_in_steady_state()
     {
         var moved = Sound(h1 => h1.Released(30, Block2, 2).Claimed(31, Block2, HostC, 3));
         Finds(
@@ -152,11 +152,11 @@ public class CheckerTests
     }
 
     [Fact]
-    public void I4_a_route_for_a_hosts_own_block_is_found() =>
+    public void I4_detects_a_route_for_a_locally_owned_block() =>
         Finds("I4", With(Look("h1", $"{Block1} 10.0.0.2")), "its own block");
 
     [Fact]
-    public void I5_a_route_to_a_block_that_nobody_is_reached_by_any_more_is_found()
+    public void I5_detects_a_stale_route_to_a_released_block()
     {
         var gone = Sound(
             h1 => h1.Released(30, Block2, 2),
@@ -180,14 +180,14 @@ public class CheckerTests
     }
 
     [Fact]
-    public void I6_a_foreign_route_that_went_and_one_that_came_are_found()
+    public void I6_detects_added_and_removed_foreign_kernel_objects()
     {
         Finds("I6", With(Look("h1") with { ForeignBefore = ["192.0.2.0/24 via 10.0.0.7"] }), "gone: 192.0.2.0/24");
         Finds("I6", With(Look("h1") with { Foreign = ["eth9: dummy"] }), "new: eth9");
     }
 
     [Fact]
-    public void I7_a_lost_ping_is_found() =>
+    public void I7_detects_packet_loss_during_a_restart() =>
         Finds(
             "I7",
             Sound() with
@@ -202,7 +202,7 @@ public class CheckerTests
         );
 
     [Fact]
-    public void I7_a_right_route_that_was_away_during_a_restart_is_found()
+    public void I7_detects_a_valid_route_deleted_during_a_restart()
     {
         var flap = Sound() with
         {
@@ -217,7 +217,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void I8_a_missing_route_at_rest_is_found() =>
+    public void I8_detects_a_missing_route_in_steady_state() =>
         Finds(
             "I8",
             Sound() with
@@ -229,7 +229,7 @@ public class CheckerTests
         );
 
     [Fact]
-    public void I8_a_write_while_nothing_changes_is_found()
+    public void I8_detects_a_kernel_write_in_steady_state()
     {
         var quiet = Sound() with { QuietTimes = [new(Noon.AddSeconds(60), Noon.AddSeconds(70))] };
         Finds(
@@ -251,7 +251,7 @@ public class CheckerTests
     }
 
     [Fact]
-    public void I9_something_bogus_that_is_journaled_or_changes_the_kernel_or_is_told_nowhere_is_found()
+    public void I9_detects_invalid_input_that_is_journaled_applied_or_not_reported()
     {
         var refused = new Provocation("h1", "a join at 300.1.2.3", (9, 9), ("a", "a"), "address-invalid");
         Assert.Empty(Checker.Check(Sound() with { Provocations = [refused] }));
@@ -261,14 +261,14 @@ public class CheckerTests
     }
 
     [Fact]
-    public void I10_a_misfit_that_takes_part_or_says_nothing_is_found()
+    public void I10_detects_an_incompatible_host_that_participates_or_reports_no_error()
     {
         Finds("I10", Sound() with { Mismatches = [new("h4", "another protocol", Works: true, "hello")] }, "takes part");
         Finds("I10", Sound() with { Mismatches = [new("h4", "another protocol", Works: false, "")] }, "said nothing");
     }
 
     [Fact]
-    public void An_acknowledged_join_that_no_journal_knows_is_found()
+    public void Checker_detects_an_acknowledged_operation_missing_from_all_journals()
     {
         var promise = new Acknowledgement("h1", Noon, Promise.EndpointJoined, Endpoint(1).Value);
         Assert.Empty(Checker.Check(Sound() with { Acknowledged = [promise] }));
@@ -283,7 +283,10 @@ public class CheckerTests
         );
     }
 
-    /// <summary>h1 has the registry and one endpoint, h2 another, h3 none; looked at once at rest.</summary>
+    /// <summary>
+    /// Builds a valid run with one steady-state observation. h1 has the registry and one endpoint, h2 has another
+    /// endpoint, and h3 has none.
+    /// </summary>
     private static Evidence Sound(Func<Story, Story>? one = null, Func<Story, Story>? two = null)
     {
         var (h1, h2, h3) = Hosts(one, two);

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cluster;
 
-/// <summary>Rounds in words: they are read as they are printed, and what is none is refused at once.</summary>
+/// <summary>
+/// Tests the text format of rounds: printed rounds parse again, and invalid text is rejected up front.
+/// </summary>
 public class RoundWordsTests
 {
     private const int Hosts = 3;
@@ -11,7 +13,7 @@ public class RoundWordsTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Any_rounds_are_read_back_from_their_words(bool hasDatabase)
+    public void Random_rounds_round_trip_through_text(bool hasDatabase)
     {
         var rounds = Throw(7, hasDatabase, count: 300);
 
@@ -22,7 +24,7 @@ public class RoundWordsTests
     }
 
     [Fact]
-    public void Chance_does_everything_but_to_a_database_that_is_not_there()
+    public void Random_rounds_cover_all_actions_but_omit_database_faults_without_a_database()
     {
         Act[] all = Enum.GetValues<Act>();
         Assert.Empty(all.Except(ActsOf(Throw(7, hasDatabase: true, count: 500))));
@@ -35,7 +37,7 @@ public class RoundWordsTests
     [InlineData("Kill h4", "'Kill h4': 'h4' is no host; there are h1 to h3.")]
     [InlineData("Kill h1 3 3", "'Kill h1 3 3': after the hosts comes a number of seconds at most, not '3 3'.")]
     [InlineData("Restart h1 / Kil h1", "'Kil h1': 'Kil' is nothing that can be done; there are Restart, Kill,")]
-    public void What_cannot_be_done_is_refused_and_told_why(string words, string why)
+    public void Invalid_round_is_rejected_with_a_reason(string words, string why)
     {
         var refusal = Assert.Throws<FormatException>(() => Round.Parse(words, Hosts));
         Assert.StartsWith(why, refusal.Message, StringComparison.Ordinal);

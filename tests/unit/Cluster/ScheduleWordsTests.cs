@@ -4,12 +4,13 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Cluster;
 
 /// <summary>
-/// A schedule in words: as it is printed it is read, and what is not one is refused before a cluster is made for it.
+/// Tests the text format of schedules: printed schedules parse again, and invalid text is rejected before a cluster is
+/// created.
 /// </summary>
 public class ScheduleWordsTests
 {
     [Fact]
-    public void Any_schedule_is_read_back_from_its_words()
+    public void Random_schedules_round_trip_through_text()
     {
         for (var seed = 0; seed < 50; seed++)
         {
@@ -19,7 +20,7 @@ public class ScheduleWordsTests
     }
 
     [Fact]
-    public void Chance_throws_every_step() =>
+    public void Random_schedules_cover_every_action() =>
         Assert.Empty(
             Enum.GetValues<Act>()
                 .Except(
@@ -28,7 +29,7 @@ public class ScheduleWordsTests
         );
 
     [Fact]
-    public void What_every_run_does_has_every_step() =>
+    public void Fixed_schedule_covers_every_action() =>
         Assert.Empty(Enum.GetValues<Act>().Except(Schedule.Everything.Steps.Select(s => s.Act)));
 
     [Theory]
@@ -43,7 +44,7 @@ public class ScheduleWordsTests
     [InlineData("Join h1 -9", "Step 'Join h1 -9': after the hosts comes one number at most, not '-9'.")]
     [InlineData("Jion h1", "Step 'Jion h1': 'Jion' is no step; there are Create, RemoveNetwork,")]
     [InlineData("7 h1", "Step '7 h1': '7' is no step; there are")]
-    public void What_is_no_step_is_refused_and_told_what_it_lacks(string words, string why) =>
+    public void Invalid_step_is_rejected_with_a_reason(string words, string why) =>
         Assert.StartsWith(
             why,
             Assert.Throws<FormatException>(() => Schedule.Parse(3, words)).Message,

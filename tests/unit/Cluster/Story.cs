@@ -11,7 +11,9 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Cluster;
 
-/// <summary>What a host of an invented run journals: seconds after noon, on one routed network, 10.9.0.0/16.</summary>
+/// <summary>
+/// Builds one host's journal for a synthetic run on the routed network 10.9.0.0/16. Times are in seconds after noon.
+/// </summary>
 internal sealed class Story(string name, HostId id, string address)
 {
     public static readonly NetworkId Net = Network('9');
@@ -26,7 +28,7 @@ internal sealed class Story(string name, HostId id, string address)
             .Host(new HostStarted(At(at, id), 1, "boot"))
             .Here(new NetworkAttached(At(at, id), Net, Routed, ParentLink.Given(Link("eth0")), Noon));
 
-    /// <summary>Only the host with the registry writes these.</summary>
+    /// <summary>Only the registry host journals these events.</summary>
     public Story Created(double at = 0) => Cluster(new NetworkCreated(At(at, id), Net, Routed));
 
     public Story Claimed(double at, string block, HostId by, long epoch) =>
@@ -77,7 +79,7 @@ internal sealed class Story(string name, HostId id, string address)
         return this;
     }
 
-    /// <summary>Starts on a copy of another host's disk.</summary>
+    /// <summary>Simulates starting from a clone of another host's disk.</summary>
     public Story CopyOf(HostStory other)
     {
         _journal.AddRange(other.Journal.Select(e => e with { Inherited = true }));
