@@ -13,8 +13,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Clustering;
 
 /// <summary>
-/// What a host is asked before it is known to fit among the members: the singleton's proxy would keep it, and tell it
-/// to the first registry that it finds, a moment before this host is told apart.
+/// Tests requests that arrive before the host is confirmed compatible with the cluster. The singleton proxy would
+/// buffer them and deliver them to the first registry it finds, just before the host is rejected.
 /// </summary>
 public sealed class AdmissionTests : TestKit
 {
@@ -60,7 +60,7 @@ public sealed class AdmissionTests : TestKit
     private TestScheduler Clock => (TestScheduler)Sys.Scheduler;
 
     [Fact]
-    public void Who_has_waited_for_long_is_refused_and_the_registry_hears_nothing()
+    public void Request_is_refused_and_not_forwarded_when_admission_times_out()
     {
         Ask();
         ExpectNoMsg(TimeSpan.FromMilliseconds(100));
@@ -73,7 +73,7 @@ public sealed class AdmissionTests : TestKit
     }
 
     [Fact]
-    public void Who_waits_when_the_mesh_ends_hears_of_it()
+    public void Pending_request_is_refused_when_the_cluster_connection_stops()
     {
         Ask();
         HasHeard();
@@ -82,7 +82,7 @@ public sealed class AdmissionTests : TestKit
     }
 
     [Fact]
-    public void Once_the_host_is_admitted_it_is_made_known_first()
+    public void Admitted_host_registers_before_forwarding_requests()
     {
         Clock.Advance(TimeSpan.FromSeconds(20));
         _mesh.Tell(Admitted.Instance);
@@ -97,7 +97,7 @@ public sealed class AdmissionTests : TestKit
     private void Ask() =>
         _mesh.Tell(new ToRegistry(new RemoveNetworkRequest(_node.Now(), NetworkId.Parse(new('a', 32))), TestActor));
 
-    /// <summary>All that it was told before.</summary>
+    /// <summary>Waits until the actor has processed all earlier messages.</summary>
     private void HasHeard()
     {
         _mesh.Tell(new Identify(1));

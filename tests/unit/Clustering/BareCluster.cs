@@ -19,7 +19,7 @@ using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>A host with a connection to its cluster, under its supervisor as in a node, and nothing else.</summary>
+/// <summary>A minimal host that has only a cluster connection, supervised as in a real node.</summary>
 internal sealed class BareCluster : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -40,12 +40,10 @@ internal sealed class BareCluster : IAsyncDisposable
     private int _starts;
 
     /// <param name="seed">The port of the host that founds the cluster.</param>
-    /// <param name="over">Laid over the shipped configuration: what a profile has of its own.</param>
-    /// <param name="roles">Beside the one that says which host it is.</param>
-    /// <param name="setup">Asked for at each start of the connection to the cluster.</param>
-    /// <param name="store">
-    /// Asked for at each start of the connection to the cluster, if the registry may run here in a database.
-    /// </param>
+    /// <param name="over">Profile-specific overrides of the default configuration.</param>
+    /// <param name="roles">Roles in addition to the one that identifies the host.</param>
+    /// <param name="setup">Called each time the cluster connection starts.</param>
+    /// <param name="store">Called on each connection start if a database-backed registry can run here.</param>
     public BareCluster(
         int port,
         int seed,
@@ -81,7 +79,7 @@ internal sealed class BareCluster : IAsyncDisposable
 
     public HostId Host => _node.Host;
 
-    /// <summary>How often the connection was opened, or tried to.</summary>
+    /// <summary>The number of attempts to start the cluster connection.</summary>
     public int Starts => Volatile.Read(ref _starts);
 
     public ClusterReadModel Cluster => _node.ReadModels.Cluster.Current;
@@ -90,7 +88,9 @@ internal sealed class BareCluster : IAsyncDisposable
 
     public Task<IClusterMessage> Ask(IRegistryRequest request) => _supervisor.Ask<IClusterMessage>(request, Patience);
 
-    /// <summary>As a host does: asks again while nobody can answer, and until it is registered.</summary>
+    /// <summary>
+    /// Sends a request like a real host, retrying until the registry is available and the host is registered.
+    /// </summary>
     public async Task<IClusterMessage> Answer(Func<BareCluster, IRegistryRequest> request)
     {
         string[] notNow =
@@ -110,7 +110,7 @@ internal sealed class BareCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>As kill -9 of its process: no goodbye, and it does not come back.</summary>
+    /// <summary>Simulates kill -9: the host neither leaves gracefully nor restarts.</summary>
     public async Task Kill()
     {
         _dead = true;
@@ -120,10 +120,10 @@ internal sealed class BareCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// From now on nothing that one of the two says reaches the other, though their connections stand. It ends when
-    /// this host opens its connection anew.
+    /// Drops all traffic between the two hosts while keeping their connections open, until this host restarts its
+    /// cluster connection.
     /// </summary>
-    /// <remarks>Needs the adapter <c>trttl</c> in the configuration.</remarks>
+    /// <remarks>Requires the <c>trttl</c> transport adapter in the configuration.</remarks>
     public Task<bool> LoseTouchWith(BareCluster other) => KillSwitch.LoseTouch(KillSwitch.Systems[Port], other.Port);
 
     public async ValueTask DisposeAsync() => await _system.Terminate().WaitAsync(Patience);
@@ -168,12 +168,12 @@ internal sealed class BareCluster : IAsyncDisposable
     }
 }
 
-/// <summary>Where a test gets hold of the cluster connection of the host at a port.</summary>
+/// <summary>Gives tests access to each host's cluster actor system, by port.</summary>
 public sealed class KillSwitch : ExtensionIdProvider<KillSwitch.None>
 {
     internal static ConcurrentDictionary<int, ExtendedActorSystem> Systems { get; } = new();
 
-    /// <summary>Whom the next connection at a port is to hear nothing of, by their ports.</summary>
+    /// <summary>Maps a host's port to the ports of the peers whose traffic its next connection drops.</summary>
     internal static ConcurrentDictionary<int, int[]> Silent { get; } = new();
 
     public override None CreateExtension(ExtendedActorSystem system)
@@ -181,7 +181,7 @@ public sealed class KillSwitch : ExtensionIdProvider<KillSwitch.None>
         var port = system.Settings.Config.GetInt("akka.remote.dot-netty.tcp.port");
         Systems[port] = system;
         foreach (var other in Silent.TryRemove(port, out var silent) ? silent : [])
-            _ = LoseTouch(system, other); // taken before anything is sent
+            _ = LoseTouch(system, other); // takes effect before anything is sent
         return new();
     }
 

@@ -13,14 +13,14 @@ public class CatalogueItemsTests
     private static readonly Prefix Subnet = Prefix.Parse("10.0.0.0/8");
 
     [Fact]
-    public void A_catalogue_comes_whole_out_of_its_items() =>
+    public void Catalogue_round_trips_through_feed_items() =>
         Assert.Equal(
             ClusterSamples.FullCatalogue,
             Apply(Catalogue.Empty, 42, CatalogueItems.Changes(Catalogue.Empty, ClusterSamples.FullCatalogue))
         );
 
     [Fact]
-    public void Any_catalogue_leads_to_any_other()
+    public void Computed_changes_transform_any_catalogue_into_any_other()
     {
         var host = Gen.Int[0, 3].Select(n => new HostId(new Guid(n, 2, 3, [1, 2, 3, 4, 5, 6, 7, 8])));
         var blocks = Gen.Dictionary(
@@ -43,7 +43,7 @@ public class CatalogueItemsTests
     }
 
     [Fact]
-    public void A_claim_costs_its_own_bytes_and_leaves_the_rest_as_it_is()
+    public void Claim_produces_one_small_change_and_reuses_unchanged_entries()
     {
         var before = ClusterSamples.FullCatalogue;
         var entry = before.Networks[ClusterSamples.Network];
@@ -60,7 +60,7 @@ public class CatalogueItemsTests
     }
 
     [Fact]
-    public void What_cannot_be_read_is_not_half_a_catalogue()
+    public void Malformed_items_throw_instead_of_producing_a_partial_catalogue()
     {
         var changes = CatalogueItems.Changes(Catalogue.Empty, ClusterSamples.FullCatalogue);
         foreach (var broken in changes)

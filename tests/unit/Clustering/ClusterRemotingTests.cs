@@ -8,7 +8,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>Two actor systems and a TCP connection on loopback between them.</summary>
+/// <summary>Tests two actor systems connected over loopback TCP.</summary>
 public sealed class ClusterRemotingTests : IAsyncLifetime
 {
     private static readonly Config Loopback = ConfigurationFactory.ParseString(
@@ -34,7 +34,7 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
     public Task DisposeAsync() => Task.WhenAll(_systems.Select(s => s.Terminate()));
 
     [Fact]
-    public async Task Every_message_and_its_answer_cross_the_wire()
+    public async Task Every_message_round_trips_over_TCP()
     {
         var echo = await Echo(from: Start(ClusterSerializer.Config));
         foreach (var message in ClusterSamples.All)
@@ -48,7 +48,7 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Json_of_a_stranger_never_arrives_and_costs_only_itself()
+    public async Task Incoming_JSON_is_dropped_without_breaking_the_connection()
     {
         var echo = await Echo(from: Start(Config.Empty));
         var complaint = Complaint(_systems[^1], "bytes of JSON refused");
@@ -59,7 +59,7 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Malformed_bytes_under_our_number_never_arrive_and_cost_only_themselves()
+    public async Task Malformed_message_is_dropped_without_breaking_the_connection()
     {
         var echo = await Echo(
             from: Start(
@@ -79,7 +79,7 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_bound_to_nothing_is_not_sent()
+    public async Task Message_without_a_serializer_binding_is_not_sent()
     {
         var here = Start(ClusterSerializer.Config);
         var echo = await Echo(from: here);
@@ -90,7 +90,7 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
         Assert.Equal(["ping"], _heard);
     }
 
-    /// <summary>A reference, in one system, to an actor in another that says back what it hears.</summary>
+    /// <summary>Starts an echo actor in a new system and resolves it from the given system.</summary>
     private async Task<IActorRef> Echo(ActorSystem from)
     {
         var there = Start(ClusterSerializer.Config);
@@ -99,7 +99,7 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
         return await from.ActorSelection(echo.Path.ToStringWithAddress(address)).ResolveOne(Patience);
     }
 
-    /// <summary>Done when a system has logged a warning or an error with this in it.</summary>
+    /// <summary>Completes when the system logs a warning or error that contains the text.</summary>
     private static Task Complaint(ActorSystem system, string text)
     {
         var heard = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

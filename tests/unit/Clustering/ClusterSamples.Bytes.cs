@@ -3,7 +3,7 @@ namespace IpvlanActors.Tests.Unit.Clustering;
 internal static partial class ClusterSamples
 {
     /// <summary>
-    /// Line by line the bytes of <see cref="All"/>, as the first version that had the message sent them.
+    /// The serialized form of <see cref="All"/>, one message per line, as sent by the version that introduced it.
     /// </summary>
     public static readonly string[] Lines = """
         RH1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf12026831

@@ -9,7 +9,9 @@ using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>What nodes say, at least one of each kind, with its bytes in ClusterSamples.Bytes.cs.</summary>
+/// <summary>
+/// At least one sample of each cluster message type. The expected bytes are in ClusterSamples.Bytes.cs.
+/// </summary>
 internal static partial class ClusterSamples
 {
     public static readonly HostId Host = HostId.Parse("a0a1a2a3a4a5a6a7a8a9aaabacadaeaf");

@@ -30,7 +30,7 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
 
     [Theory]
     [MemberData(nameof(Samples))]
-    public void Every_message_comes_back_equal(int sample)
+    public void Every_message_round_trips(int sample)
     {
         var message = ClusterSamples.All[sample];
         var serializer = (SerializerWithStringManifest)Sys.Serialization.FindSerializerFor(message);
@@ -40,11 +40,12 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
     }
 
     /// <summary>
-    /// Bytes and names of an earlier version, with which this one has to talk. Lines are added, never changed.
+    /// Pins the bytes and manifests used by earlier versions, which must interoperate with this one. Add sample lines,
+    /// but never change existing ones.
     /// </summary>
     [Theory]
     [MemberData(nameof(Samples))]
-    public void What_an_earlier_version_said_is_still_understood_and_still_said(int sample)
+    public void Wire_format_matches_earlier_versions_in_both_directions(int sample)
     {
         var message = ClusterSamples.All[sample];
         var today =
@@ -70,14 +71,14 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
     }
 
     [Fact]
-    public void Numbers_of_enums_on_the_wire_are_those_of_the_domain()
+    public void Wire_enum_values_match_the_domain_enums()
     {
         Assert.Equal(Numbers<IpvlanMode>(), Numbers<Wire.IpvlanMode>().Where(n => n.Number != 0));
         Assert.Equal(Numbers<IpvlanFlag>(), Numbers<Wire.IpvlanFlag>().Where(n => n.Number != 0));
     }
 
     [Fact]
-    public void Equal_values_are_equal_bytes_whatever_order_they_were_held_in()
+    public void Serialization_does_not_depend_on_insertion_order()
     {
         var catalogue = ClusterSamples.FullCatalogue;
         var other = catalogue with
@@ -92,7 +93,7 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
     }
 
     [Fact]
-    public void Any_catalogue_comes_back_equal_and_as_the_same_bytes()
+    public void Random_catalogues_round_trip_with_identical_bytes()
     {
         var blocks = Gen.Dictionary(
             AnyPrefix,
@@ -128,7 +129,7 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
         Assert.Equal(bytes, Serializer().ToBinary(back));
     }
 
-    /// <summary>By fields, as a record with an array compares only whether it is the very same array.</summary>
+    /// <summary>Compares property by property, because record equality compares arrays by reference.</summary>
     private static void Same(object expected, object actual)
     {
         Assert.IsType(expected.GetType(), actual);

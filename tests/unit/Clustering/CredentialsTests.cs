@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary><c>ipvland certs</c>, and what a host thinks of its own files.</summary>
+/// <summary>Tests <c>ipvland certs</c> and a host's validation of its own TLS files.</summary>
 public sealed class CredentialsTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-certs-").FullName;
@@ -14,7 +14,7 @@ public sealed class CredentialsTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void One_command_makes_what_hosts_need_and_again_it_changes_nothing()
+    public void Certs_command_creates_host_credentials_and_is_idempotent()
     {
         Assert.Equal(0, Make("h1", "h2").Code);
         var before = Everything();
@@ -37,7 +37,7 @@ public sealed class CredentialsTests : IDisposable
     }
 
     [Fact]
-    public void A_certificate_has_the_role_that_was_asked_for_and_keeps_it_when_it_is_renewed()
+    public void Certificate_has_the_requested_role_and_keeps_it_on_renewal()
     {
         Assert.Equal(0, Make("h1").Code);
         Assert.Equal(0, Make("--role", "reader", "eve").Code);
@@ -62,7 +62,7 @@ public sealed class CredentialsTests : IDisposable
     }
 
     [Fact]
-    public void A_host_takes_no_certificate_of_a_client_nor_of_another_name()
+    public void Host_refuses_to_load_a_certificate_issued_to_a_client_or_another_host()
     {
         Make("h1", "h2.example.com");
         Make("--role", "client", "ci");
@@ -75,7 +75,7 @@ public sealed class CredentialsTests : IDisposable
     }
 
     [Fact]
-    public void One_without_a_role_is_a_hosts_until_a_role_is_required()
+    public void Certificate_without_a_role_is_accepted_as_a_host_unless_roles_are_required()
     {
         var old = new TestAuthority("our CA").Host("old");
         Assert.Null(old.Judge(old.Certificate));
@@ -90,7 +90,7 @@ public sealed class CredentialsTests : IDisposable
     [InlineData("ca")]
     [InlineData("../h1")]
     [InlineData("h 1")]
-    public void A_name_that_is_none_is_refused_and_nothing_is_made(string name)
+    public void Invalid_name_is_rejected_and_no_files_are_created(string name)
     {
         var (code, _, error) = Make(name);
         Assert.Equal(1, code);
@@ -99,7 +99,7 @@ public sealed class CredentialsTests : IDisposable
     }
 
     [Fact]
-    public void A_host_refuses_files_that_others_would_refuse_and_says_why()
+    public void Host_rejects_its_own_invalid_TLS_files_with_a_reason()
     {
         Make("h1", "h2");
         Assert.Contains(
@@ -124,7 +124,7 @@ public sealed class CredentialsTests : IDisposable
     }
 
     [Fact]
-    public void What_is_wrong_with_a_certificate_is_said_in_words()
+    public void Certificate_validation_errors_describe_the_problem()
     {
         var (ours, theirs) = (new TestAuthority("our CA"), new TestAuthority("their CA"));
         var judge = ours.Host("judge");
@@ -156,7 +156,7 @@ public sealed class CredentialsTests : IDisposable
         "ca = /none, certificate = /none, key = /none",
         "ipvland.security.tls.ca = /none: there is no such file"
     )]
-    public void Settings_that_cannot_work_are_refused_by_name(string tls, string expected)
+    public void Invalid_TLS_settings_are_rejected_by_name(string tls, string expected)
     {
         var file = Path.Combine(_folder, "ipvland.conf");
         var settings = tls.Replace(", ", "\n", StringComparison.Ordinal)

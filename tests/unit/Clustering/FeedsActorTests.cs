@@ -11,7 +11,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>Whose feeds a host copies.</summary>
+/// <summary>Tests which hosts' feeds are replicated.</summary>
 public sealed class FeedsActorTests : TestKit
 {
     private static readonly Config OutsideAnyCluster = ConfigurationFactory
@@ -40,7 +40,7 @@ public sealed class FeedsActorTests : TestKit
     }
 
     [Fact]
-    public void A_host_that_is_neither_a_member_nor_in_the_catalogue_is_followed_no_more()
+    public void Host_is_no_longer_followed_when_it_is_neither_a_member_nor_in_the_catalogue()
     {
         Publish(1, HostA, HostB);
         Assert.Equal(FeedId.Routes(HostB), FirstLookedAt(HostB, HostA));
@@ -61,11 +61,14 @@ public sealed class FeedsActorTests : TestKit
             )
         );
 
-    /// <summary>A stranger tells of these hosts, which is refused for each that is followed.</summary>
+    /// <summary>
+    /// Announces an invalid digest for each host and returns the first feed refused. Only followed feeds produce a
+    /// refusal.
+    /// </summary>
     private FeedId FirstLookedAt(params HostId[] hosts)
     {
         var item = new FeedChange(Octets.Of([1]), Octets.Of([1]));
-        var lie = Feed.Start(FeedMark.None, [item]).Digest; // before its writer said anything there is nothing
+        var lie = Feed.Start(FeedMark.None, [item]).Digest; // invalid: a feed is empty until its first write
         foreach (var host in hosts)
             _feeds.Tell(new FeedTold(FeedPart.Announcement(FeedId.Routes(host), lie)), TestActor);
 

@@ -13,8 +13,8 @@ using Wire = IpvlanActors.Runtime.Clustering.Wire;
 namespace IpvlanActors.Tests.Unit.Clustering;
 
 /// <summary>
-/// Another host's bytes are not to be trusted: they are a message, or a SerializationException that says what is wrong.
-/// Any other exception would cost the connection.
+/// Bytes from other hosts are untrusted. Deserialization must return a message or throw a descriptive
+/// SerializationException, because any other exception closes the connection.
 /// </summary>
 public class HostileBytesTests : TestKit
 {
@@ -126,7 +126,7 @@ public class HostileBytesTests : TestKit
 
     [Theory]
     [MemberData(nameof(Malformed))]
-    public void What_no_version_of_ours_says_is_refused_with_what_is_wrong(string manifest, string hex, string why)
+    public void Malformed_message_is_rejected_with_a_reason(string manifest, string hex, string why)
     {
         var e = Assert.Throws<SerializationException>(() =>
             _serializer.FromBinary(Convert.FromHexString(hex), manifest)
@@ -139,14 +139,14 @@ public class HostileBytesTests : TestKit
     [InlineData(null)]
     [InlineData("RH2")]
     [InlineData("System.Diagnostics.Process, System")]
-    public void An_unknown_message_is_named(string? manifest)
+    public void Unknown_manifest_is_named_in_the_error(string? manifest)
     {
         var e = Assert.Throws<SerializationException>(() => _serializer.FromBinary([], manifest!));
         Assert.Equal($"'{manifest}' is no message that this version knows: the sender may be newer.", e.Message);
     }
 
     [Fact]
-    public void What_a_newer_version_adds_is_passed_over()
+    public void Unknown_fields_from_a_newer_version_are_ignored()
     {
         byte[] bytes =
         [
@@ -161,18 +161,18 @@ public class HostileBytesTests : TestKit
     }
 
     [Fact]
-    public void Counts_and_lengths_that_promise_too_much_are_refused()
+    public void Oversized_counts_and_lengths_are_rejected()
     {
         Refused("CB1", [0x2A, 0xFF, 0xFF, 0xFF, 0xFF, 0x07]); // one held prefix of 2 GiB
         // a million empty networks
         Refused("CU1", [.. Enumerable.Repeat<byte[]>([0x1A, 0x00], 1_000_000).SelectMany(network => network)]);
         var e = Refused("CU1", new byte[ClusterSerializer.MaxBytes + 1]);
         Assert.Contains("2097153 bytes are more than 2097152", e.Message, StringComparison.Ordinal);
-        Refused("CU1", [.. Enumerable.Repeat<byte>(0x0B, 10_000)]); // groups in groups
+        Refused("CU1", [.. Enumerable.Repeat<byte>(0x0B, 10_000)]); // deeply nested groups
     }
 
     [Fact]
-    public void A_message_that_could_not_be_read_is_not_sent()
+    public void Invalid_message_is_rejected_on_serialization()
     {
         NotSent(new SurrenderRequest(default), "there is no network id");
         NotSent(new BlockGranted(ClusterSamples.Network, default, 1), "there is no address");
@@ -214,7 +214,7 @@ public class HostileBytesTests : TestKit
     }
 
     [Fact]
-    public void Cut_or_altered_bytes_are_a_message_or_a_clear_exception()
+    public void Truncated_or_corrupted_bytes_deserialize_or_throw_SerializationException()
     {
         foreach (var message in ClusterSamples.All)
         {
@@ -231,11 +231,11 @@ public class HostileBytesTests : TestKit
     }
 
     [Fact]
-    public void Random_bytes_are_a_message_or_a_clear_exception() =>
+    public void Random_bytes_deserialize_or_throw_SerializationException() =>
         Gen.Select(AnyManifest, Gen.Byte.Array[0, 200]).Sample(Try, iter: 20_000);
 
     [Fact]
-    public void Spliced_bytes_are_a_message_or_a_clear_exception()
+    public void Spliced_bytes_deserialize_or_throw_SerializationException()
     {
         byte[][] all = [.. ClusterSamples.All.Select(_serializer.ToBinary)];
         var any = Gen.Int[0, all.Length - 1].Select(n => all[n]);
@@ -262,7 +262,7 @@ public class HostileBytesTests : TestKit
     private static Gen<string> AnyManifest =>
         Gen.Int[0, ClusterSamples.Lines.Length - 1].Select(n => ClusterSamples.Lines[n].Split(' ')[0]);
 
-    /// <summary>What was read can be said again, and is then read as the same.</summary>
+    /// <summary>Asserts that the bytes are either rejected cleanly or yield a message that round-trips.</summary>
     private void Try(string manifest, byte[] bytes)
     {
         object message;

@@ -7,14 +7,14 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>Hosts that would misunderstand each other are no cluster.</summary>
+/// <summary>Verifies that incompatible hosts do not form a cluster.</summary>
 public sealed class MemberCompatibilityTests
 {
     private static readonly string Sqlite = MemberRoles.Speaks(MemberRoles.SqliteRegistry);
     private static readonly string Postgres = MemberRoles.Speaks(MemberRoles.PostgresRegistry);
 
     [Fact]
-    public void Who_speaks_as_the_elders_do_may_stay()
+    public void Member_with_the_same_protocol_as_older_members_is_compatible()
     {
         Assert.Null(MemberCompatibility.Why(MemberFacts("me", Sqlite), []));
         Assert.Null(
@@ -35,7 +35,7 @@ public sealed class MemberCompatibilityTests
     [InlineData("speaks-5-postgresql")]
     [InlineData("speaks-4-sqlite")]
     [InlineData("some-role-of-before-there-were-such-words")]
-    public void Who_speaks_otherwise_must_go_and_hears_both_words(string theirs)
+    public void Protocol_mismatch_is_rejected_and_names_both_protocols(string theirs)
     {
         var why = MemberCompatibility.Why(
             MemberFacts("me", Sqlite),
@@ -50,13 +50,13 @@ public sealed class MemberCompatibilityTests
     }
 
     [Fact]
-    public void A_service_among_the_members_fits_anywhere() =>
+    public void Service_member_is_always_compatible() =>
         Assert.Null(
             MemberCompatibility.Why(MemberFacts("me", Sqlite), [MemberFacts("10.0.0.9:4053", MemberRoles.Service)])
         );
 
     [Fact]
-    public void A_second_registry_in_SQLite_must_go()
+    public void Second_SQLite_registry_is_rejected()
     {
         var why = MemberCompatibility.Why(
             MemberFacts("me", Sqlite, MemberRoles.Registry),
@@ -66,7 +66,7 @@ public sealed class MemberCompatibilityTests
     }
 
     [Fact]
-    public async Task The_newcomer_leaves_by_itself_says_why_and_the_elder_never_notices()
+    public async Task Incompatible_new_member_leaves_with_a_reason_without_affecting_the_older_member()
     {
         var ports = FreePort.Take(2);
         await using var elder = new BareCluster(ports[0], ports[0], Akka.Configuration.Config.Empty, [Sqlite]);
@@ -93,9 +93,9 @@ public sealed class MemberCompatibilityTests
         Assert.Equal(1, elder.Starts);
     }
 
-    /// <summary>As it is when the others still send to its last instance.</summary>
+    /// <summary>This happens when the other members still send to the host's previous incarnation.</summary>
     [Fact]
-    public async Task Whom_nobody_lets_in_though_a_seed_is_there_comes_again_as_another()
+    public async Task Host_restarts_its_cluster_connection_when_joining_a_reachable_seed_times_out()
     {
         using var seed = new TcpListener(IPAddress.Loopback, 0);
         seed.Start();
@@ -112,27 +112,27 @@ public sealed class MemberCompatibilityTests
         seed.Stop();
         var starts = host.Starts;
         await Task.Delay(TimeSpan.FromSeconds(4));
-        Assert.InRange(host.Starts, starts, starts + 1); // nobody is there: it waits
+        Assert.InRange(host.Starts, starts, starts + 1); // without a reachable seed, the host waits
     }
 
     [Fact]
-    public void A_registry_that_would_journal_in_another_database_must_go()
+    public void Registry_candidate_with_a_different_database_is_rejected()
     {
         var elder = MemberFacts("10.0.0.9:4053", Postgres, MemberRoles.Registry, "store-7.1");
         var why = MemberCompatibility.Why(MemberFacts("me", Postgres, MemberRoles.Registry, "store-7.2"), [elder]);
         Assert.Contains("database 7.2 here and to 7.1 on 10.0.0.9:4053", why, StringComparison.Ordinal);
         Assert.Null(MemberCompatibility.Why(MemberFacts("me", Postgres, MemberRoles.Registry, "store-7.1"), [elder]));
-        // nobody knows yet
+        // The database identity is not known yet.
         Assert.Null(MemberCompatibility.Why(MemberFacts("me", Postgres, MemberRoles.Registry), [elder]));
         Assert.Null(MemberCompatibility.Why(MemberFacts("me", Postgres), [elder]));
     }
 
     /// <summary>
-    /// A database that is down keeps nobody out of the cluster, since routes need none; and the wrong one does as soon
-    /// as it is up, even if it takes longer to answer than a start waits for it.
+    /// A database outage must not keep a host out of the cluster, because routes do not need the database. A wrong
+    /// database must be detected once it is up, even if it responds more slowly than the startup timeout.
     /// </summary>
     [Fact]
-    public async Task A_database_that_cannot_be_asked_is_asked_again_and_the_wrong_one_is_told_apart_then()
+    public async Task Unreachable_database_is_retried_and_a_mismatch_is_detected_later()
     {
         var ports = FreePort.Take(2);
         var isDown = true;

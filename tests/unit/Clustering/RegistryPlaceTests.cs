@@ -5,11 +5,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>Which host people, clients and the doctor are told to look at when they look for the registry.</summary>
+/// <summary>Tests the registry location reported to users, clients and <c>doctor</c>.</summary>
 public class RegistryPlaceTests
 {
     [Fact]
-    public async Task The_registry_is_on_the_oldest_member_that_may_have_it_whatever_its_address()
+    public async Task Registry_is_reported_on_the_oldest_eligible_member_regardless_of_address()
     {
         var ports = FreePort.Take(2);
         string[] roles = [MemberRoles.Speaks(MemberRoles.PostgresRegistry), MemberRoles.Registry];

@@ -9,7 +9,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Clustering;
 
 /// <summary>
-/// What becomes of requests while no registry runs. The test itself is the registry, in a cluster of one.
+/// Tests request handling while no registry is running. The test actor acts as the registry in a single-node cluster.
 /// </summary>
 public sealed class RegistryProxyTests : TestKit
 {
@@ -34,7 +34,7 @@ public sealed class RegistryProxyTests : TestKit
     }
 
     [Fact]
-    public void What_was_refused_while_no_registry_ran_is_not_done_when_one_does()
+    public void Expired_request_is_not_delivered_when_the_registry_starts()
     {
         _proxy.Tell(Removal('a'));
         HasHeard();
@@ -49,7 +49,7 @@ public sealed class RegistryProxyTests : TestKit
     }
 
     [Fact]
-    public void What_comes_while_the_registry_moves_waits_for_it()
+    public void Request_is_buffered_while_the_registry_moves()
     {
         var registry = StartRegistry();
         _proxy.Tell(Removal('a'));
@@ -57,7 +57,7 @@ public sealed class RegistryProxyTests : TestKit
         Watch(registry);
         Sys.Stop(registry);
         ExpectTerminated(registry, Patience);
-        ExpectNoMsg(TimeSpan.FromMilliseconds(200)); // the proxy has heard of it too
+        ExpectNoMsg(TimeSpan.FromMilliseconds(200)); // let the proxy observe the termination too
 
         _proxy.Tell(Removal('b'));
         HasHeard();

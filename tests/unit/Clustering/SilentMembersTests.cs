@@ -16,9 +16,11 @@ public sealed class SilentMembersTests
         """
     );
 
-    /// <summary>As after a restart at the wrong moment, when remoting still speaks to the former instance.</summary>
+    /// <summary>
+    /// Simulates a badly timed restart, after which remoting still addresses the previous incarnation.
+    /// </summary>
     [Fact]
-    public async Task Of_two_members_that_do_not_hear_each_other_the_newer_one_joins_anew()
+    public async Task Newer_member_rejoins_when_traffic_between_two_members_is_dropped()
     {
         var ports = FreePort.Take(2);
         await using var elder = new BareCluster(ports[0], ports[0], Breakable, Roles);
@@ -26,7 +28,7 @@ public sealed class SilentMembersTests
         await using var newer = new BareCluster(ports[1], ports[0], Breakable, Roles);
         await Eventually.True(() => elder.IsUpWith(2) && newer.IsUpWith(2), "both are members", seconds: 60);
 
-        foreach (var starts in new[] { 2, 3 }) // joining anew may meet the same again
+        foreach (var starts in new[] { 2, 3 }) // the failure can recur after a rejoin
         {
             Assert.True(await newer.LoseTouchWith(elder));
             await Eventually.True(

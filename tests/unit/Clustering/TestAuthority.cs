@@ -4,14 +4,14 @@ using IpvlanActors.Daemon.Security;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>A CA for one test, and what it signs.</summary>
+/// <summary>A certificate authority that issues credentials for a test.</summary>
 internal sealed class TestAuthority(string name)
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
 
     public X509Certificate2 Certificate { get; } = CertificateMaker.Authority(name, Now.AddYears(-3), Now.AddYears(3));
 
-    /// <summary>Without a role, as all were made once.</summary>
+    /// <summary>Issues a certificate without a role, as earlier versions did.</summary>
     public HostCredentials Host(string host = "h") => Signed(host, Now.AddHours(-1), Now.AddDays(1));
 
     public HostCredentials Of(CertificateRole role, string name, params string[] networks) =>

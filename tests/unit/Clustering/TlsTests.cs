@@ -15,7 +15,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>Real meshes on loopback: who gets in, and what those who do not can do.</summary>
+/// <summary>
+/// Tests real TLS clusters on loopback: which peers are admitted, and what effect rejected peers have.
+/// </summary>
 public sealed class TlsTests : IAsyncLifetime
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -33,7 +35,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Hosts_of_one_CA_are_a_cluster_and_whatever_else_knocks_costs_them_nothing()
+    public async Task Hosts_with_the_same_CA_form_a_cluster_unaffected_by_invalid_connections()
     {
         var (one, two) = (Host(0, seed: 0, () => Ours.Host()), Host(1, seed: 0, () => Ours.Host()));
         await Up(one, two);
@@ -45,7 +47,7 @@ public sealed class TlsTests : IAsyncLifetime
         await SeedProbe(one, Ours.NotYet());
         await SeedProbe(one, credentials: null);
 
-        Assert.Equal(3, one.Refusals); // the one without a certificate has none to be judged
+        Assert.Equal(3, one.Refusals); // a client without a certificate is not counted
         Assert.Equal((1, 1), (one.Starts, two.Starts));
         await Up(one, two);
     }
@@ -54,7 +56,7 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData("expired")]
     [InlineData("foreign")]
     [InlineData("client")]
-    public async Task A_host_that_others_must_not_speak_to_costs_them_one_association_until_it_is_renewed(string what)
+    public async Task Peer_with_an_invalid_certificate_is_rejected_without_a_restart_until_it_is_renewed(string what)
     {
         var bad = Host(0, seed: 0, () => what switch
             {
@@ -85,7 +87,7 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData(CertificateRole.Client)]
     [InlineData(CertificateRole.Reader)]
     [InlineData(CertificateRole.Admin)]
-    public async Task Whoever_has_no_hosts_certificate_is_no_host(CertificateRole role)
+    public async Task Peer_without_a_host_certificate_cannot_join(CertificateRole role)
     {
         var good = Host(0, seed: 0, () => Ours.Of(CertificateRole.Host, "h1"));
         await Eventually.True(() => good.IsUpWith(1), "the good host is a cluster by itself", seconds: 60);
@@ -100,7 +102,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_host_whose_own_certificate_is_no_good_says_so_and_joins_once_it_is_renewed()
+    public async Task Host_with_an_invalid_certificate_reports_it_and_joins_after_renewal()
     {
         var one = Host(0, seed: 0, () => Ours.Host());
         var renewed = false;
@@ -129,7 +131,7 @@ public sealed class TlsTests : IAsyncLifetime
     private static Task Up(TlsHost one, TlsHost two) =>
         Eventually.True(() => one.IsUpWith(2) && two.IsUpWith(2), "both are up and see each other", seconds: 60);
 
-    /// <summary>Plain bytes; the other side must hang up.</summary>
+    /// <summary>Sends plaintext and asserts that the host closes the connection.</summary>
     private static async Task SeedProbe(TlsHost host, string bytes)
     {
         using var client = new TcpClient();
@@ -138,12 +140,14 @@ public sealed class TlsTests : IAsyncLifetime
         await HungUp(client.GetStream());
     }
 
-    /// <summary>Whoever trusts everybody, and shows this; the other side must hang up.</summary>
+    /// <summary>
+    /// Presents the credentials without validating the server, and asserts that the host closes the connection.
+    /// </summary>
     private static async Task SeedProbe(TlsHost host, HostCredentials? credentials)
     {
         using var client = new TcpClient();
         await client.ConnectAsync("127.0.0.1", host.Port).WaitAsync(Patience);
-#pragma warning disable CA5359 // an intruder is not particular
+#pragma warning disable CA5359 // this test client accepts any server certificate
         await using var stream = new SslStream(client.GetStream(), leaveInnerStreamOpen: false, (_, _, _, _) => true);
 #pragma warning restore CA5359
         try
@@ -160,7 +164,7 @@ public sealed class TlsTests : IAsyncLifetime
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
-            return; // refused already
+            return; // rejected during the handshake
         }
 
         await HungUp(stream);
@@ -175,17 +179,17 @@ public sealed class TlsTests : IAsyncLifetime
         }
         catch (IOException)
         {
-            // or it was rude
+            // A connection reset also counts as closed.
         }
     }
 
-    /// <summary>A host that speaks TLS as the daemon does, and counts whom it refuses.</summary>
+    /// <summary>A host that uses the daemon's TLS setup and counts rejected certificates.</summary>
     private sealed class TlsHost : IAsyncDisposable
     {
         private readonly BareCluster _mesh;
         private int _refusals;
 
-        /// <param name="credentials">Asked for at each start of the connection to the cluster.</param>
+        /// <param name="credentials">Called each time the cluster connection starts.</param>
         public TlsHost(int port, int seed, Func<HostCredentials> credentials) =>
             _mesh = new(port, seed, HoconFiles.ClusterTls, [], () => Setup(credentials()));
 
