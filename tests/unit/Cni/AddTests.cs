@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
-/// <summary>ADD and DEL with addresses of the cluster: what the runtime is told, and what is there.</summary>
+/// <summary>Tests the results and side effects of ADD and DEL with cluster-allocated addresses.</summary>
 public sealed class AddTests : IAsyncLifetime
 {
     private CniNode _cni = null!;
@@ -17,7 +17,7 @@ public sealed class AddTests : IAsyncLifetime
     [InlineData("0.4.0")]
     [InlineData("1.0.0")]
     [InlineData("1.1.0")]
-    public async Task An_attachment_comes_and_goes_in_every_version_and_leaves_nothing(string version)
+    public async Task ADD_then_DEL_leaves_no_state_in_every_CNI_version(string version)
     {
         var conf = _cni.Conf(version);
         _cni.Host.Container("c1");
@@ -49,7 +49,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task DEL_of_what_never_was_is_done_with_or_without_a_namespace_or_a_network()
+    public async Task DEL_succeeds_for_an_unknown_attachment_or_without_a_namespace()
     {
         Assert.Equal(new CniRan(0, ""), await _cni.Delete(_cni.Conf(), "c9"));
         _cni.Host.Container("c1");
@@ -79,7 +79,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_master_that_is_a_VLAN_is_made_on_the_fly()
+    public async Task VLAN_master_is_created_on_demand()
     {
         _cni.Host.Container("c1");
         await _cni.Added(_cni.Conf(keys: ("master", "eth0.10")), "c1");
@@ -112,7 +112,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Routes_of_the_configuration_take_the_place_of_the_network_s()
+    public async Task Configured_routes_replace_the_network_routes()
     {
         _cni.Host.Container("c1");
         var ipam = CniNode.Object(
@@ -137,7 +137,7 @@ public sealed class AddTests : IAsyncLifetime
     [InlineData("", "10.1.0.2/16 10.2.0.2/16 2001:db8:1::2/64")]
     [InlineData("IP=10.2.0.9", "10.2.0.9/16 10.1.0.2/16 2001:db8:1::2/64")]
     [InlineData("IP=2001:db8:1::7,10.2.0.9,10.2.0.10", "10.2.0.9/16 10.2.0.10/16 10.1.0.2/16 2001:db8:1::7/64")]
-    public async Task Of_each_set_of_ranges_an_interface_has_an_address(string args, string addresses)
+    public async Task Interface_gets_one_address_per_range_set(string args, string addresses)
     {
         _cni.Host.Container("c1");
         var ipam = CniNode.Object(
@@ -161,7 +161,7 @@ public sealed class AddTests : IAsyncLifetime
     [Theory]
     [InlineData("", "10.1.0.2/16 10.2.0.2/16 10.5.0.2/16")]
     [InlineData("IP=10.3.0.9", "10.3.0.9/16 10.1.0.2/16 10.5.0.2/16")]
-    public async Task A_set_of_several_subnets_gives_one_address_beside_other_sets(string args, string addresses)
+    public async Task Range_set_with_several_subnets_contributes_one_address(string args, string addresses)
     {
         _cni.Host.Container("c1");
         var ipam = CniNode.Object(
@@ -173,7 +173,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Several_addresses_of_a_family_may_be_asked_for_and_any_other_family_comes_by_itself()
+    public async Task ADD_assigns_several_requested_addresses_and_allocates_the_other_family_automatically()
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf(
@@ -223,7 +223,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_container_may_have_several_interfaces_each_of_its_own_address()
+    public async Task Container_can_have_several_interfaces_with_distinct_addresses()
     {
         _cni.Host.Container("c1");
         await _cni.Added(_cni.Conf(), "c1");
@@ -240,7 +240,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_interface_of_that_name_in_the_container_is_an_error_that_leaves_nothing()
+    public async Task ADD_fails_without_side_effects_when_the_interface_name_is_taken()
     {
         _cni.Host.Container("c1");
         var other = _cni.Conf(keys: [("name", "other"), ("ipam", CniNode.Object("""{"subnet":"10.2.0.0/16"}"""))]);
@@ -252,7 +252,7 @@ public sealed class AddTests : IAsyncLifetime
         Assert.Single(_cni.Node.View.Endpoints);
         await _cni.Node.Agrees();
         Assert.Equal(before, _cni.Host.Kernel.ToString());
-        // DEL after the failed ADD is about its own network alone
+        // The DEL that follows the failed ADD affects only its own network.
         await _cni.Delete(_cni.Conf(), "c1");
         Assert.Single(_cni.Node.View.Endpoints);
     }
@@ -263,7 +263,7 @@ public sealed class AddTests : IAsyncLifetime
     [InlineData("", """{"runtimeConfig":{"ips":["10.1.0.9/16"]}}""", "10.1.0.9/16")]
     [InlineData("", """{"args":{"cni":{"ips":["10.1.0.9"]}}}""", "10.1.0.9/16")]
     [InlineData("IP=10.1.0.9", """{"runtimeConfig":{"ips":["10.1.0.9"]}}""", "10.1.0.9/16")]
-    public async Task An_address_may_be_asked_for(string args, string more, string address)
+    public async Task ADD_assigns_a_requested_address(string args, string more, string address)
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf(keys: more.Length == 0 ? [] : [.. CniNode.Object(more).Select(p => (p.Key, p.Value))]);
@@ -271,7 +271,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_address_of_each_family_may_be_asked_for_from_several_ranges()
+    public async Task ADD_assigns_a_requested_address_per_family_from_several_ranges()
     {
         _cni.Host.Container("c1");
         const string Ranges =
@@ -290,7 +290,7 @@ public sealed class AddTests : IAsyncLifetime
     [InlineData("10.1.4.0/24", "overlaps")]
     [InlineData("10.3.0.0", "is not a prefix")]
     [InlineData("224.0.0.0/8", "no container can have")]
-    public async Task A_subnet_that_cannot_be_is_an_error_that_makes_nothing(string subnet, string text)
+    public async Task ADD_with_an_invalid_subnet_fails_without_creating_a_network(string subnet, string text)
     {
         _cni.Host.Container("c1");
         var ipam = new JsonObject { ["subnets"] = new JsonArray("10.1.0.0/16", subnet) };
@@ -308,7 +308,7 @@ public sealed class AddTests : IAsyncLifetime
     [InlineData("COLOUR=red", 4, "'COLOUR' is not known here")]
     [InlineData("IP", 4, "not of the form KEY=VALUE")]
     [InlineData("MAC=02:00:00:00:00:09", 2, "has its parent's MAC address")]
-    public async Task An_address_that_cannot_be_had_is_an_error_that_leaves_nothing(string args, int code, string text)
+    public async Task ADD_with_an_unavailable_address_fails_without_side_effects(string args, int code, string text)
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
@@ -322,7 +322,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Behind_other_plugins_of_a_chain_their_results_stay()
+    public async Task ADD_preserves_the_results_of_earlier_plugins_in_a_chain()
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf(
@@ -348,7 +348,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_earlier_result_that_cannot_be_passed_on_is_an_error_that_leaves_nothing()
+    public async Task ADD_with_a_malformed_prevResult_fails_without_creating_an_endpoint()
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf(keys: ("prevResult", CniNode.Object("""{"cniVersion":"1.1.0","interfaces":"lo"}""")));
@@ -357,7 +357,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_ipam_the_addresses_of_the_chain_and_its_single_interface_as_master_are_taken()
+    public async Task ADD_without_ipam_takes_the_addresses_and_master_from_prevResult()
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf(
@@ -386,7 +386,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_configuration_s_name_servers_are_passed_on()
+    public async Task ADD_returns_the_configured_DNS_settings()
     {
         _cni.Host.Container("c1");
         var dns = CniNode.Object("""{"nameservers":["10.0.0.53"],"search":["pods.local"]}""");

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
-/// <summary>The capability bandwidth, which Kubernetes fills from a pod's annotations.</summary>
+/// <summary>Tests the <c>bandwidth</c> capability, which Kubernetes populates from pod annotations.</summary>
 public sealed class BandwidthTests : IAsyncLifetime
 {
     private CniNode _cni = null!;
@@ -12,7 +12,7 @@ public sealed class BandwidthTests : IAsyncLifetime
 
     public Task DisposeAsync() => _cni.DisposeAsync().AsTask();
 
-    /// <summary>The bursts are those of containerd and CRI-O, which stand for none.</summary>
+    /// <summary>The burst values are the ones containerd and CRI-O send to mean "unspecified".</summary>
     [Theory]
     [InlineData("""{"ingressRate":100000000,"ingressBurst":20000000}""", "ingress 100mbit (burst 20mbit)")]
     [InlineData("""{"ingressRate":100000000,"ingressBurst":4294967295}""", "ingress 100mbit (burst 25mbit)")]
@@ -23,7 +23,7 @@ public sealed class BandwidthTests : IAsyncLifetime
     )]
     [InlineData("""{"ingressRate":0,"ingressBurst":0,"egressRate":0,"egressBurst":0}""", null)]
     [InlineData("""{"unshapedSubnets":[]}""", null)]
-    public async Task A_container_has_the_limits_that_its_runtime_asks_for(string bandwidth, string? limits)
+    public async Task ADD_applies_the_bandwidth_limits_requested_by_the_runtime(string bandwidth, string? limits)
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf(keys: ("runtimeConfig", CniNode.Object($$"""{"bandwidth":{{bandwidth}}}""")));
@@ -41,7 +41,11 @@ public sealed class BandwidthTests : IAsyncLifetime
     [InlineData("""{"ingressRate":1000}""", 7, "--ingress-rate 1000: give 20kbit")]
     [InlineData("""{"egressBurst":1000000}""", 7, "add --egress-rate")]
     [InlineData("""{"egressRate":1000000,"shapedSubnets":["10.0.0.0/8"]}""", 2, "leave shapedSubnets out")]
-    public async Task What_cannot_be_is_told_and_leaves_nothing(string bandwidth, int code, string text)
+    public async Task ADD_with_invalid_limits_fails_without_creating_an_endpoint(
+        string bandwidth,
+        int code,
+        string text
+    )
     {
         _cni.Host.Container("c1");
         var (told, words) = (

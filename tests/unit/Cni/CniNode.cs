@@ -12,8 +12,8 @@ using Surroundings = cni::IpvlanActors.Cni.Surroundings;
 namespace IpvlanActors.Tests.Unit.Cni;
 
 /// <summary>
-/// The plugin, run in this process, against a whole node behind its own API: only the kernel is none. A runtime's part
-/// (what it keeps between calls) is here.
+/// Runs the plugin in process against a full node and its API, with only the kernel faked. Also plays the container
+/// runtime, including the state it keeps between calls.
 /// </summary>
 internal sealed class CniNode : IAsyncDisposable
 {
@@ -29,7 +29,7 @@ internal sealed class CniNode : IAsyncDisposable
 
     public string Socket { get; }
 
-    /// <summary>CNI_PATH.</summary>
+    /// <summary>The directory passed as CNI_PATH.</summary>
     public string Plugins => _folder;
 
     public string Notes => Socket + ".removed";
@@ -51,9 +51,7 @@ internal sealed class CniNode : IAsyncDisposable
         await removals.CarryOut();
     }
 
-    /// <summary>
-    /// As after kill -9: what is not journaled is forgotten; containers and what the kernel has of ours stay.
-    /// </summary>
+    /// <summary>Simulates kill -9: unjournaled state is lost, while containers and kernel state remain.</summary>
     public async Task Down()
     {
         if (_api is not null)
@@ -63,8 +61,8 @@ internal sealed class CniNode : IAsyncDisposable
         File.Delete(Socket);
     }
 
-    /// <summary>A configuration as <c>/etc/cni/net.d</c> has it, in one version.</summary>
-    /// <param name="keys">More keys, or others than the usual ones; null takes one away.</param>
+    /// <summary>Builds a network configuration, as found in <c>/etc/cni/net.d</c>, for the given CNI version.</summary>
+    /// <param name="keys">Keys to add or override. A null value removes the key.</param>
     public JsonObject Conf(string version = "1.1.0", params (string Key, JsonNode? Value)[] keys)
     {
         var conf = new JsonObject
@@ -91,7 +89,7 @@ internal sealed class CniNode : IAsyncDisposable
     public Task<CniRan> Add(JsonObject conf, string container, string args = "", string ifName = "eth0") =>
         Run("ADD", conf, container, args, ifName);
 
-    /// <summary>ADD that must succeed.</summary>
+    /// <summary>Runs ADD and returns its result. Throws if it fails.</summary>
     public async Task<JsonNode> Added(JsonObject conf, string container, string args = "", string ifName = "eth0") =>
         (await Add(conf, container, args, ifName)).Result();
 
@@ -125,7 +123,7 @@ internal sealed class CniNode : IAsyncDisposable
             conf.ToJsonString()
         );
 
-    /// <summary>On a thread of its own, as the plugin waits for the node like any process.</summary>
+    /// <summary>Runs the plugin on a dedicated thread, because it blocks while waiting for the node.</summary>
     public static Task<CniRan> Run(Dictionary<string, string> variables, string input) =>
         Task.Factory.StartNew(
             () =>
@@ -144,8 +142,8 @@ internal sealed class CniNode : IAsyncDisposable
             TaskScheduler.Default
         );
 
-    /// <summary>An IPAM plugin in sh: writes down what it was asked, and does what it is told.</summary>
-    /// <param name="script">Run with $CNI_COMMAND and the configuration in $conf.</param>
+    /// <summary>Installs a shell IPAM plugin that logs each call and then runs the script.</summary>
+    /// <param name="script">Shell code that can read $CNI_COMMAND and the configuration in $conf.</param>
     public void Install(string name, string script)
     {
         var file = Path.Combine(Plugins, name);
@@ -167,7 +165,7 @@ internal sealed class CniNode : IAsyncDisposable
     }
 }
 
-/// <summary>What the plugin answered.</summary>
+/// <summary>The plugin's exit code and output.</summary>
 internal sealed record CniRan(int Exit, string Out)
 {
     public JsonNode Result() =>

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
-/// <summary>What is wrong with a call is told by its code, names the input, and nothing is asked of the node.</summary>
+/// <summary>
+/// Verifies that an invalid call returns the right error code, names the bad input and does not contact the node.
+/// </summary>
 public class ContractTests
 {
     private const string Conf =
@@ -20,7 +22,7 @@ public class ContractTests
     [InlineData("STATUS", "", "", "", 1, "STATUS needs cniVersion 1.1.0 or later; the configuration says 1.0.0")]
     [InlineData("GC", "", "", "", 1, "GC needs cniVersion 1.1.0")]
     [InlineData("ADD", "c1", "/x", "eth0", 11, "not reached at /nowhere")]
-    public async Task A_wrong_call(
+    public async Task Invalid_call_fails_with_the_expected_error(
         string command,
         string container,
         string netns,
@@ -129,7 +131,7 @@ public class ContractTests
         "plugin host-local is not in CNI_PATH"
     )]
     [InlineData("""{"cniVersion":"1.0.0","name":"n","ipam":{"type":"../x"}}""", 7, "is a path")]
-    public async Task A_wrong_configuration(string conf, int code, string text) =>
+    public async Task Invalid_configuration_fails_with_the_expected_error(string conf, int code, string text) =>
         await Fails("ADD", "c1", "/x", "eth0", conf, code, text);
 
     [Theory]
@@ -138,7 +140,12 @@ public class ContractTests
     [InlineData("pods", "a.", "b", "cni.a...b")]
     [InlineData("other", "eth0", "c1", "cni-other.eth0.c1")]
     [InlineData("o.ther", "eth0", "c1", "cni-o..ther.eth0.c1")]
-    public async Task An_attachment_has_a_name_of_its_own(string name, string ifName, string container, string endpoint)
+    public async Task Attachment_maps_to_a_unique_endpoint_name(
+        string name,
+        string ifName,
+        string container,
+        string endpoint
+    )
     {
         await using var node = await Ctl.FakeNode.Start();
         var conf = new JsonObject
@@ -164,7 +171,7 @@ public class ContractTests
     [InlineData("DEL", "DELETE /v1/endpoints/cni-pods.eth0.c1?network=my%20net%26")]
     [InlineData("GC", "GET /v1/endpoints?network=my%20net%26")]
     [InlineData("STATUS", "POST /v1/networks/my%20net%26/check")]
-    public async Task A_network_may_be_named_by_any_text(string command, string request)
+    public async Task Network_name_is_escaped_in_the_request_URL(string command, string request)
     {
         await using var node = await Ctl.FakeNode.Start();
         node.Empty("POST /v1/networks/my%20net%26/check");
@@ -180,9 +187,9 @@ public class ContractTests
         Assert.Equal(request, Assert.Single(node.Asked).Request);
     }
 
-    /// <summary>A mistake of the runtime must not read as "none is valid", which would remove all.</summary>
+    /// <summary>A malformed list must not be treated as empty, because GC would then remove every attachment.</summary>
     [Fact]
-    public async Task GC_refuses_a_list_of_attachments_that_it_does_not_understand()
+    public async Task GC_rejects_a_malformed_attachment_list()
     {
         var conf = JsonNode.Parse(Conf.Replace("1.0.0", "1.1.0", StringComparison.Ordinal))!.AsObject();
         conf["cni.dev/valid-attachments"] = new JsonArray("c1");
@@ -190,7 +197,7 @@ public class ContractTests
     }
 
     [Fact]
-    public async Task An_answer_that_is_cut_off_or_not_understood_is_an_error_and_the_join_is_taken_back()
+    public async Task ADD_fails_and_rolls_back_on_a_truncated_or_malformed_response()
     {
         foreach (var answer in new[] { "", "{\"id\":", "null", "<html>" })
         {

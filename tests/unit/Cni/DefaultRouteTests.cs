@@ -10,9 +10,9 @@ public sealed class DefaultRouteTests : IAsyncLifetime
 
     public Task DisposeAsync() => _cni.DisposeAsync().AsTask();
 
-    /// <summary>As a second network of a pod, whose default route leads by the first.</summary>
+    /// <summary>Useful for a pod's secondary network, where the primary network provides the default route.</summary>
     [Fact]
-    public async Task A_configuration_may_leave_the_default_route_to_another_network()
+    public async Task ADD_omits_the_default_route_when_defaultRoute_is_false()
     {
         _cni.Host.Container("c1");
         var result = await _cni.Added(_cni.Conf(keys: ("defaultRoute", false)), "c1");

@@ -9,11 +9,11 @@ using Surroundings = cni::IpvlanActors.Cni.Surroundings;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
-/// <summary>More than the plugin can take, and a node that has more to do than it can.</summary>
+/// <summary>Tests oversized input and an overloaded node.</summary>
 public class InputTests
 {
     [Fact]
-    public void A_configuration_that_is_too_large_is_named_so_and_not_read_to_its_end()
+    public void Oversized_configuration_is_rejected_without_being_read_in_full()
     {
         using var output = new MemoryStream();
         using var endless = new Endless(100_000_000);
@@ -32,7 +32,7 @@ public class InputTests
     }
 
     [Fact]
-    public async Task A_node_that_has_too_much_to_do_is_asked_again_when_it_says()
+    public async Task Plugin_retries_when_a_busy_node_sends_Retry_After()
     {
         await using var node = await FakeNode.Start();
         var asked = 0;
@@ -54,7 +54,7 @@ public class InputTests
         Assert.Equal((0, 3), (ran.Exit, asked));
     }
 
-    /// <summary>Blanks, which are JSON as long as something follows.</summary>
+    /// <summary>A stream of spaces, which are valid leading whitespace in JSON.</summary>
     private sealed class Endless(long length) : Stream
     {
         public override bool CanRead => true;

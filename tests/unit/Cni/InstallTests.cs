@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
-/// <summary>ipvland install-cni: what a runtime finds is always whole.</summary>
+/// <summary>Verifies that <c>ipvland install-cni</c> never exposes incomplete files to a runtime.</summary>
 public sealed class InstallTests : IDisposable
 {
     private const string Network = """{ "name": "pods", "plugins": [ { "type": "ipvland" } ] }""";
@@ -19,7 +19,7 @@ public sealed class InstallTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public void An_upgrade_replaces_the_plugin_also_while_a_runtime_runs_the_old_one()
+    public void Upgrade_replaces_the_plugin_while_the_old_one_is_in_use()
     {
         Assert.Equal(0, Install().Code);
         Assert.Equal("plugin 1", Read("bin/ipvland"));
@@ -35,7 +35,7 @@ public sealed class InstallTests : IDisposable
     }
 
     [Fact]
-    public void Networks_come_along_and_nothing_else_that_lies_beside_them()
+    public void Install_copies_network_configurations_and_ignores_other_files()
     {
         Write("networks/10-pods.conflist", Network);
         Write("networks/README", "no network");
@@ -48,7 +48,7 @@ public sealed class InstallTests : IDisposable
     [InlineData("10-pods.conflist", "{ \"name\": ", "is no JSON")]
     [InlineData("10-pods.conf", Network, "has no \"type\"")]
     [InlineData("10-pods.conflist", "[]", "has no \"plugins\"")]
-    public void A_network_that_no_runtime_could_read_changes_nothing(string name, string text, string why)
+    public void Install_changes_nothing_when_a_network_configuration_is_invalid(string name, string text, string why)
     {
         Write("networks/05-fine.conflist", Network);
         Write($"networks/{name}", text);
@@ -60,7 +60,7 @@ public sealed class InstallTests : IDisposable
     }
 
     [Fact]
-    public void A_host_that_cannot_be_written_to_is_named()
+    public void Install_error_names_the_unwritable_directory()
     {
         Write("bin", "a file where the folder should be");
         var (code, said) = Install();

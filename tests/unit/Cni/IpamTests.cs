@@ -4,7 +4,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Cni;
 
 /// <summary>
-/// Addresses that another plugin gives out: handed over to the cluster, and back if anything goes wrong.
+/// Tests delegated IPAM: addresses from another plugin are registered with the cluster and released on failure.
 /// </summary>
 public sealed class IpamTests : IAsyncLifetime
 {
@@ -16,7 +16,7 @@ public sealed class IpamTests : IAsyncLifetime
     public Task DisposeAsync() => _cni.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Its_addresses_and_exactly_its_routes_are_the_container_s()
+    public async Task Container_gets_exactly_the_addresses_and_routes_from_the_IPAM_plugin()
     {
         _cni.Host.Container("c1");
         Gives(
@@ -41,7 +41,7 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Its_gateway_may_be_outside_the_subnet()
+    public async Task IPAM_gateway_can_be_outside_the_subnet()
     {
         _cni.Host.Container("c1");
         Gives("""{"ips":[{"address":"10.1.2.5/24","gateway":"192.0.2.1"}],"routes":[{"dst":"0.0.0.0/0"}]}""");
@@ -52,7 +52,7 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Its_routes_keep_what_the_reference_plugins_know_of_them()
+    public async Task IPAM_routes_keep_the_attributes_supported_by_the_reference_plugins()
     {
         _cni.Host.Container("c1");
         const string Route =
@@ -66,10 +66,7 @@ public sealed class IpamTests : IAsyncLifetime
     [Theory]
     [InlineData("l2", """[{"dst":"10.0.0.0/8","gw":"10.1.3.1"}]""")]
     [InlineData("l3", """[{"dst":"0.0.0.0/0"},{"dst":"10.0.0.0/8"}]""")]
-    public async Task Several_addresses_of_a_family_are_all_the_interface_s_and_the_first_stays_the_first(
-        string mode,
-        string routes
-    )
+    public async Task Several_IPAM_addresses_of_one_family_are_assigned_in_order(string mode, string routes)
     {
         _cni.Host.Container("c1");
         var before = _cni.Host.Kernel.ToString();
@@ -105,7 +102,7 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task In_L3_the_default_route_to_the_device_comes_by_itself()
+    public async Task L3_mode_adds_a_default_device_route_automatically()
     {
         _cni.Host.Container("c1");
         Gives("""{"ips":[{"address":"10.1.2.5/24","gateway":"10.1.2.1"}]}""");
@@ -115,7 +112,7 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task In_L2_no_route_means_none()
+    public async Task L2_mode_adds_no_routes_when_IPAM_returns_none()
     {
         _cni.Host.Container("c1");
         Gives("""{"ips":[{"address":"10.1.2.5/24","gateway":"10.1.2.1"}]}""");
@@ -124,7 +121,7 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_address_that_is_another_s_is_given_back_and_leaves_nothing()
+    public async Task IPAM_address_already_in_use_is_released_without_side_effects()
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
@@ -160,7 +157,7 @@ public sealed class IpamTests : IAsyncLifetime
     [InlineData("""{"ips":[{"address":"10.1.2.5"}]}""", 7, "without a prefix length")]
     [InlineData("""{"ips":["10.1.2.5/24"]}""", 7, "ips: must be a list of objects")]
     [InlineData("""{"ips":[{"address":"10.1.2.0/24"}]}""", 100, "is the network address")]
-    public async Task What_cannot_be_done_with_its_answer_is_undone(string answer, int code, string text)
+    public async Task Unusable_IPAM_result_is_rolled_back(string answer, int code, string text)
     {
         _cni.Host.Container("c1");
         var before = _cni.Host.Kernel.ToString();
@@ -175,10 +172,10 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// A network keeps the subnets that it was made with, so it has the later ones before they are needed.
+    /// A network's subnets are fixed at creation, so it must be created with every subnet of the range set.
     /// </summary>
     [Fact]
-    public async Task Host_local_may_go_on_to_the_next_subnet_of_a_set()
+    public async Task Host_local_IPAM_can_advance_to_the_next_subnet_of_a_range_set()
     {
         var ipam = CniNode.Object(
             """{"type":"host-local","ranges":[[{"subnet":"10.1.0.0/24"},{"subnet":"10.2.0.0/24","gateway":"10.2.0.254"}],[{"subnet":"2001:DB8:0::/64"}]]}"""
@@ -204,7 +201,7 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Its_own_errors_are_passed_on_and_nothing_is_asked_of_the_node()
+    public async Task IPAM_errors_are_propagated_without_creating_a_network()
     {
         _cni.Host.Container("c1");
         _cni.Install("their-ipam", """echo '{"code":11,"msg":"no lease"}'; exit 1""");
@@ -217,11 +214,11 @@ public sealed class IpamTests : IAsyncLifetime
         Assert.Empty(_cni.Node.View.Networks);
     }
 
-    /// <summary>It may have given out an address before it failed, or been misunderstood.</summary>
+    /// <summary>The IPAM plugin may have allocated an address before it failed or returned unparsable output.</summary>
     [Theory]
     [InlineData("""[ $CNI_COMMAND != ADD ] || { echo '{"code":11,"msg":"slow"}'; exit 1; }""")]
     [InlineData("[ $CNI_COMMAND != ADD ] || echo nonsense")]
-    public async Task Whatever_its_ADD_came_to_it_is_asked_to_take_the_address_back(string script)
+    public async Task Failed_IPAM_ADD_is_always_followed_by_DEL(string script)
     {
         _cni.Host.Container("c1");
         _cni.Install("their-ipam", script);
@@ -230,7 +227,7 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_a_node_it_collects_its_garbage_all_the_same()
+    public async Task GC_is_delegated_to_IPAM_even_when_the_node_is_down()
     {
         Gives("""{"ips":[{"address":"10.1.2.5/24"}]}""");
         await _cni.Down();
@@ -241,7 +238,7 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_a_node_its_address_is_given_back_and_DEL_is_completed_later()
+    public async Task IPAM_address_is_released_and_DEL_is_deferred_when_the_node_is_down()
     {
         _cni.Host.Container("c1");
         Gives("""{"ips":[{"address":"10.1.2.5/24"}]}""");

@@ -8,7 +8,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
-/// <summary><c>linkInContainer</c>: the master is a link of the container, which was there before ADD.</summary>
+/// <summary>Tests <c>linkInContainer</c>, where the master is a link that exists in the container before ADD.</summary>
 public sealed class LinkInContainerTests : IAsyncLifetime
 {
     private static readonly CniRan Fine = new(0, "");
@@ -22,7 +22,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     [InlineData("l2", "[]", "10.1.0.1")]
     [InlineData("l3", "[]", null)]
     [InlineData("l3s", "[]", null)]
-    public async Task An_attachment_comes_and_goes_and_the_master_stays(string mode, string routes, string? gateway)
+    public async Task ADD_then_DEL_leaves_the_master_in_place(string mode, string routes, string? gateway)
     {
         var conf = Conf(("mode", mode));
         Container("c1", "vif");
@@ -57,13 +57,13 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nothing_is_made_or_routed_on_the_host_and_no_link_of_it_is_meant()
+    public async Task Master_in_a_container_neither_changes_nor_conflicts_with_host_links()
     {
         Container("c1", "eth0.7");
         var before = HostPart();
         await _cni.Added(Conf(("master", "eth0.7"), ("mode", "l3"), ("flag", "private")), "c1", ifName: "net1");
         Assert.Equal(before, HostPart());
-        // eth0 in another mode, here and there
+        // Links named eth0 can use different modes on the host and in each container.
         Container("c2", "eth0");
         await _cni.Node.Create("host", "10.7.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"));
         await _cni.Added(Named("second", "10.2.0.0/16", ("master", "eth0"), ("mode", "l2")), "c2", ifName: "net1");
@@ -82,7 +82,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_master_it_is_the_link_of_the_container_s_default_route_and_stays_that()
+    public async Task Master_defaults_to_the_default_route_link_of_the_container_and_stays_fixed()
     {
         var conf = Conf(("master", null));
         Container("c1", "vif");
@@ -109,7 +109,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     [InlineData("nic", "parent nic of network pods was not found in /run/netns/c1")]
     [InlineData("eth0", "parent eth0 of network pods was not found in /run/netns/c1")]
     [InlineData("lo", "parent=lo: the loopback interface")]
-    public async Task A_master_that_is_not_there_is_refused_and_nothing_is_left(string master, string text)
+    public async Task ADD_with_a_missing_master_fails_without_side_effects(string master, string text)
     {
         Container("c1", "vif");
         var before = _cni.Host.Kernel.ToString();
@@ -124,7 +124,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_link_of_ours_or_of_another_mode_is_no_master()
+    public async Task Master_is_rejected_if_it_is_an_ipvlan_link_or_used_in_another_mode()
     {
         Container("c1", "vif");
         await _cni.Added(Conf(), "c1", ifName: "net1");
@@ -143,7 +143,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_deleted_by_hand_comes_back_also_over_a_restart()
+    public async Task Manually_deleted_link_is_restored_after_a_restart()
     {
         var conf = Conf();
         Container("c1", "vif");
@@ -169,7 +169,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_container_that_loses_its_master_is_told_of_and_no_other_is_concerned()
+    public async Task Lost_master_is_reported_without_affecting_other_containers()
     {
         var conf = Conf();
         var result = await _cni.Added(conf, Container("c1", "vif"), ifName: "net1");
@@ -185,7 +185,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
             Problem(await _cni.Node.Reconcile()),
             StringComparison.Ordinal
         );
-        // a look at the host alone finds nothing new, and forgets nothing
+        // A host-only pass neither adds nor clears container problems.
         Problem(await _cni.Node.Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false)));
         Assert.Contains(
             "parent vif does not exist in",
@@ -198,12 +198,12 @@ public sealed class LinkInContainerTests : IAsyncLifetime
         _cni.Host.Kernel.AddSandboxLink("/run/netns/c1", "vif");
         await _cni.Node.Reconcile();
         Assert.Empty((await _cni.Node.Reconcile()).Problems);
-        Assert.Equal(101, (await _cni.Check(conf, result, "c1", "net1")).Error().Code); // another master, another MAC
+        Assert.Equal(101, (await _cni.Check(conf, result, "c1", "net1")).Error().Code); // the new master has a new MAC
         await _cni.Node.Agrees();
     }
 
     [Fact]
-    public async Task GC_takes_what_the_runtime_does_not_know_and_the_configuration_s_routes_are_the_container_s()
+    public async Task Configured_routes_are_applied_and_GC_removes_stale_attachments()
     {
         var conf = Conf(("ipam", CniNode.Object("""{"subnet":"10.1.0.0/16","routes":[{"dst":"10.9.0.0/16"}]}""")));
         Assert.Equal(
@@ -218,7 +218,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_configuration_that_says_otherwise_than_the_network_is_refused()
+    public async Task Configuration_is_rejected_when_linkInContainer_conflicts_with_the_network()
     {
         await _cni.Added(Conf(), Container("c1", "vif"), ifName: "net1");
         Assert.Contains(

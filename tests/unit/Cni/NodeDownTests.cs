@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
-/// <summary>The node is not there, or dies while it is asked: nothing is lost, and nothing is left.</summary>
+/// <summary>Verifies that nothing is lost or leaked when the node is down or crashes during a request.</summary>
 public sealed class NodeDownTests : IAsyncLifetime
 {
     private CniNode _cni = null!;
@@ -19,7 +19,7 @@ public sealed class NodeDownTests : IAsyncLifetime
     [InlineData("CHECK", 11)]
     [InlineData("GC", 11)]
     [InlineData("STATUS", 50)]
-    public async Task Without_a_node_the_runtime_is_to_try_again(string command, int code)
+    public async Task Plugin_returns_a_retryable_error_when_the_node_is_down(string command, int code)
     {
         _cni.Host.Container("c1");
         await _cni.Down();
@@ -38,7 +38,7 @@ public sealed class NodeDownTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_container_that_goes_while_no_node_is_there_is_released_without_a_note()
+    public async Task Endpoint_is_released_at_startup_if_its_container_exited_while_the_node_was_down()
     {
         _cni.Host.Container("c1");
         await _cni.Added(_cni.Conf(), "c1");
@@ -50,7 +50,7 @@ public sealed class NodeDownTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task DEL_without_a_node_succeeds_and_the_next_node_does_it_though_the_container_lives_on()
+    public async Task DEL_succeeds_while_the_node_is_down_and_completes_at_startup_for_a_live_container()
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
@@ -76,7 +76,7 @@ public sealed class NodeDownTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_DEL_that_comes_upon_open_doors_after_all_leaves_no_note()
+    public async Task DEL_leaves_no_pending_removal_when_its_retry_reaches_the_node()
     {
         _cni.Host.Container("c1");
         await _cni.Added(_cni.Conf(), "c1");
@@ -91,7 +91,7 @@ public sealed class NodeDownTests : IAsyncLifetime
     [InlineData("endpoint-join.allocated")]
     [InlineData("endpoint-join.journaled")]
     [InlineData("endpoint-join.plugged")]
-    public async Task A_node_that_dies_while_it_adds_leaves_nothing_though_the_runtime_never_asks_again(string point)
+    public async Task Node_crash_during_ADD_leaks_nothing_even_if_the_runtime_never_retries(string point)
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
@@ -126,7 +126,7 @@ public sealed class NodeDownTests : IAsyncLifetime
                 return;
             joining.Set();
             killed.Dispose();
-            joined.Wait(TimeSpan.FromSeconds(5)); // nobody sets it: until the node has noticed
+            joined.Wait(TimeSpan.FromSeconds(5)); // never set: gives the node time to see the disconnect
         };
         const string Body =
             """{"network":"pods","netns":"/run/netns/c1","name":"cni.eth0.c1","ip":null,"ip6":null,"ifName":"eth0","mustBeNew":true}""";
@@ -143,7 +143,7 @@ public sealed class NodeDownTests : IAsyncLifetime
         await _cni.Node.Agrees();
     }
 
-    /// <summary>A door that is shut in the face of the first who comes; the second is let through.</summary>
+    /// <summary>Closes the first connection immediately and proxies the second to the node.</summary>
     private static async Task ShutOnce(string path, string behind)
     {
         using var door = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

@@ -8,8 +8,8 @@ using Contract = IpvlanActors.Daemon.Http.Contract;
 namespace IpvlanActors.Tests.Unit.Cni;
 
 /// <summary>
-/// What the plugin writes and reads by hand is the contract's JSON as the node reads and writes it, all of it: a member
-/// that is added to the contract fails a test until the plugin knows it.
+/// Verifies that the plugin's hand-written JSON code covers the node's whole contract. Adding a contract member fails a
+/// test until the plugin supports it.
 /// </summary>
 public sealed class NodeJsonTests
 {
@@ -68,7 +68,7 @@ public sealed class NodeJsonTests
     };
 
     [Fact]
-    public void Requests_say_all_that_there_is_to_say()
+    public void Requests_include_every_contract_member()
     {
         var join = new JoinEndpointRequest("pods", "/run/netns/x", "name", "10.1.0.2", "2001:db8::2", "eth1")
         {
@@ -102,7 +102,7 @@ public sealed class NodeJsonTests
     }
 
     [Fact]
-    public void What_is_not_said_is_left_out_and_means_the_same()
+    public void Unset_members_are_omitted_and_deserialize_to_their_defaults()
     {
         var join = new JoinEndpointRequest("pods", "/run/netns/x") { Wish = new(new("pods"), Make: false) };
         Assert.Equal(
@@ -112,10 +112,10 @@ public sealed class NodeJsonTests
     }
 
     [Fact]
-    public void Answers_are_read_whole()
+    public void Every_response_member_is_parsed()
     {
         var told = JsonSerializer.SerializeToUtf8Bytes(Endpoint, Contract.ContractJson.Default.EndpointDetail);
-        // what has no value above would not be missed
+        // Every member of the sample needs a non-default value, or its omission would go undetected.
         Assert.DoesNotMatch(""":(null|false|0|""|\[\])[,}]""", System.Text.Encoding.UTF8.GetString(told));
         Same(JsonSerializer.SerializeToElement(NodeJson.Endpoint(told), JsonSerializerOptions.Web), told);
         var problem = new Contract.Problem("title", 400, [new("code", "text"), new("another", "more")]);
@@ -132,7 +132,7 @@ public sealed class NodeJsonTests
     [InlineData("7")]
     [InlineData("""{"id":"x"}""")]
     [InlineData("""{"reasons":[{"code":7}]}""")]
-    public void What_is_no_answer_of_a_node_is_told_as_that(string body)
+    public void Malformed_response_throws_JsonException(string body)
     {
         Assert.ThrowsAny<JsonException>(() => NodeJson.Endpoint(System.Text.Encoding.UTF8.GetBytes(body)));
         Assert.ThrowsAny<JsonException>(() => NodeJson.Reasons(System.Text.Encoding.UTF8.GetBytes(body)));

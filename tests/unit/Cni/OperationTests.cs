@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
-/// <summary>CHECK, STATUS, GC, VERSION: what the reference plugin lacks, or has half of.</summary>
+/// <summary>Tests CHECK, STATUS, GC and VERSION, which the reference plugin implements partly or not at all.</summary>
 public sealed class OperationTests : IAsyncLifetime
 {
     private static readonly CniRan Fine = new(0, "");
@@ -15,7 +15,7 @@ public sealed class OperationTests : IAsyncLifetime
     public Task DisposeAsync() => _cni.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task The_journal_says_for_which_container_it_was_done()
+    public async Task Journal_attributes_events_to_the_container()
     {
         _cni.Host.Container("c1");
         await _cni.Added(_cni.Conf(), "c1");
@@ -27,7 +27,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task CHECK_finds_what_is_missing_in_the_container_and_mends_nothing()
+    public async Task CHECK_detects_missing_container_state_without_repairing_it()
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf();
@@ -46,7 +46,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task CHECK_holds_what_the_runtime_remembers_against_what_is()
+    public async Task CHECK_compares_prevResult_with_the_actual_state()
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
@@ -70,11 +70,13 @@ public sealed class OperationTests : IAsyncLifetime
         Assert.Equal(7, (await _cni.Run("CHECK", conf, "c1")).Error().Code);
     }
 
-    /// <summary>prevResult is our own then, and its eth0 is the container's.</summary>
+    /// <summary>
+    /// During CHECK, prevResult is this plugin's own result, so its eth0 is the container's interface.
+    /// </summary>
     [Theory]
     [InlineData(null)]
     [InlineData("""{"subnet":"10.1.0.0/16"}""")]
-    public async Task CHECK_without_master_does_not_take_the_container_s_interface_for_it(string? ipam)
+    public async Task CHECK_does_not_mistake_the_container_interface_for_an_unspecified_master(string? ipam)
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf(keys: [("master", null), ("ipam", ipam is null ? null : CniNode.Object(ipam))]);
@@ -82,7 +84,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task STATUS_is_well_before_and_after_the_network_is_made()
+    public async Task STATUS_succeeds_before_and_after_the_network_is_created()
     {
         Assert.Equal(Fine, await _cni.Run("STATUS", _cni.Conf()));
         Assert.Empty(_cni.Node.View.Networks);
@@ -92,21 +94,21 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task STATUS_tells_a_set_of_ranges_that_is_used_up_while_others_of_its_family_are_not()
+    public async Task STATUS_reports_one_exhausted_range_set_among_several_of_a_family()
     {
         var conf = _cni.Conf(
             keys: ("ipam", CniNode.Object("""{"ranges":[[{"subnet":"10.1.0.0/16"}],[{"subnet":"10.2.0.0/30"}]]}"""))
         );
         _cni.Host.Container("c1");
         Assert.Equal(Fine, await _cni.Run("STATUS", conf));
-        await _cni.Added(conf, "c1"); // 10.2.0.1 is the gateway, so 10.2.0.2 was the only one
+        await _cni.Added(conf, "c1"); // 10.2.0.1 is the gateway, so this takes the only address, 10.2.0.2
         var (code, text) = (await _cni.Run("STATUS", conf)).Error();
         Assert.Equal(50, code);
         Assert.Contains("no address of 10.2.0.0/30 is left", text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task STATUS_tells_a_set_of_several_subnets_only_when_all_of_them_are_used_up()
+    public async Task STATUS_reports_a_range_set_only_when_all_its_subnets_are_exhausted()
     {
         var conf = _cni.Conf(
             keys: (
@@ -132,7 +134,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task STATUS_tells_a_parent_that_is_not_there()
+    public async Task STATUS_reports_a_missing_parent()
     {
         var (code, text) = (await _cni.Run("STATUS", _cni.Conf(keys: ("master", "eth9")))).Error();
         Assert.Equal(51, code);
@@ -146,7 +148,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task STATUS_tells_a_kernel_without_ipvlan_until_it_has_it()
+    public async Task STATUS_fails_until_the_kernel_supports_ipvlan()
     {
         _cni.Host.Kernel.Abilities = new(
             Ipvlan: false,
@@ -163,7 +165,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task STATUS_and_ADD_tell_that_no_address_is_left()
+    public async Task STATUS_and_ADD_report_address_exhaustion()
     {
         var conf = _cni.Conf(keys: ("ipam", CniNode.Object("""{"subnet":"10.1.0.0/30"}""")));
         _cni.Host.Container("c1");
@@ -180,7 +182,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_network_of_the_cluster_may_be_named_and_is_never_made()
+    public async Task Network_referenced_by_name_is_used_but_never_created()
     {
         var conf = _cni.Conf(keys: [("network", "db_net"), ("master", null), ("ipam", null)]);
         _cni.Host.Container("c1");
@@ -208,7 +210,7 @@ public sealed class OperationTests : IAsyncLifetime
         """{"subnet":"10.1.0.0/16","gateway":"10.1.0.9"}""",
         "has the gateway 10.1.0.1 in 10.1.0.0/16, not 10.1.0.9"
     )]
-    public async Task A_configuration_that_differs_from_its_network_is_refused_with_the_way_out(
+    public async Task Configuration_that_conflicts_with_its_network_is_rejected_with_a_fix(
         string key,
         string value,
         string difference
@@ -225,7 +227,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task GC_removes_what_the_runtime_does_not_know_and_nothing_of_others()
+    public async Task GC_removes_only_stale_attachments_of_its_own_configuration()
     {
         foreach (var n in Enumerable.Range(1, 6))
             _cni.Host.Container($"c{n}");
@@ -250,7 +252,7 @@ public sealed class OperationTests : IAsyncLifetime
         );
         await _cni.Node.Agrees();
 
-        conf["cni.dev/valid-attachments"] = null; // a runtime in Go says this of an empty list
+        conf["cni.dev/valid-attachments"] = null; // Go runtimes serialize an empty list as null
         Assert.Equal(Fine, await _cni.Run("GC", conf));
         Assert.Equal(3, _cni.Node.View.Endpoints.Count);
         Assert.Equal(7, (await _cni.Run("GC", _cni.Conf())).Error().Code);
@@ -258,7 +260,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task GC_leaves_a_configuration_alone_whose_name_begins_like_its_own()
+    public async Task GC_ignores_another_configuration_that_shares_its_name_prefix()
     {
         await _cni.Node.Create("blue", "10.7.0.0/24", ("parent", "eth0"));
         var (a, longer) = (Of("a"), Of("a.b"));
@@ -275,10 +277,11 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Its network was never made: people may type the beginning of an id, but a configuration has a name.
+    /// The configuration's network was never created. Users can select a network by ID prefix, but a configuration must
+    /// match by name only.
     /// </summary>
     [Fact]
-    public async Task GC_and_DEL_leave_a_network_alone_whose_id_begins_with_the_configuration_s_name()
+    public async Task GC_and_DEL_do_not_treat_the_configuration_name_as_a_network_ID_prefix()
     {
         _cni.Host.Container("c1");
         await _cni.Added(_cni.Conf(), "c1");

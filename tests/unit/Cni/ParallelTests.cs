@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
-/// <summary>Many at once, as when a node of a cluster comes back, with a kernel that refuses at random.</summary>
+/// <summary>Tests many concurrent calls, as after a cluster node restarts, with injected kernel failures.</summary>
 public sealed class ParallelTests : IAsyncLifetime
 {
     private const int Containers = 200;
@@ -14,7 +14,7 @@ public sealed class ParallelTests : IAsyncLifetime
     public Task DisposeAsync() => _cni.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Two_hundred_ADDs_and_DELs_at_once_with_faults_leave_nothing()
+    public async Task Two_hundred_concurrent_ADDs_and_DELs_with_faults_leak_nothing()
     {
         var names = Enumerable.Range(0, Containers).Select(n => _cni.Host.Container($"c{n}")).ToArray();
         var before = _cni.Host.Kernel.ToString();
@@ -26,7 +26,7 @@ public sealed class ParallelTests : IAsyncLifetime
             );
         }
 
-        // the network is made by whichever comes first; some are killed in the midst, and deleted as a runtime would
+        // The first ADD creates the network. Some calls fail partway and are then deleted, as a runtime would do.
         var added = await Task.WhenAll(names.Select(n => _cni.Add(_cni.Conf(), n)));
         var addresses = added.Where(a => a.Exit == 0).Select(a => (string)a.Result()["ips"]![0]!["address"]!).ToList();
         Assert.Equal(addresses.Count, addresses.Distinct().Count());
@@ -46,7 +46,7 @@ public sealed class ParallelTests : IAsyncLifetime
         Assert.Equal(before, _cni.Host.Kernel.ToString());
     }
 
-    /// <summary>Until it succeeds, as a runtime does.</summary>
+    /// <summary>Retries DEL until it succeeds, as a runtime does.</summary>
     private async Task Delete(string container)
     {
         while ((await _cni.Delete(_cni.Conf(), container)).Exit != 0)

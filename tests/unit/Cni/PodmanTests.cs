@@ -9,7 +9,7 @@ using Surroundings = cni::IpvlanActors.Cni.Surroundings;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
-/// <summary>What Podman says to the plugin and hears from it, with a whole node behind it.</summary>
+/// <summary>Tests the Podman plugin protocol against a full node.</summary>
 public sealed class PodmanTests : IAsyncLifetime
 {
     private const string Id = "752947ff91f961eb3cb47ffe9315016979f3ffbec09e4d96a4fae3fb03391697";
@@ -21,7 +21,7 @@ public sealed class PodmanTests : IAsyncLifetime
     public Task DisposeAsync() => _cni.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task A_container_comes_and_goes_and_leaves_nothing()
+    public async Task Setup_then_teardown_leaves_no_state()
     {
         var network = await Created("""{"subnet":"10.1.0.0/16"}""");
         Assert.Equal("""{"driver":"ipvland"}""", network["ipam_options"]!.ToJsonString());
@@ -38,7 +38,7 @@ public sealed class PodmanTests : IAsyncLifetime
         Assert.Equal("web.752947ff91f9", Assert.Single(_cni.Node.View.Endpoints).Value.Name);
         await _cni.Node.Agrees();
 
-        // renamed since
+        // The container was renamed after setup.
         var renamed = Container(network, ("container_name", "shop"));
         Assert.Equal(new CniRan(0, ""), await Run(renamed, "teardown", "/run/netns/c1"));
         Assert.Equal(new CniRan(0, ""), await Run(renamed, "teardown", "/run/netns/c1"));
@@ -47,7 +47,7 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task With_ipv6_alone_the_cluster_chooses_a_subnet_of_each_family()
+    public async Task Enabling_IPv6_without_subnets_allocates_one_subnet_per_family()
     {
         var wanted = Network("");
         wanted["ipv6_enabled"] = true;
@@ -58,7 +58,7 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task In_L3_there_is_no_gateway_to_tell_of()
+    public async Task Setup_returns_no_gateway_in_L3_mode()
     {
         var network = await Created("""{"subnet":"10.1.0.0/16"}""", """{"parent":"eth0","ipvlan_mode":"l3"}""");
         _cni.Host.Container("c1");
@@ -67,10 +67,11 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Another host has made it, or <c>podman network rm</c> has left it behind, of which no plugin hears.
+    /// The network may have been created by another host, or left over from <c>podman network rm</c>, which does not
+    /// notify plugins.
     /// </summary>
     [Fact]
-    public async Task A_network_that_is_there_is_taken_unless_it_differs()
+    public async Task Existing_network_is_reused_unless_its_settings_differ()
     {
         await Created("""{"subnet":"10.1.0.0/16"}""");
         await Created("""{"subnet":"10.1.0.0/16"}""");
@@ -85,7 +86,7 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_doctor_tells_of_a_network_that_Podman_has_removed()
+    public async Task Doctor_reports_a_network_that_Podman_has_removed()
     {
         await Created("""{"subnet":"10.1.0.0/16"}""");
         var networks = Path.Combine(_cni.Plugins, "etc/containers/networks");
@@ -97,7 +98,7 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_doctor_tells_of_a_configuration_that_hides_the_plugin_from_Podman()
+    public async Task Doctor_reports_a_configuration_that_hides_the_plugin_from_Podman()
     {
         Directory.CreateDirectory(_cni.Plugins + "/etc/containers");
         var file = _cni.Plugins + "/etc/containers/containers.conf";
@@ -108,7 +109,7 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_range_that_Podman_has_made_of_a_prefix_is_that_prefix_again()
+    public async Task Podman_lease_range_is_converted_back_to_a_prefix()
     {
         await Created("""{"subnet":"10.1.0.0/16","lease_range":{"start_ip":"10.1.4.1","end_ip":"10.1.4.255"}}""");
         Assert.Equal("10.1.4.0/24", $"{Assert.Single(_cni.Node.View.Networks).Value.Spec!.Subnets[0].Range}");
@@ -116,9 +117,11 @@ public sealed class PodmanTests : IAsyncLifetime
         Assert.Contains("10.2.4.7-10.2.4.9 is no prefix", Error(await Run(odd, "create")), StringComparison.Ordinal);
     }
 
-    /// <summary><c>podman network reload</c> hands back what a container had, as if that had been typed.</summary>
+    /// <summary>
+    /// <c>podman network reload</c> passes a container's previous addresses and MAC as static settings.
+    /// </summary>
     [Fact]
-    public async Task A_container_gets_back_the_addresses_that_it_had_and_no_MAC_but_its_parent_s()
+    public async Task Reload_restores_addresses_and_accepts_only_the_parent_MAC()
     {
         var network = await Created("""{"subnet":"10.1.0.0/16"}""");
         _cni.Host.Container("c1");
@@ -141,7 +144,7 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_was_never_torn_down_is_replaced_and_what_fails_leaves_nothing()
+    public async Task Setup_replaces_a_stale_endpoint_and_leaks_nothing_on_failure()
     {
         var network = await Created("""{"subnet":"10.1.0.0/16"}""");
         _cni.Host.Container("c1");
@@ -161,7 +164,7 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_a_node_a_container_goes_and_the_next_node_hears_of_it()
+    public async Task Teardown_succeeds_while_the_node_is_down_and_completes_at_startup()
     {
         var network = await Created("""{"subnet":"10.1.0.0/16"}""");
         _cni.Host.Container("c1");
@@ -211,7 +214,7 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Whoever_publishes_a_port_is_told_that_none_is_published()
+    public async Task Publishing_a_port_warns_that_it_has_no_effect()
     {
         var network = await Created("""{"subnet":"10.1.0.0/16"}""");
         _cni.Host.Container("c1");
@@ -226,7 +229,7 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Rootless_Podman_is_told_what_to_do_instead()
+    public async Task Rootless_Podman_is_rejected_with_a_hint_to_use_sudo()
     {
         var map = Path.Combine(_cni.Plugins, "uid_map");
         await File.WriteAllTextAsync(map, "         0       1000          1\n         1     100000      65536\n");
@@ -278,7 +281,7 @@ public sealed class PodmanTests : IAsyncLifetime
 
     private Task<CniRan> Run(JsonObject input, params string[] words) => Run(input, words, Stream.Null);
 
-    /// <summary>On a thread of its own, as the plugin waits for the node like any process.</summary>
+    /// <summary>Runs the plugin on a dedicated thread, because it blocks while waiting for the node.</summary>
     private Task<CniRan> Run(JsonObject input, string[] words, Stream warnings, string uidMap = "/proc/self/uid_map") =>
         Task.Factory.StartNew(
             () =>
