@@ -6,7 +6,10 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
 
-/// <summary>Configurations of BIRD and FRR, which the lab tries with both, and what these say of themselves.</summary>
+/// <summary>
+/// Tests BIRD and FRR configuration generation and status parsing. The lab tests run the configurations with both
+/// daemons.
+/// </summary>
 public class BgpTests
 {
     private static readonly BgpSession Session = new(
@@ -33,7 +36,7 @@ public class BgpTests
     );
 
     [Fact]
-    public void BIRD_announces_by_the_address_on_the_containers_link_and_not_what_has_none()
+    public void BIRD_uses_the_parent_address_as_next_hop_and_skips_networks_without_one()
     {
         var text = BirdText.ForHost(Plan);
         Assert.Contains("router id 192.0.2.1;", text);
@@ -41,11 +44,11 @@ public class BgpTests
         Assert.Contains("if net ~ [ 10.2.0.0/16+ ] then bgp_next_hop = 198.51.100.1;", text);
         Assert.Contains("if net ~ [ 10.3.0.0/16+ ] then reject;", text);
         Assert.Contains("# Not announced: bare. This host has no IPv4 address on eth0.30", text);
-        Assert.DoesNotContain("10.1.0.0/16", text); // as are networks to come, it is announced as it is
+        Assert.DoesNotContain("10.1.0.0/16", text); // announced unmodified, like networks created later
     }
 
     [Fact]
-    public void FRR_does_likewise()
+    public void FRR_uses_the_parent_address_as_next_hop_and_skips_networks_without_one()
     {
         var text = FrrText.ForHost(Plan).Split('\n');
         Assert.Contains("ip prefix-list IPVLAND4-1 permit 10.3.0.0/16 le 32", text);
@@ -55,7 +58,7 @@ public class BgpTests
     }
 
     [Fact]
-    public void A_router_lets_in_the_subnets_of_L3_networks_from_all_hosts_of_the_segment()
+    public void Router_configuration_accepts_L3_subnets_from_all_hosts_on_the_segment()
     {
         Assert.Contains("neighbor range 192.0.2.0/24 as 65001;", BirdText.ForRouter(Plan));
         Assert.Contains("import where net ~ [ 10.1.0.0/16+, 10.2.0.0/16+, 10.3.0.0/16+ ];", BirdText.ForRouter(Plan));
@@ -63,7 +66,7 @@ public class BgpTests
     }
 
     [Fact]
-    public async Task Status_says_what_a_router_has_not_been_told()
+    public async Task Status_reports_prefixes_not_advertised_to_a_router()
     {
         var bird = new Dictionary<string, string>
         {
@@ -83,7 +86,7 @@ public class BgpTests
     }
 
     [Fact]
-    public async Task A_daemon_without_BGP_has_no_routers()
+    public async Task Daemon_without_a_BGP_instance_has_no_peers()
     {
         var daemons = new BgpDaemons(static (_, _) => Task.FromResult<string?>("% BGP instance not found\n"));
         Assert.Empty(await daemons.Peers());
@@ -93,7 +96,7 @@ public class BgpTests
     [InlineData("bgp config bird --as 0 --router 192.0.2.1", "'0' is no AS number")]
     [InlineData("bgp config bird --as 65001 --router nowhere", "'nowhere' is no IPv4 or global IPv6 address")]
     [InlineData("bgp config quagga --as 65001 --router 192.0.2.1", "quagga")]
-    public async Task What_cannot_be_is_refused_before_the_node_is_asked(string line, string says)
+    public async Task Invalid_arguments_are_rejected_before_contacting_the_node(string line, string says)
     {
         var ran = await Tool.Run(line, "/nonexistent");
         Assert.Equal(2, ran.Code);

@@ -3,11 +3,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
 
-/// <summary>A node that has too much to do: whoever typed a command has it done a little later.</summary>
+/// <summary>Verifies that commands are retried when the node is overloaded.</summary>
 public class BusyNodeTests
 {
     [Fact]
-    public async Task It_is_asked_again_when_it_says()
+    public async Task Client_retries_when_a_busy_node_sends_Retry_After()
     {
         await using var node = await FakeNode.Start();
         var asked = 0;
@@ -22,7 +22,7 @@ public class BusyNodeTests
     }
 
     [Fact]
-    public async Task Whoever_finds_no_room_among_those_who_connect_comes_again()
+    public async Task Client_retries_when_the_listen_backlog_is_full()
     {
         var path = Path.Combine(Path.GetTempPath(), $"full-{Guid.NewGuid():N}.sock");
         using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -32,7 +32,7 @@ public class BusyNodeTests
         await first.ConnectAsync(new UnixDomainSocketEndPoint(path));
 
         var ran = Tool.Run("network rm web", path);
-        await Task.Delay(200); // it has found no room by now; if not, the test only sees less
+        await Task.Delay(200); // let the client hit the full backlog; otherwise the retry goes untested
         using var accepted = await listener.AcceptAsync();
         using var next = await listener.AcceptAsync();
         await next.ReceiveAsync(new byte[4096]);

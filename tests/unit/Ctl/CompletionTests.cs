@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
 
-/// <summary>Names of the node, and the scripts as the shells run them.</summary>
+/// <summary>Tests completion of names fetched from the node, and the completion scripts in real shells.</summary>
 public sealed class CompletionTests : IAsyncLifetime
 {
     private FakeNode _node = null!;
@@ -34,10 +34,7 @@ public sealed class CompletionTests : IAsyncLifetime
     [InlineData("ipvlanctl journal show n", "network-2f\n")]
     [InlineData("ipvlanctl cluster forget ", "h1\nh2\n")]
     [InlineData("ipvlanctl route ls --host h", "h1\nh2\n")]
-    public async Task A_name_that_the_node_knows_is_offered_and_nothing_that_a_shell_would_run(
-        string line,
-        string words
-    ) =>
+    public async Task Completion_offers_names_from_the_node_except_those_unsafe_in_a_shell(string line, string words) =>
         Assert.Equal(
             words,
             string.Concat(
@@ -49,7 +46,7 @@ public sealed class CompletionTests : IAsyncLifetime
         );
 
     [Fact]
-    public async Task A_node_that_is_down_offers_nothing_and_says_nothing()
+    public async Task Completion_prints_nothing_when_the_node_is_down()
     {
         const string Line = "ipvlanctl network rm w";
         Assert.Equal(
@@ -64,7 +61,7 @@ public sealed class CompletionTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The words that a shell would put on the line, by the script that it was given, from the program itself.
+    /// Runs the generated script in a real shell against the real executable and checks the candidates.
     /// </summary>
     [Theory]
     [InlineData("bash", "netw", "network")]
@@ -77,7 +74,7 @@ public sealed class CompletionTests : IAsyncLifetime
     [InlineData("zsh", "network create -o parent_in=h", "parent_in=host")]
     [InlineData("zsh", "netw", "network")]
     [InlineData("zsh", "network rm ", "db_net web")]
-    public async Task A_shell_completes_by_its_script(string shell, string typed, string words)
+    public async Task Completion_script_works_in_the_shell(string shell, string typed, string words)
     {
         var tool = Path.Combine(AppContext.BaseDirectory, "ipvlanctl");
         var line = $"{tool} {typed}";
@@ -90,7 +87,7 @@ public sealed class CompletionTests : IAsyncLifetime
             _ipvlanctl
             printf '%s\n' "${"{COMPREPLY[@]}"}"
             """;
-        if (await Run(shell, script) is { } said) // else there is no such shell here
+        if (await Run(shell, script) is { } said) // null if the shell is not installed
         {
             Assert.Equal(
                 words,
@@ -103,7 +100,7 @@ public sealed class CompletionTests : IAsyncLifetime
         }
     }
 
-    /// <summary>An equals sign is a word of its own there.</summary>
+    /// <summary>Splits a line as Bash does, with each equals sign as a separate word.</summary>
     private static string[] BashWords(string line)
     {
         var words = line.Replace("=", " = ", StringComparison.Ordinal).Split(' ');

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
 
-/// <summary>`events` and `top`.</summary>
+/// <summary>Tests the <c>events</c> and <c>top</c> commands.</summary>
 public class EventsTests
 {
     private const string Joined =
@@ -15,7 +15,7 @@ public class EventsTests
     private const string All = "GET /v1/events?only=journal&follow=false";
 
     [Fact]
-    public async Task What_has_happened_is_a_line_each()
+    public async Task Events_are_printed_one_per_line()
     {
         await using var node = await FakeNode.Start();
         node.On(
@@ -44,7 +44,7 @@ public class EventsTests
     }
 
     [Fact]
-    public async Task Who_follows_goes_on_behind_the_last_event_when_the_node_is_back()
+    public async Task Follow_resumes_after_the_last_event_when_the_node_returns()
     {
         await using var node = await FakeNode.Start();
         var asked = new List<string>();
@@ -62,7 +62,7 @@ public class EventsTests
                             + "event: journal\nid: 8-00"
                     );
                     break;
-                case 2: // it stops, and takes connections until the end
+                case 2: // the node is shutting down but still accepts connections
                     context.Response.StatusCode = 503;
                     break;
                 case 3:
@@ -87,7 +87,7 @@ public class EventsTests
     }
 
     [Fact]
-    public async Task A_place_and_a_filter_are_handed_on()
+    public async Task Cursor_and_filters_are_sent_to_the_node()
     {
         await using var node = await FakeNode.Start();
         var last = "";
@@ -117,7 +117,7 @@ public class EventsTests
     }
 
     [Fact]
-    public async Task What_cannot_be_followed_is_told()
+    public async Task Event_stream_errors_are_reported()
     {
         await using var node = await FakeNode.Start();
         node.Refuse(Follow, 404, new ProblemReason("network-unknown", "no network n"));

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
 
-/// <summary>0 done, 1 refused, 2 usage, 3 unreachable; and what stderr says then.</summary>
+/// <summary>Tests stderr output and exit codes: 0 success, 1 refused, 2 usage error, 3 node unreachable.</summary>
 public class ExitCodeTests
 {
     private const string Start =
@@ -35,7 +35,7 @@ public class ExitCodeTests
     }
 
     [Fact]
-    public async Task With_json_a_refusal_is_json_too()
+    public async Task Refusal_is_printed_as_JSON_when_the_format_is_json()
     {
         await using var node = await FakeNode.Start();
         node.Refuse("DELETE /v1/networks/b", 404, new ProblemReason("network-unknown", "no network b"));
@@ -52,7 +52,7 @@ public class ExitCodeTests
     }
 
     [Fact]
-    public async Task Of_several_names_all_are_done_and_one_refusal_is_a_refusal()
+    public async Task All_names_are_processed_and_any_refusal_exits_with_1()
     {
         await using var node = await FakeNode.Start();
         node.Empty("DELETE /v1/networks/a")
@@ -65,7 +65,7 @@ public class ExitCodeTests
     }
 
     [Fact]
-    public async Task A_refusal_without_a_problem_is_told_by_its_status()
+    public async Task Error_without_problem_details_reports_the_HTTP_status()
     {
         await using var node = await FakeNode.Start();
 
@@ -88,7 +88,7 @@ public class ExitCodeTests
     [InlineData("")]
     [InlineData("""[{"id":"x"}]""")]
     [InlineData("""[{"id":null,"name":"n","mode":"l2","parent":"","subnets":[],"endpoints":0,"state":"ready"}]""")]
-    public async Task A_reply_that_cannot_be_read_is_told_as_such(string reply)
+    public async Task Malformed_response_is_reported_as_a_reply_error(string reply)
     {
         await using var node = await FakeNode.Start();
         node.On("GET /v1/networks", reply);
@@ -100,7 +100,7 @@ public class ExitCodeTests
     }
 
     [Fact]
-    public async Task No_socket_file_is_told_with_the_way_out()
+    public async Task Missing_socket_file_is_reported_with_a_fix()
     {
         var ran = await Tool.Run("network rm a b", socket: "/nowhere/api.sock");
 
@@ -108,7 +108,7 @@ public class ExitCodeTests
     }
 
     [Fact]
-    public async Task A_socket_nobody_listens_on_is_told()
+    public async Task Socket_without_a_listener_is_reported_as_connection_refused()
     {
         var path = Path.Combine(Path.GetTempPath(), $"ctl-{Guid.NewGuid():N}.sock");
         using (var stale = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified))
@@ -122,7 +122,7 @@ public class ExitCodeTests
     }
 
     [Fact]
-    public async Task A_path_too_long_for_a_socket_is_told()
+    public async Task Overlong_socket_path_is_reported()
     {
         var ran = await Tool.Run("status", "/" + new string('x', 200));
 
@@ -131,7 +131,7 @@ public class ExitCodeTests
     }
 
     [Fact]
-    public async Task A_node_that_goes_away_while_it_answers_is_told()
+    public async Task Connection_lost_during_a_response_is_reported()
     {
         await using var node = await FakeNode.Start();
         node.On("GET /v1/status", context =>
@@ -147,7 +147,7 @@ public class ExitCodeTests
     }
 
     [Fact]
-    public async Task A_node_that_never_answers_is_given_up()
+    public async Task Request_to_an_unresponsive_node_times_out()
     {
         await using var node = await FakeNode.Start();
         node.On("GET /v1/status", context => Task.Delay(Timeout.Infinite, context.RequestAborted));
@@ -164,7 +164,7 @@ public class ExitCodeTests
     }
 
     [Fact]
-    public async Task The_socket_option_wins_over_the_variable_wherever_it_stands()
+    public async Task Socket_option_overrides_the_environment_variable_in_any_position()
     {
         await using var node = await FakeNode.Start();
         node.Empty("DELETE /v1/networks/a");
@@ -215,7 +215,7 @@ public class ExitCodeTests
         "ipvlanctl journal show"
     )]
     [InlineData("journal show x --from ten", "--from: 'ten' is not a number", "ipvlanctl journal show")]
-    public async Task A_wrong_line_is_one_line_and_a_hint(string line, string text, string help)
+    public async Task Usage_error_prints_one_line_and_a_help_hint(string line, string text, string help)
     {
         var ran = await Tool.Run(line, "/nowhere");
 

@@ -11,9 +11,7 @@ using Microsoft.Extensions.Logging;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
 
-/// <summary>
-/// A node's HTTP face on a Unix socket: remembers what it was asked, answers what the test told it to.
-/// </summary>
+/// <summary>A fake node API on a Unix socket that records requests and returns configured responses.</summary>
 internal sealed class FakeNode : IAsyncDisposable
 {
     private readonly WebApplication _http;
@@ -24,7 +22,7 @@ internal sealed class FakeNode : IAsyncDisposable
 
     public string Socket { get; private init; } = "";
 
-    /// <summary>Method, target as it was on the wire, and body.</summary>
+    /// <summary>The method, raw target and body of each request received.</summary>
     public IReadOnlyList<(string Request, string Body)> Asked => [.. _asked];
 
     public static async Task<FakeNode> Start()

@@ -31,7 +31,7 @@ public class HelpTests
 
     [Theory]
     [MemberData(nameof(Examples))]
-    public void Every_example_is_a_line_that_can_be_typed(string example)
+    public void Every_example_parses_without_errors(string example)
     {
         var (words, errors) = Spelling.Out([.. Tool.Words(example).Skip(1)], Root);
 
@@ -39,7 +39,7 @@ public class HelpTests
         Assert.Empty(Usage.Errors(Root.Parse(words)));
     }
 
-    /// <summary>The refusal of one that does not exist has the whole list.</summary>
+    /// <summary>Takes the option list from the error for an unknown option.</summary>
     [Fact]
     public async Task The_help_of_network_create_has_every_driver_option()
     {
@@ -62,7 +62,7 @@ public class HelpTests
     [InlineData("ipvlanctl network create -o parent", "parent=\nparent@\nparent_in=container\nparent_in=host\n")]
     [InlineData("ipvlanctl network create -o parent=eth0 -o ipvlan_mode=l3", "ipvlan_mode=l3\nipvlan_mode=l3s\n")]
     [InlineData("ipvlanctl network create -o parent=eth0 ", "")]
-    public async Task A_line_can_be_completed(string line, string words) =>
+    public async Task Partial_command_line_is_completed(string line, string words) =>
         Assert.Equal(
             new Ran(0, words, ""),
             await Tool.Run(["complete", $"{line.Length}", line], null, around => around)
@@ -71,7 +71,7 @@ public class HelpTests
     [Theory]
     [InlineData("bash")]
     [InlineData("zsh")]
-    public async Task A_shell_gets_its_script(string shell) =>
+    public async Task Completions_command_prints_the_shell_script(string shell) =>
         Assert.Contains(
             "complete -o default -F _ipvlanctl ipvlanctl\n",
             (await Tool.Run($"completions {shell}")).Out,

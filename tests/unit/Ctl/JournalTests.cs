@@ -8,8 +8,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Ctl;
 
 /// <summary>
-/// `journal` and `uninstall` are the daemon binary's, and `doctor` where no node answers; ipvlanctl finds it and
-/// becomes it.
+/// The daemon binary implements <c>journal</c>, <c>uninstall</c> and, when no node responds, <c>doctor</c>. ipvlanctl
+/// locates the binary and execs it.
 /// </summary>
 public sealed class JournalTests : IDisposable
 {
@@ -25,7 +25,7 @@ public sealed class JournalTests : IDisposable
     [InlineData("uninstall --dry-run --data /d --socket /s", "uninstall --dry-run true --data /d")]
     [InlineData("doctor --format json --data /d", "doctor --format json --data /d")]
     [InlineData("journal backup /tmp/copy --some-day x", "journal backup /tmp/copy --some-day x")]
-    public async Task The_words_are_handed_on_without_the_socket(string line, string handedOn)
+    public async Task Arguments_are_forwarded_without_the_socket_option(string line, string handedOn)
     {
         await File.WriteAllTextAsync(Path.Combine(_home, "ipvland"), "");
         (string Program, string Words) became = default;
@@ -77,7 +77,7 @@ public sealed class JournalTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_the_daemon_s_binary_it_says_where_it_looked()
+    public async Task Missing_daemon_binary_error_lists_the_locations_searched()
     {
         var ran = await Tool.Run(["journal", "ls"], null, around => around with { Home = _home });
 
@@ -86,11 +86,11 @@ public sealed class JournalTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_node_and_binary_the_doctor_says_that_no_node_answers() =>
+    public async Task Doctor_exits_as_unreachable_without_a_node_or_daemon_binary() =>
         Assert.Equal(3, (await Tool.Run(["doctor"], "/nowhere", around => around with { Home = _home })).Code);
 
     [Fact]
-    public async Task A_binary_that_cannot_run_is_told()
+    public async Task Non_executable_daemon_binary_is_reported()
     {
         await File.WriteAllTextAsync(Path.Combine(_home, "ipvland"), "not executable");
 
@@ -106,7 +106,7 @@ public sealed class JournalTests : IDisposable
     }
 
     [Fact]
-    public void Beside_us_comes_before_the_path()
+    public void Daemon_next_to_ipvlanctl_takes_precedence_over_PATH()
     {
         var other = Directory.CreateDirectory(Path.Combine(_home, "other")).FullName;
         File.WriteAllText(Path.Combine(other, "ipvland"), "");
@@ -119,7 +119,7 @@ public sealed class JournalTests : IDisposable
 
     [Fact]
     [SupportedOSPlatform("linux")]
-    public async Task Streams_and_exit_code_are_the_daemon_s()
+    public async Task Daemon_streams_and_exit_code_are_passed_through()
     {
         foreach (
             var file in (string[])

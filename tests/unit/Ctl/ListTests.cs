@@ -4,7 +4,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
 
-/// <summary>What all lists have, in Docker's manners: --filter, --format, --quiet, --no-trunc, --watch.</summary>
+/// <summary>
+/// Tests the Docker-style options common to all lists: --filter, --format, --quiet, --no-trunc and --watch.
+/// </summary>
 public sealed class ListTests : IAsyncLifetime
 {
     private static readonly string Id = new('a', 64);
@@ -99,7 +101,7 @@ public sealed class ListTests : IAsyncLifetime
     [InlineData("cluster ls --format '{{.Host}} {{.Reachable}}' --filter reachable=no", "h2 false")]
     [InlineData("access ls --format '{{.holder}} {{.askedBy}}'", "ops user root")]
     [InlineData("cluster status --format '{{.Registry}}'", "h1")]
-    public async Task A_template_and_quiet_say_what_is_printed(string line, string first)
+    public async Task Format_template_and_quiet_option_control_the_output(string line, string first)
     {
         var ran = await Tool.Run(_node, line);
 
@@ -125,7 +127,7 @@ public sealed class ListTests : IAsyncLifetime
     [InlineData("network ls --filter endpoints=many", "'endpoints=many' needs a number, such as endpoints=0")]
     [InlineData("cluster ls --filter reachable=perhaps", "is neither reachable=yes nor reachable=no")]
     [InlineData("route ls --watch", "--watch needs a terminal")]
-    public async Task What_is_not_understood_is_told_before_the_node_is_asked(string line, string text)
+    public async Task Invalid_options_are_rejected_before_contacting_the_node(string line, string text)
     {
         var ran = await Tool.Run(Tool.Words(line), _node.Socket, around => around with { Terminal = () => null });
 
@@ -135,7 +137,7 @@ public sealed class ListTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Filtered_json_is_still_as_it_came()
+    public async Task Filtered_JSON_keeps_unknown_fields()
     {
         _node.On("GET /v1/networks", """[{"name":"a","later":[1]},{"name":"b"}]""");
 
@@ -148,7 +150,8 @@ public sealed class ListTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// A sentence goes on below, a word is cut, and where not even that helps each row is a paragraph.
+    /// Sentences wrap and single words are truncated. If the table still does not fit, each row is printed as a
+    /// paragraph.
     /// </summary>
     [Theory]
     [InlineData(
@@ -198,7 +201,7 @@ public sealed class ListTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Only_a_terminal_whose_user_has_not_refused_them_has_colours()
+    public async Task Colours_are_used_only_on_a_terminal_and_can_be_disabled()
     {
         Assert.Contains(
             "   \e[32mready\e[0m\n",
@@ -210,7 +213,7 @@ public sealed class ListTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_watched_list_is_drawn_again_and_leaves_the_terminal_as_it_was()
+    public async Task Watch_redraws_the_list_and_restores_the_terminal()
     {
         var asked = 0;
         var stop = () => { };

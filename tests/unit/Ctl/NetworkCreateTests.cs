@@ -6,7 +6,7 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 
 public class NetworkCreateTests
 {
-    /// <summary>The commands of Docker's ipvlan document, pasted, with `docker` replaced.</summary>
+    /// <summary>Commands copied from Docker's ipvlan documentation, without the leading <c>docker</c>.</summary>
     public static TheoryData<string, string> Document =>
         new()
         {
@@ -95,7 +95,7 @@ public class NetworkCreateTests
 
     [Theory]
     [MemberData(nameof(Document))]
-    public async Task The_documents_own_commands_are_sent_as_written(string line, string told)
+    public async Task Docker_documentation_examples_produce_the_expected_request(string line, string told)
     {
         var (ran, request) = await Create(line);
 
@@ -104,7 +104,7 @@ public class NetworkCreateTests
     }
 
     [Fact]
-    public async Task Every_flag_has_its_place_in_the_request()
+    public async Task Every_flag_maps_to_a_request_field()
     {
         await using var node = await FakeNode.Start();
         node.On("POST /v1/networks", """{"id":"abc123","name":"n"}""", status: 201);
@@ -136,7 +136,7 @@ public class NetworkCreateTests
     [InlineData("-o parent= n", "n: subnets ; gateways ; options parent=")]
     [InlineData("--ipv6 --subnet fd00::/64 --driver=ipvland n", "n: subnets fd00::/64; gateways ; options ")]
     [InlineData("@n", "@n: subnets ; gateways ; options ")]
-    public async Task It_is_read_as_docker_reads_it(string flags, string told)
+    public async Task Flags_are_parsed_as_in_Docker(string flags, string told)
     {
         var (ran, request) = await Create($"network create {flags}");
 
@@ -165,7 +165,7 @@ public class NetworkCreateTests
     [InlineData("--internal=maybe n", "--internal: 'maybe' is neither true nor false")]
     [InlineData("--ipv6=false --subnet fd00::/64 n", "--ipv6=false: contradicts --subnet fd00::/64")]
     [InlineData("..", "NAME: '..' is neither a name nor an id")]
-    public async Task A_line_that_is_wrong_names_the_flag_and_sends_nothing(string flags, string text)
+    public async Task Usage_error_names_the_flag_and_sends_no_request(string flags, string text)
     {
         var (ran, request) = await Create($"network create {flags}");
 
@@ -173,7 +173,9 @@ public class NetworkCreateTests
         Assert.Null(request);
     }
 
-    /// <summary>The document itself has such a line: the shell makes an argument of the escaped space.</summary>
+    /// <summary>
+    /// Docker's documentation contains such a line. The shell passes the escaped space as an argument.
+    /// </summary>
     [Fact]
     public async Task A_space_after_a_backslash_is_recognised()
     {
@@ -184,7 +186,7 @@ public class NetworkCreateTests
     }
 
     [Fact]
-    public async Task Ipv6_alone_asks_for_a_default_pool()
+    public async Task IPv6_flag_without_a_subnet_requests_a_default_pool()
     {
         var (ran, request) = await Create("network create --ipv6 n");
 

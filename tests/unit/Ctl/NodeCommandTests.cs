@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 public class NodeCommandTests
 {
     [Fact]
-    public async Task Status_tells_each_problem()
+    public async Task Status_lists_every_problem()
     {
         await using var node = await FakeNode.Start();
         var started = new DateTimeOffset(2026, 11, 23, 13, 0, 0, TimeSpan.FromHours(1));
@@ -52,7 +52,7 @@ public class NodeCommandTests
     }
 
     [Fact]
-    public async Task A_reload_says_what_counts_and_what_waits()
+    public async Task Reload_lists_applied_settings_and_those_that_need_a_restart()
     {
         await using var node = await FakeNode.Start();
         node.On(
@@ -76,7 +76,7 @@ public class NodeCommandTests
     [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 1)]
-    public async Task The_doctor_s_verdict_is_the_exit_code(bool healthy, int code)
+    public async Task Doctor_exit_code_reflects_the_health_result(bool healthy, int code)
     {
         await using var node = await FakeNode.Start();
         node.On(
@@ -105,11 +105,11 @@ public class NodeCommandTests
         Assert.StartsWith("{\n  \"healthy\": ", json.Out, StringComparison.Ordinal);
     }
 
-    /// <summary>Only at a terminal, and it leaves nothing there.</summary>
+    /// <summary>Progress appears only on a terminal and is erased afterwards.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Leaving_shows_how_far_it_is_to_whoever_waits(bool atTerminal)
+    public async Task Cluster_leave_shows_progress_on_a_terminal(bool atTerminal)
     {
         await using var node = await FakeNode.Start();
         using var looked = new SemaphoreSlim(0);
@@ -142,7 +142,7 @@ public class NodeCommandTests
     }
 
     [Fact]
-    public async Task Version_tells_both()
+    public async Task Version_prints_the_client_and_daemon_versions()
     {
         await using var node = await FakeNode.Start();
         node.On("GET /v1/version", new VersionReply("2.0", "6.12.1", ".NET 10.0.1"), c => c.VersionReply);

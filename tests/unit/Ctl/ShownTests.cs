@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
 
-/// <summary>What the commands print.</summary>
+/// <summary>Tests command output.</summary>
 public class ShownTests
 {
     private static readonly string Id = new('a', 64);
@@ -18,7 +18,7 @@ public class ShownTests
     );
 
     [Fact]
-    public async Task Networks_are_listed_with_docker_s_columns()
+    public async Task Networks_are_listed_with_Docker_style_columns()
     {
         await using var node = await FakeNode.Start();
         node.On(
@@ -41,7 +41,7 @@ public class ShownTests
     }
 
     [Fact]
-    public async Task Json_is_the_reply_as_it_came_with_what_we_do_not_know()
+    public async Task JSON_output_preserves_unknown_response_fields()
     {
         await using var node = await FakeNode.Start();
         node.On("GET /v1/networks", """[{"id":"x","later":[1,{"é":"<&>"}]}]""");
@@ -66,7 +66,7 @@ public class ShownTests
     }
 
     [Fact]
-    public async Task Inspect_is_a_json_array_of_what_was_found()
+    public async Task Inspect_prints_a_JSON_array_of_the_networks_found()
     {
         await using var node = await FakeNode.Start();
         node.On("GET /v1/networks/a", """{"name":"a"}""")
@@ -193,7 +193,7 @@ public class ShownTests
     public async Task A_namespace_is_sent_as_typed(string typed, string sent) => Assert.Equal(sent, await Netns(typed));
 
     [Fact]
-    public async Task A_namespace_means_the_same_to_the_node_as_to_who_typed_it()
+    public async Task Namespace_path_is_resolved_relative_to_the_calling_process()
     {
         Assert.Equal(Path.GetFullPath("ns/x"), await Netns("ns/x"));
         Assert.Equal($"/proc/{Environment.ProcessId}/ns/net", await Netns("/proc/self/ns/net"));
@@ -265,7 +265,7 @@ public class ShownTests
     }
 
     [Fact]
-    public async Task What_a_stranger_named_cannot_move_the_cursor()
+    public async Task Terminal_escape_sequences_in_names_are_sanitized()
     {
         await using var node = await FakeNode.Start();
         node.On("GET /v1/endpoints", [Web with { Name = "\e[2Jevil" }], c => c.IReadOnlyListEndpointSummary);
@@ -302,7 +302,7 @@ public class ShownTests
         );
 
     [Fact]
-    public async Task A_machine_of_systemd_is_joined_by_its_leader()
+    public async Task Join_resolves_a_systemd_machine_through_its_leader_process()
     {
         await using var node = await FakeNode.Start();
         var words = Tool.Words("endpoint join n --netns machine:web");

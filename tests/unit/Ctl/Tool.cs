@@ -5,15 +5,14 @@ using ctl::IpvlanActors.Ctl.Line;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
 
-/// <summary>ipvlanctl run in this process.</summary>
+/// <summary>Runs ipvlanctl in process.</summary>
 internal static class Tool
 {
     public static Task<Ran> Run(FakeNode node, string line) => Run(line, socket: node.Socket);
 
-    /// <param name="line">
-    /// As typed behind `ipvlanctl`; words are parted by blanks outside of quotes, and a backslash at a line's end goes.
-    /// </param>
-    /// <param name="socket">IPVLAND_SOCKET.</param>
+    /// <param name="line">The arguments after <c>ipvlanctl</c>. Unquoted whitespace separates them, and line
+    /// continuations are removed.</param>
+    /// <param name="socket">The value of IPVLAND_SOCKET.</param>
     public static Task<Ran> Run(string line, string? socket = null) => Run(Words(line), socket, around => around);
 
     public static async Task<Ran> Run(string[] words, string? socket, Func<Surroundings, Surroundings> change)

@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 public class TopTests
 {
     [Fact]
-    public void Rates_are_of_the_last_ten_seconds()
+    public void Rates_cover_the_last_ten_seconds()
     {
         var now = 100.0;
         var picture = new NodePicture(() => now);
@@ -22,7 +22,7 @@ public class TopTests
         Assert.Equal(5, picture.Last.Count);
     }
 
-    /// <summary>However much there is: the screen is not longer than it is, nor wider.</summary>
+    /// <summary>The output must not exceed the terminal's height or width, regardless of cluster size.</summary>
     [Theory]
     [InlineData(80, 24)]
     [InlineData(200, 60)]
