@@ -4,13 +4,13 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>The alerts over time, by Prometheus's own tool (<c>alerts.test.yml</c>).</summary>
+/// <summary>Tests the alert rules against the time series in <c>alerts.test.yml</c>, using promtool.</summary>
 public class AlertTests
 {
     private const string Tool = "/usr/bin/promtool";
 
     [NeedsPromtoolFact]
-    public void They_come_when_they_should_and_at_no_other_time()
+    public void Alerts_fire_only_when_expected()
     {
         using var tool = Process.Start(
             new ProcessStartInfo(

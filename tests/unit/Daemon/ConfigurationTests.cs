@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>What a person writes into the configuration is taken as a whole, or refused with what is wrong.</summary>
+/// <summary>Verifies that a configuration is either accepted in full or rejected with a reason.</summary>
 public sealed class ConfigurationTests : IDisposable
 {
     private readonly string _file = Path.GetTempFileName();
@@ -24,14 +24,15 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("ipvland.addresses.rest = 5 bananas", "ipvland.addresses.rest = 5 bananas is no time")]
     [InlineData("ipvland.cluster.registry = maybe", "ipvland.cluster.registry = maybe is none of")]
     [InlineData("ipvland.docker.auto-create = maybe", "ipvland.docker.auto-create = maybe is neither")]
-    public void What_would_not_do_what_it_says_is_refused(string text, string why)
+    public void Invalid_or_ineffective_configuration_is_rejected(string text, string why)
     {
         File.WriteAllText(_file, text);
         Assert.Contains(why, Assert.Throws<ConfigException>(() => Read([])).Message, StringComparison.Ordinal);
     }
 
     /// <summary>
-    /// Texts, a port that counts only beside its bind, and files that are missed before they are read.
+    /// Settings exempt from the invalid-value test: free-form strings, a port that applies only with its bind address,
+    /// and files that are reported missing before they are read.
     /// </summary>
     private static readonly string[] TakenAsTheyAre =
     [
@@ -50,7 +51,7 @@ public sealed class ConfigurationTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Judged))]
-    public void A_value_that_cannot_be_is_refused_with_the_full_name_of_its_setting(string setting)
+    public void Invalid_value_error_includes_the_full_setting_name(string setting)
     {
         File.WriteAllText(_file, $"{setting} = \"?\"");
         Assert.Contains(setting, Assert.Throws<ConfigException>(() => Read([])).Message, StringComparison.Ordinal);
@@ -63,7 +64,7 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("ipvland.docker.socket = \"\"", "ipvland.docker.socket =  is empty")]
     [InlineData("ipvland.cluster.seeds = [\"fd00::1:4053\"]", "has fd00::1:4053, which is not ADDRESS:PORT")]
     [InlineData("ipvland.fabric.between-racks = vpn", "between-racks = vpn is none of off, tunnel, routed")]
-    public void A_refusal_says_what_can_be(string text, string why)
+    public void Invalid_value_error_describes_the_allowed_values(string text, string why)
     {
         File.WriteAllText(_file, text);
         Assert.Contains(why, Assert.Throws<ConfigException>(() => Read([])).Message, StringComparison.Ordinal);
@@ -72,7 +73,7 @@ public sealed class ConfigurationTests : IDisposable
     [Theory]
     [InlineData("cooldown = 5s, block-cooldown = 2m")]
     [InlineData("rest = 5s, block-rest = 2m")]
-    public void A_setting_works_under_its_earlier_name_too(string settings)
+    public void Legacy_setting_names_still_work(string settings)
     {
         File.WriteAllText(_file, $"ipvland.addresses {{ {settings} }}");
         var read = Read([]);
@@ -80,7 +81,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void The_other_programs_look_for_the_node_at_its_default_socket()
+    public void CLI_and_CNI_plugin_use_the_default_socket_of_the_daemon()
     {
         var socket = HoconFiles.Reference.GetString("ipvland.api.socket");
         Assert.Equal(ctl::IpvlanActors.Ctl.Line.Globals.DefaultSocket, socket);
@@ -91,13 +92,13 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("ipvland { # a { comment\n  host.name = \"h{1\" // and }\n}", "h{1")]
     [InlineData("ipvland.host.name = \"\"\"h[\n1\"\"\"", "h[\n1")]
     [InlineData("", "")]
-    public void Brackets_in_texts_and_comments_are_none(string text, string name)
+    public void Brackets_in_strings_and_comments_are_not_parsed_as_syntax(string text, string name)
     {
         File.WriteAllText(_file, text);
         Assert.Equal(name.Length > 0 ? name : Environment.MachineName, Read([]).HostName);
     }
 
-    /// <summary>As the specification has it, and as editors and other programs write it.</summary>
+    /// <summary>Syntax variants from the HOCON specification, and those that editors and other tools produce.</summary>
     public static TheoryData<string> Spellings =>
         [
             "ipvland { host { name = h1 }, docker.enabled = off, cluster.port = 5 }",
@@ -119,7 +120,7 @@ public sealed class ConfigurationTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Spellings))]
-    public void HOCON_is_read_however_it_is_written(string text)
+    public void All_HOCON_syntax_variants_are_accepted(string text)
     {
         File.WriteAllText(_file, text);
         var settings = Read([]);
@@ -136,7 +137,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void Every_error_is_named_at_once_with_its_place()
+    public void All_errors_are_reported_together_with_their_locations()
     {
         File.WriteAllText(
             _file,
@@ -162,7 +163,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void Settings_in_force_are_shown_with_their_origin_and_without_passwords()
+    public void Effective_settings_are_shown_with_their_origin_and_without_passwords()
     {
         File.WriteAllText(
             _file,
@@ -181,7 +182,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void A_misspelt_variable_is_refused_and_one_of_somebody_else_is_not()
+    public void Misspelt_environment_variable_is_rejected_and_an_unrelated_one_is_ignored()
     {
         Assert.Contains(
             "IPVLAND_CLUSTER_PROT",
@@ -192,7 +193,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void Seeds_are_a_list_or_a_text_with_commas_between()
+    public void Seeds_accept_a_list_or_a_comma_separated_string()
     {
         string[] seeds = ["10.0.0.1:4053", "10.0.0.2:4053"];
         File.WriteAllText(_file, "ipvland.cluster.seeds = [\"10.0.0.1:4053\", \"10.0.0.2:4053\"]");
@@ -205,7 +206,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void Every_switch_knows_the_same_words()
+    public void Boolean_settings_accept_yes_and_no()
     {
         File.WriteAllText(_file, "ipvland { docker.auto-create = yes, cluster.registry = no }");
         var settings = Read([]);

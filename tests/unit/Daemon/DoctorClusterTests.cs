@@ -11,11 +11,11 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>What <c>doctor</c> finds between this host and its cluster.</summary>
+/// <summary>Tests the cluster checks of <c>doctor</c>.</summary>
 public sealed class DoctorClusterTests : DoctorScene
 {
     [Fact]
-    public void A_second_host_of_one_id_is_an_error()
+    public void Duplicate_host_ID_is_an_error()
     {
         var models = Cluster();
         var copy = new ClusterMember(HostB, "10.0.0.9:4053", "Up", true, false, false, Elder: "10.0.0.2:4053");
@@ -30,7 +30,7 @@ public sealed class DoctorClusterTests : DoctorScene
     }
 
     [Fact]
-    public async Task A_seed_that_does_not_answer_is_told_of_beside_one_that_does()
+    public async Task Unreachable_seed_is_a_warning_when_another_is_reachable()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -41,7 +41,7 @@ public sealed class DoctorClusterTests : DoctorScene
     }
 
     [Fact]
-    public void Seeds_elsewhere_and_a_bind_on_loopback_do_not_go_together()
+    public void Remote_seeds_with_a_loopback_bind_address_are_an_error()
     {
         Has(
             ClusterChecks.Listeners(Settings() with { Seeds = ["10.0.0.2:4053"] }, DateTime.Now),
@@ -54,7 +54,7 @@ public sealed class DoctorClusterTests : DoctorScene
     }
 
     [Fact]
-    public void Remoting_that_anybody_can_join_is_told_of() =>
+    public void Unauthenticated_remoting_is_a_warning() =>
         Has(
             ClusterChecks.Listeners(Settings() with { Bind = IPAddress.Parse("10.0.0.1") }, DateTime.Now),
             "tls",
@@ -64,7 +64,7 @@ public sealed class DoctorClusterTests : DoctorScene
         );
 
     [Fact]
-    public void A_certificate_that_ends_soon_has_ended_or_whose_key_is_open_to_all_is_told_of()
+    public void Expiring_certificate_and_world_readable_or_missing_key_are_reported()
     {
         var settings = Settings() with { Tls = Certificates() };
         var now = DateTime.Now;
@@ -77,7 +77,7 @@ public sealed class DoctorClusterTests : DoctorScene
     }
 
     [Fact]
-    public void The_certificate_of_the_API_that_ends_soon_or_has_ended_is_told_of()
+    public void Expiring_or_expired_API_certificate_is_reported()
     {
         var files = Certificates();
         var settings = Settings() with
@@ -103,7 +103,7 @@ public sealed class DoctorClusterTests : DoctorScene
     }
 
     [Fact]
-    public void Two_hosts_of_one_name_are_told_of()
+    public void Duplicate_host_names_are_reported()
     {
         var models = new ReadModels(new HostViewStore(Scene.View));
         models.Catalogue.Current = Scene.Catalogue with
@@ -117,17 +117,17 @@ public sealed class DoctorClusterTests : DoctorScene
     [InlineData(5, "behind that of h2", "warning")]
     [InlineData(-3600 * 24, "24 hours ahead of", "warning")]
     [InlineData(1, "to 1.5 s", "ok")]
-    public void A_clock_that_is_not_that_of_the_registrys_host_is_told_of(int ahead, string words, string level)
+    public void Clock_skew_relative_to_the_registry_host_is_reported(int ahead, string words, string level)
     {
         var models = Cluster();
         models.Clock.Current = new(new(TimeSpan.FromSeconds(ahead), RoundTrip: TimeSpan.FromSeconds(1)));
         Has(ClusterChecks.Clock(models), "clock", level, words, level == "ok" ? "" : "NTP");
         models.Cluster.Current = models.Cluster.Current with { Registry = "10.0.0.1:4053" };
-        Assert.Empty(ClusterChecks.Clock(models)); // the registry is here
+        Assert.Empty(ClusterChecks.Clock(models)); // this host runs the registry
     }
 
     [Fact]
-    public void A_slow_answer_is_no_wrong_clock()
+    public void Slow_response_is_not_mistaken_for_clock_skew()
     {
         var noon = DateTimeOffset.UnixEpoch.AddHours(12);
         var offset = ClockOffset.Of(told: noon, heard: noon.AddSeconds(8), roundTrip: TimeSpan.FromSeconds(8));

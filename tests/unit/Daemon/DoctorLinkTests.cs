@@ -8,14 +8,14 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>What <c>doctor</c> finds at the parent links of networks.</summary>
+/// <summary>Tests the <c>doctor</c> checks of parent links.</summary>
 public sealed class DoctorLinkTests : DoctorScene
 {
     [Fact]
-    public void A_path_that_carries_less_than_the_link_sends_is_an_error()
+    public void Path_MTU_below_the_link_MTU_is_an_error()
     {
         PathEnd[] ends = [.. PathChecks.Ends(Cluster())];
-        // h3 is beyond a router, which would say so itself
+        // h3 is not probed, because the router on its path would report a smaller MTU itself.
         Assert.Equal([new("h2", I("10.0.0.2"), Link("eth0"), 1500)], ends);
         Has(
             PathChecks.Of([(ends[0], 1400)]),
@@ -31,7 +31,7 @@ public sealed class DoctorLinkTests : DoctorScene
     }
 
     [Fact]
-    public void What_a_tunnel_loses_is_told_with_the_way_out()
+    public void Tunnel_packet_loss_is_reported_with_a_fix()
     {
         var peer = new TunnelPeer("h3", I("10.2.0.3"));
         IEnumerable<DoctorFinding> Of(TunnelCarries carries) =>
@@ -49,9 +49,11 @@ public sealed class DoctorLinkTests : DoctorScene
         Has(Of(TunnelCarries.Nothing), "tunnel", "error", "UDP port 4055 pass between 10.1.0.1 and 10.2.0.3");
     }
 
-    /// <summary>A VLAN has its base's MAC address, and so the same link-local one, but its own MTU.</summary>
+    /// <summary>
+    /// A VLAN shares its base link's MAC address, and therefore its link-local address, but has its own MTU.
+    /// </summary>
     [Fact]
-    public void The_path_of_a_route_is_tried_by_the_link_that_the_route_leads_by()
+    public void Path_is_probed_over_the_outgoing_link_of_the_route()
     {
         Scene.Kernel.AddLink("aaa0", "fe80::7/64");
         Scene.Kernel.SetMtu("aaa0", 9000);
@@ -62,7 +64,7 @@ public sealed class DoctorLinkTests : DoctorScene
     }
 
     [Fact]
-    public void A_strict_reverse_path_filter_is_told_of_where_a_container_is_in_several_networks()
+    public void Strict_reverse_path_filter_is_reported_for_a_container_in_several_networks()
     {
         Put("/proc/sys/net/ipv4/conf/all/rp_filter", "0");
         Put("/proc/sys/net/ipv4/conf/default/rp_filter", "1");
@@ -88,7 +90,7 @@ public sealed class DoctorLinkTests : DoctorScene
     }
 
     [Fact]
-    public void A_parent_that_is_down_without_carrier_or_gone_is_an_error_each()
+    public void Parent_that_is_down_missing_or_without_carrier_is_an_error()
     {
         Scene.Kernel.SetCarrier("eth0", running: false);
         Has(Links(), "parent", "error", "no carrier", "cable");
@@ -99,7 +101,7 @@ public sealed class DoctorLinkTests : DoctorScene
     }
 
     [Fact]
-    public void A_parent_in_the_container_is_none_of_the_host_s() =>
+    public void Parent_in_a_container_is_not_checked_on_the_host() =>
         Assert.Empty(
             LinkChecks.Of(
                 new Kernel.KernelScene().Attach('1', "parent=eth7 parent_in=container ipvlan_mode=l3").View,
@@ -121,7 +123,7 @@ public sealed class DoctorLinkTests : DoctorScene
     [Theory]
     [InlineData("macvlan", "error", "cannot have both")]
     [InlineData("ipvlan", "warning", "another program's")]
-    public void Who_else_uses_the_parent_is_told(string kind, string level, string word)
+    public void Other_users_of_the_parent_are_reported(string kind, string level, string word)
     {
         var kernel = Scene.Kernel.Observe([]);
         var parent = kernel.Link(Link("eth0"))!;
@@ -136,7 +138,7 @@ public sealed class DoctorLinkTests : DoctorScene
     }
 
     [Fact]
-    public void A_network_with_a_larger_mtu_than_its_parent_loses_packets()
+    public void Network_MTU_above_the_parent_MTU_is_an_error()
     {
         var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 mtu=9000");
         Has(LinkChecks.Of(scene.View, scene.Kernel.Observe([]), Machine), "mtu", "error", "9000", "1500");
@@ -145,21 +147,21 @@ public sealed class DoctorLinkTests : DoctorScene
     [Theory]
     [InlineData("all")]
     [InlineData("eth0")]
-    public void IPv6_that_is_switched_off_is_an_error_for_a_network_that_has_it(string scope)
+    public void Disabled_IPv6_is_an_error_for_an_IPv6_network(string scope)
     {
         Put($"/proc/sys/net/ipv6/conf/{scope}/disable_ipv6", "1");
         Has(Links(), "ipv6", "error", $"conf.{scope}.disable_ipv6=0");
     }
 
     [Fact]
-    public void An_address_of_the_host_that_came_into_a_networks_subnet_is_an_error()
+    public void Host_address_inside_a_network_subnet_is_an_error()
     {
         Scene.Kernel.AddLink("eth1", "10.1.9.1/24");
         Has(Links(), "overlap", "error", "10.1.0.0/16", "10.1.9.0/24", "eth1");
     }
 
     [Fact]
-    public void The_hosts_own_address_of_host_access_overlaps_nothing()
+    public void Host_access_address_is_not_reported_as_an_overlap()
     {
         Scene.Kernel.AddSlaveLink("ih-1", "eth0", Network('1'), Endpoint('a'));
         Scene.Kernel.AddAddress("ih-1", "10.1.0.4/32");
@@ -167,7 +169,7 @@ public sealed class DoctorLinkTests : DoctorScene
     }
 
     [Fact]
-    public void A_routed_network_whose_parent_has_no_IPv4_default_route_is_told_of()
+    public void Routed_network_is_reported_when_its_parent_has_no_IPv4_default_route()
     {
         const string Heading = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT";
         const string Elsewhere = "wan0\t00000000\t0100000A\t0003\t0\t0\t0\t00000000\t0\t0\t0";
@@ -183,12 +185,12 @@ public sealed class DoctorLinkTests : DoctorScene
         );
         Put("/proc/net/route", Heading, Elsewhere, Elsewhere.Replace("wan0", "eth0", StringComparison.Ordinal));
         Assert.DoesNotContain(Links(), f => f.Check == "default-route");
-        Put("/proc/net/route", Heading); // a host that leads nowhere itself
+        Put("/proc/net/route", Heading); // a host with no default route at all
         Assert.DoesNotContain(Links(), f => f.Check == "default-route");
     }
 
     [Fact]
-    public void A_cloud_that_drops_foreign_addresses_is_told_of_where_a_network_uses_its_link()
+    public void Cloud_address_filtering_is_reported_only_when_a_network_uses_the_link()
     {
         Put("/sys/class/dmi/id/sys_vendor", "Amazon EC2");
         Has(MachineChecks.Cloud(Machine, Scene.View), "cloud", "warning", "Amazon EC2", "provider");

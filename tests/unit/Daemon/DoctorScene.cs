@@ -12,7 +12,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>A machine of files, a kernel and a cluster, in which each test makes a trouble.</summary>
+/// <summary>A fake file system, kernel and cluster into which each test injects a problem.</summary>
 public abstract class DoctorScene : IDisposable
 {
     protected const string Arp =
@@ -33,7 +33,7 @@ public abstract class DoctorScene : IDisposable
 
     protected IEnumerable<DoctorFinding> Links() => LinkChecks.Of(Scene.View, Scene.Kernel.Observe([]), Machine);
 
-    /// <summary>This host, h2 on the same link, which runs the registry, and h3 elsewhere.</summary>
+    /// <summary>Builds a cluster of this host, the registry host h2 on the same link, and h3 on another link.</summary>
     protected ReadModels Cluster()
     {
         var models = new ReadModels(new HostViewStore(Scene.View));

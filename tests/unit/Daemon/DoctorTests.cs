@@ -5,11 +5,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>What <c>doctor</c> finds in a machine.</summary>
+/// <summary>Tests the machine checks of <c>doctor</c>.</summary>
 public sealed class DoctorTests : DoctorScene
 {
     [Fact]
-    public void A_machine_without_trouble_has_no_findings_but_good_ones()
+    public void Healthy_machine_has_only_ok_findings()
     {
         Put("/proc/mounts", "/dev/vda1 / ext4 rw 0 0");
         Put("/proc/net/stat/arp_cache", Arp, ArpLine(entries: 7, overflows: 0));
@@ -30,7 +30,7 @@ public sealed class DoctorTests : DoctorScene
     [Theory]
     [InlineData("/var/lib/kubelet")]
     [InlineData("/proc/1/root/var/lib/kubelet")]
-    public void Nothing_enforces_a_NetworkPolicy_on_a_node_of_Kubernetes(string kubelet)
+    public void Kubernetes_node_gets_a_warning_that_NetworkPolicy_is_not_enforced(string kubelet)
     {
         Assert.Empty(KubernetesChecks.Of(Machine, Scene.View));
         Put(kubelet + "/config.yaml", "");
@@ -41,14 +41,14 @@ public sealed class DoctorTests : DoctorScene
     [Theory]
     [InlineData("tmpfs", "error", "a reboot takes the journal")]
     [InlineData("nfs4", "warning", "locks")]
-    public void A_journal_must_lie_on_a_disk_of_this_machine(string type, string level, string word)
+    public void Journal_not_on_a_local_disk_is_reported(string type, string level, string word)
     {
         Put("/proc/mounts", "/dev/vda1 / ext4 rw 0 0", $"x /var/lib {type} rw 0 0", "tmpfs /var/lib/ipv tmpfs rw 0 0");
         Has(MachineChecks.FileSystem(Machine, "/var/lib/ipvland"), "journal", level, word, "ipvland.data");
     }
 
     [Fact]
-    public void Networkd_deletes_routes_of_others_unless_told_not_to()
+    public void Networkd_is_a_warning_unless_ManageForeignRoutes_is_off()
     {
         Put("/run/systemd/netif/state", "");
         Has(MachineChecks.NetworkManagers(Machine), "systemd-networkd", "warning", "ManageForeignRoutes=no");
@@ -57,7 +57,7 @@ public sealed class DoctorTests : DoctorScene
     }
 
     [Fact]
-    public void NetworkManager_takes_links_for_its_own_unless_told_not_to()
+    public void NetworkManager_is_a_warning_unless_the_links_are_unmanaged()
     {
         Put("/run/NetworkManager/no-stub-resolv.conf", "");
         Has(MachineChecks.NetworkManagers(Machine), "NetworkManager", "warning", "unmanaged-devices");
@@ -70,7 +70,7 @@ public sealed class DoctorTests : DoctorScene
     }
 
     [Fact]
-    public void A_clock_that_nobody_has_set_is_told_of()
+    public void Unsynchronized_clock_is_a_warning()
     {
         Directory.CreateDirectory(Root + "/run/systemd/timesync");
         Has(MachineChecks.Clock(Machine), "clock", "warning", "timedatectl");
@@ -79,7 +79,7 @@ public sealed class DoctorTests : DoctorScene
     }
 
     [Fact]
-    public void A_neighbour_table_half_full_is_told_of_before_it_overflows()
+    public void Half_full_neighbour_table_is_a_warning()
     {
         Put("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "8");
         Put("/proc/net/stat/arp_cache", Arp, ArpLine(entries: 5, overflows: 0));
@@ -87,7 +87,7 @@ public sealed class DoctorTests : DoctorScene
     }
 
     [Fact]
-    public void A_neighbour_table_that_has_overflown_is_told_of_until_it_is_larger()
+    public void Neighbour_table_overflow_is_reported_until_the_table_is_enlarged()
     {
         Put("/proc/sys/net/ipv6/neigh/default/gc_thresh3", "1024");
         Put("/proc/net/stat/ndisc_cache", Arp, ArpLine(entries: 16, overflows: 0), ArpLine(entries: 16, overflows: 18));
@@ -110,7 +110,7 @@ public sealed class DoctorTests : DoctorScene
     }
 
     [Fact]
-    public void A_kernel_without_ipvlan_is_an_error_and_says_how_to_get_it()
+    public void Missing_ipvlan_support_is_an_error_with_a_fix()
     {
         Has(Doctor.Kernel(new(false, true, true, ["modprobe ipvlan"])), "kernel", "error", "lacks", "modprobe ipvlan");
         Has(Doctor.Kernel(new(true, true, true, [])), "kernel", "ok", "802.1q");
@@ -120,7 +120,7 @@ public sealed class DoctorTests : DoctorScene
     [InlineData("6.1.0-32-amd64", true)]
     [InlineData("6.3.0", false)]
     [InlineData("7.0", false)]
-    public void Few_IPv6_routes_fit_into_kernels_before_6_3(string release, bool told)
+    public void Low_IPv6_route_limit_is_reported_on_kernels_before_6_3(string release, bool told)
     {
         Put("/proc/sys/net/ipv6/route/max_size", "4096");
         Put("/proc/sys/kernel/osrelease", release);
@@ -132,9 +132,9 @@ public sealed class DoctorTests : DoctorScene
         );
     }
 
-    /// <summary>When nothing runs the doctor is wanted most.</summary>
+    /// <summary><c>doctor</c> is needed most when the node does not start.</summary>
     [Fact]
-    public async Task Without_a_node_the_machine_is_looked_at_and_what_keeps_a_node_from_starting_is_told()
+    public async Task Doctor_reports_startup_problems_without_a_running_node()
     {
         File.WriteAllText(Root + "/journal.db", "no journal at all, and longer than a header would have to be");
         Has(

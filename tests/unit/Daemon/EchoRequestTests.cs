@@ -10,19 +10,19 @@ public class EchoRequestTests
     [InlineData(true, 1500, 1460)]
     [InlineData(false, 20, 8)]
     [InlineData(false, 1501, 1481)]
-    public void A_request_is_as_large_as_the_packet_is_to_be(bool isV6, int size, int length) =>
+    public void Request_length_matches_the_requested_packet_size(bool isV6, int size, int length) =>
         Assert.Equal(length, EchoRequest.Packet(isV6, 7, 1, size).Length);
 
-    /// <summary>Whoever sums up the words of a right one, its checksum among them, has nothing left.</summary>
+    /// <summary>The checksum of a valid packet, including its checksum field, is zero.</summary>
     [Theory]
     [InlineData(84)]
     [InlineData(1500)]
     [InlineData(65535)]
-    public void The_checksum_of_a_request_is_right(int size) =>
+    public void Request_has_a_valid_checksum(int size) =>
         Assert.Equal(0, EchoRequest.Checksum(EchoRequest.Packet(isV6: false, 0xfffe, 0xff01, size)));
 
     [Fact]
-    public void The_checksum_is_that_of_RFC_1071() =>
+    public void Checksum_matches_the_RFC_1071_example() =>
         Assert.Equal(
             unchecked((ushort)~0xddf2),
             EchoRequest.Checksum([0x00, 0x01, 0xf2, 0x03, 0xf4, 0xf5, 0xf6, 0xf7])
@@ -37,7 +37,7 @@ public class EchoRequestTests
     [InlineData("4500001c0000000040010000010101010101010100", false, false)]
     [InlineData("", false, false)]
     [InlineData("81", true, false)]
-    public void An_answer_is_known_by_its_number(string packet, bool isV6, bool isOurs)
+    public void Reply_is_matched_by_its_identifier(string packet, bool isV6, bool isOurs)
     {
         Assert.Equal(isOurs, EchoRequest.IsAnswer(Convert.FromHexString(packet), isV6, 7, out var sequence));
         if (isOurs)

@@ -11,7 +11,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 /// <summary>
-/// What Kubernetes asks a node; by the answers it sends no new containers there, or starts the node again.
+/// Tests the readiness and liveness probes, which Kubernetes uses to hold back new containers or restart the node.
 /// </summary>
 public sealed class HealthTests : IAsyncLifetime
 {
@@ -28,7 +28,7 @@ public sealed class HealthTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task A_host_is_ready_once_it_has_been_in_its_cluster() =>
+    public async Task Host_is_ready_after_it_has_joined_its_cluster() =>
         await Serving(async http =>
         {
             await Eventually.True(() => _host.View.Host.Cluster is not null, "the host remembers its cluster");
@@ -36,9 +36,9 @@ public sealed class HealthTests : IAsyncLifetime
             Assert.Equal((HttpStatusCode.OK, "The node answers.\n"), await Get(http, "/livez"));
         });
 
-    /// <summary>A restart would not help it.</summary>
+    /// <summary>Liveness must succeed, because a restart does not help a fenced host.</summary>
     [Fact]
-    public async Task A_fenced_host_is_not_ready_and_lives() =>
+    public async Task Fenced_host_is_live_but_not_ready() =>
         await Serving(async http =>
         {
             _host.ReadModels.Registration.Current = new(new Refusal(RefusalCodes.Fenced, "it is a copy."), 0);
@@ -49,7 +49,7 @@ public sealed class HealthTests : IAsyncLifetime
         });
 
     [Fact]
-    public async Task A_node_whose_actors_have_ended_does_not_live() =>
+    public async Task Liveness_fails_after_the_actor_system_terminates() =>
         await Serving(async http =>
         {
             await _host.Node.System.Terminate();

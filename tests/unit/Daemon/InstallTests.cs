@@ -5,7 +5,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary><c>host/install --into</c>, for hosts that have no SDK, with the command that its help prints.</summary>
+/// <summary>
+/// Tests <c>host/install --into</c>, meant for hosts without an SDK, using the command from its help text.
+/// </summary>
 public sealed partial class InstallTests : IDisposable
 {
     private const UnixFileMode ForAll = (UnixFileMode)0b111_101_101;
@@ -15,7 +17,7 @@ public sealed partial class InstallTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task What_is_taken_to_another_host_leaves_its_folders_as_they_are_whatever_root_s_umask_is()
+    public async Task Staged_install_preserves_target_directory_permissions_regardless_of_umask()
     {
         foreach (
             var file in (string[])

@@ -17,7 +17,7 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 public class KernelWatchTests
 {
     [Fact]
-    public async Task What_the_kernel_lacks_is_among_the_problems_until_it_is_there()
+    public async Task Missing_kernel_feature_is_reported_until_it_becomes_available()
     {
         using var system = ActorSystem.Create("host", "akka.loggers = [], akka.stdout-loglevel = OFF");
         var models = new ReadModels(new HostViewStore(HostView.Empty));

@@ -4,9 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>
-/// Who only looks whether a port takes connections is no news, nor is a refusal that was told already.
-/// </summary>
+/// <summary>Verifies that TCP probes and already reported rejections are kept out of the log.</summary>
 public class KnocksTests
 {
     private const string Source = "TcpServerHandler (akka://ipvland)";
@@ -20,7 +18,7 @@ public class KnocksTests
     [Theory]
     [InlineData("Channel is closed")]
     [InlineData("The remote certificate was rejected by the provided RemoteCertificateValidationCallback.")]
-    public void A_connection_that_was_opened_and_closed_or_refused_is_left_out_with_what_is_said_of_it(string why)
+    public void Log_lines_for_a_probe_or_refused_connection_are_suppressed(string why)
     {
         var knocks = new Knocks();
         Assert.True(knocks.IsOne(Said(Failed + why)));
@@ -28,7 +26,7 @@ public class KnocksTests
     }
 
     [Fact]
-    public void Lines_of_several_peers_may_come_in_any_order()
+    public void Interleaved_log_lines_are_matched_by_peer()
     {
         var knocks = new Knocks();
         Assert.True(knocks.IsOne(Said(Failed + "Channel is closed")));
@@ -39,7 +37,7 @@ public class KnocksTests
     }
 
     [Fact]
-    public void Everything_else_is_told()
+    public void Other_log_lines_are_not_suppressed()
     {
         var knocks = new Knocks();
         Assert.False(knocks.IsOne(Said(Failed + "not an SSL/TLS record: 68656c6c6f0a")));

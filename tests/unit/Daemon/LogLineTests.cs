@@ -13,7 +13,7 @@ public class LogLineTests()
     )
 {
     [Fact]
-    public void Text_is_one_line_whatever_the_message_and_its_cause_hold()
+    public void Text_format_keeps_a_multiline_message_and_exception_on_one_line()
     {
         var line = LogLine.AsText(Fault());
         Assert.DoesNotContain('\n', line);
@@ -22,11 +22,11 @@ public class LogLineTests()
             line,
             StringComparison.Ordinal
         );
-        Assert.Contains("LogLineTests", line, StringComparison.Ordinal); // where it was thrown
+        Assert.Contains("LogLineTests", line, StringComparison.Ordinal); // from the stack trace
     }
 
     [Fact]
-    public void Json_is_one_line_with_the_values_by_their_names()
+    public void JSON_format_is_one_line_with_named_fields()
     {
         var line = LogLine.AsJson(Fault());
         Assert.DoesNotContain('\n', line);
@@ -39,14 +39,14 @@ public class LogLineTests()
     }
 
     [Fact]
-    public void What_is_logged_without_values_is_told_as_it_is()
+    public void Message_without_arguments_is_logged_verbatim_without_a_template()
     {
         var json = JsonDocument.Parse(LogLine.AsJson(new Info("x", typeof(LogLineTests), "a \"word\""))).RootElement;
         Assert.Equal("a \"word\"", json.GetProperty("message").GetString());
         Assert.False(json.TryGetProperty("template", out _));
     }
 
-    /// <summary>As an actor of ours logs it.</summary>
+    /// <summary>Logs an error as the daemon's actors do and returns the log event.</summary>
     private Error Fault()
     {
         EventFilter.Error().Mute();

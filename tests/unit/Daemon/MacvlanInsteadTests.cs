@@ -11,7 +11,7 @@ public class MacvlanInsteadTests()
     )
 {
     [Fact]
-    public void A_node_that_makes_macvlan_links_says_so_and_by_what()
+    public void Macvlan_override_logs_a_warning_that_names_the_variable()
     {
         Environment.SetEnvironmentVariable("IPVLAND_BREAK", "macvlan");
         try

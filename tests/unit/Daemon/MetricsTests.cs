@@ -15,7 +15,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>A node as the daemon runs it, scraped over HTTP; only its kernel is not real.</summary>
+/// <summary>Scrapes a real node over HTTP. Only the kernel is faked.</summary>
 public sealed partial class MetricsTests : IAsyncLifetime
 {
     private readonly ConcurrentDictionary<string, Instrument> _instruments = new(StringComparer.Ordinal);
@@ -66,7 +66,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_scrape_tells_what_the_node_has_and_what_it_did()
+    public async Task Scrape_reports_node_state_and_activity()
     {
         Assert.IsType<NetworkReply>(
             await _host.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
@@ -81,7 +81,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         Assert.Equal(1, Value(scraped, "ipvland_addresses", "network=\"web\"", "state=\"used\""));
         Assert.Equal(1, Value(scraped, "ipvland_routes", "state=\"own\""));
         Assert.Equal(0, Value(scraped, "ipvland_fenced"));
-        // the process's, so other tests may have counted as well
+        // These metrics are process-wide, so other tests may have added to them.
         Assert.True(
             Value(scraped, "ipvland_command_duration_seconds_count", "JoinEndpointCommand", "outcome=\"done\"") >= 1
         );
@@ -99,7 +99,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Whatever_a_scrape_has_is_named_after_an_instrument_and_described()
+    public async Task Every_scraped_metric_has_an_instrument_with_a_description_and_unit()
     {
         await _host.TryJoin("nowhere", "c2");
         var scraped = await _http.GetStringAsync("/metrics");
@@ -121,7 +121,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     [Theory]
     [InlineData("dashboard.json")]
     [InlineData("alerts.yml")]
-    public void What_dashboard_and_alerts_ask_for_exists(string file)
+    public void Metrics_used_by_the_dashboard_and_alerts_exist(string file)
     {
         var known = Exported();
         known.UnionWith([
@@ -145,7 +145,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Over_the_web_door_things_are_only_read_and_only_under_its_own_name()
+    public async Task Web_listener_is_read_only_and_rejects_foreign_Host_headers()
     {
         var post = await _http.PostAsync("/v1/networks", new StringContent("{}"));
         Assert.Equal(HttpStatusCode.MethodNotAllowed, post.StatusCode);
@@ -156,7 +156,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
         rebound.Headers.Host = "evil.example";
         Assert.Equal(HttpStatusCode.BadRequest, (await _http.SendAsync(rebound)).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await _http.GetAsync("/v1/status")).StatusCode);
-        // it makes links, and pings all hosts
+        // The doctor route is not exposed, because it creates links and pings all hosts.
         Assert.Equal(HttpStatusCode.NotFound, (await _http.GetAsync("/v1/doctor")).StatusCode);
     }
 
@@ -170,7 +170,8 @@ public sealed partial class MetricsTests : IAsyncLifetime
         scraped.Split('\n').Where(l => l.Length > 0 && l[0] != '#');
 
     /// <summary>
-    /// As Prometheus has them: OpenTelemetry's specification, "Prometheus and OpenMetrics compatibility".
+    /// Returns the Prometheus metric names, following "Prometheus and OpenMetrics compatibility" in the OpenTelemetry
+    /// specification.
     /// </summary>
     private HashSet<string> Exported()
     {

@@ -6,8 +6,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 /// <summary>
-/// A second node is kept out, and no other user can keep out the first. Whoever runs this is root here, or somebody
-/// else.
+/// Verifies that the lock excludes a second node and that other users cannot block the first. Each test treats the
+/// current user as either root or an unprivileged user.
 /// </summary>
 public class NamespaceLockTests
 {
@@ -15,7 +15,7 @@ public class NamespaceLockTests
     private readonly string _name = $"ipvland.test-{Guid.NewGuid():N}";
 
     [Fact]
-    public void A_second_node_is_refused_however_often_it_tries_until_the_first_has_gone()
+    public void Second_node_is_always_refused_until_the_first_releases_the_lock()
     {
         using (NamespaceLock.Take(TimeSpan.Zero, _name, root: _me))
         {
@@ -34,9 +34,9 @@ public class NamespaceLockTests
         NamespaceLock.Take(TimeSpan.Zero, _name, root: _me).Dispose();
     }
 
-    /// <summary>As at a restart by kill -9, when the kernel has not yet cleared the first one away.</summary>
+    /// <summary>Simulates a restart after kill -9, before the kernel has cleaned up the first process.</summary>
     [Fact]
-    public async Task A_second_node_waits_for_one_that_is_ending()
+    public async Task Second_node_waits_for_an_exiting_node()
     {
         var first = NamespaceLock.Take(TimeSpan.Zero, _name, root: _me);
         var second = Task.Run(() => NamespaceLock.Take(TimeSpan.FromSeconds(60), _name, root: _me));
@@ -47,15 +47,15 @@ public class NamespaceLockTests
     }
 
     [Fact]
-    public void The_name_in_the_hands_of_another_user_keeps_nobody_out()
+    public void Lock_name_held_by_another_user_does_not_block_the_node()
     {
         using var other = NamespaceLock.Take(TimeSpan.Zero, _name, root: _me + 1);
         NamespaceLock.Take(TimeSpan.Zero, _name, root: _me + 1).Dispose();
     }
 
-    /// <summary>It does not listen, so nobody can ask whose it is.</summary>
+    /// <summary>The owner of a socket that is not listening cannot be determined.</summary>
     [Fact]
-    public void Nor_does_one_who_never_answers()
+    public void Lock_name_held_by_a_non_listening_socket_does_not_block_the_node()
     {
         using var other = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         other.Bind(new UnixDomainSocketEndPoint("\0" + _name));

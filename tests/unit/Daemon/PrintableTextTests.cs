@@ -14,12 +14,12 @@ public sealed class PrintableTextTests
     [InlineData("a\r\nb\tc\u0085d", "a??b?c?d")]
     [InlineData("\u202egnp.exe\u202c", "?gnp.exe?")]
     [InlineData("\u2066x\u2069\u2028y", "?x??y")]
-    public void What_commands_a_terminal_is_shown_instead_of_carried_out(string typed, string printed) =>
+    public void Terminal_control_characters_are_made_printable(string typed, string printed) =>
         Assert.Equal(printed, PrintableText.Of(typed));
 
-    /// <summary>As when another host's name comes with the message.</summary>
+    /// <summary>Messages can contain untrusted text, such as another host's name.</summary>
     [Fact]
-    public void A_line_of_the_log_stays_one_line_and_text()
+    public void Log_line_has_no_line_breaks_or_control_characters()
     {
         var e = new Warning(null, "akka://host/user/node", typeof(object), "host \u001b[31mh2\n2026 info all is well");
         Assert.EndsWith(

@@ -16,9 +16,9 @@ public sealed class PrivateFilesTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    /// <summary>As versions up to 0.9 left it: 0755, and files with 0644.</summary>
+    /// <summary>Versions up to 0.9 created the directory with mode 0755 and its files with 0644.</summary>
     [Fact]
-    public void A_data_directory_that_everybody_could_read_is_private_after_the_next_start()
+    public void World_readable_data_directory_is_made_private_at_startup()
     {
         var data = MakeData();
         PrivateFiles.Protect(configuration: null, Path.Combine(data, "journal.db"));
@@ -26,9 +26,9 @@ public sealed class PrivateFilesTests : IDisposable
         Assert.All(Directory.GetFiles(data), f => Assert.Equal(Own, File.GetUnixFileMode(f)));
     }
 
-    /// <summary>Such as /tmp, or a home directory that a web server reads.</summary>
+    /// <summary>Examples are /tmp and a home directory that a web server reads.</summary>
     [Fact]
-    public void A_directory_that_others_use_stays_open_to_them()
+    public void Shared_directory_keeps_its_permissions()
     {
         var data = MakeData();
         var theirs = Path.Combine(data, "index.html");
@@ -41,7 +41,7 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
-    public async Task Members_of_a_group_may_use_the_socket_if_the_configuration_says_so()
+    public async Task Configured_group_gets_access_to_the_socket()
     {
         var socket = Path.Combine(_folder, "api.sock");
         await File.WriteAllTextAsync(socket, "");
@@ -61,7 +61,7 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
-    public void The_database_password_may_stand_in_a_file_of_its_own()
+    public void Database_password_can_be_read_from_a_file()
     {
         var file = Path.Combine(_folder, "password");
         File.WriteAllText(file, "se;cret\n");
@@ -86,7 +86,7 @@ public sealed class PrivateFilesTests : IDisposable
     }
 
     [Fact]
-    public void A_configuration_that_has_a_password_is_private_after_the_next_start()
+    public void Configuration_with_a_password_is_made_private_at_startup()
     {
         var file = Path.Combine(_folder, "ipvland.conf");
         File.WriteAllText(file, "# Password=... may stand here\nipvland.host.name = h1\n");

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>ipvland as a process of its own.</summary>
+/// <summary>Runs ipvland as a separate process.</summary>
 public class ProgramTests
 {
     [Theory]
@@ -11,7 +11,7 @@ public class ProgramTests
     [InlineData("uninstall --bogus")]
     [InlineData("doctor --format xml")]
     [InlineData("journal --bogus")]
-    public async Task Wrong_words_are_usage(string line) => Assert.Equal(2, (await Run(line)).Code);
+    public async Task Invalid_arguments_are_a_usage_error(string line) => Assert.Equal(2, (await Run(line)).Code);
 
     [Theory]
     [InlineData("journal ls --data /nowhere/a\u202e\eb")]
@@ -20,25 +20,25 @@ public class ProgramTests
         Assert.Contains(@"a\u202E\u001Bb", (await Run(line)).Error, StringComparison.Ordinal);
 
     [Fact]
-    public async Task Help_is_no_error() => Assert.Equal(0, (await Run("uninstall --help")).Code);
+    public async Task Help_exits_successfully() => Assert.Equal(0, (await Run("uninstall --help")).Code);
 
     [Theory]
     [InlineData("certs --help", "ipvland certs <NAME>")]
     [InlineData("journal replay --help", "--to <N>           The last event")]
-    public async Task Help_is_about_what_can_be_typed(string line, string text)
+    public async Task Help_describes_the_syntax_without_internal_default_values(string line, string text)
     {
         var help = (await Run(line)).Output;
         Assert.Contains(text, help, StringComparison.Ordinal);
         Assert.DoesNotContain($"{long.MaxValue}", help, StringComparison.Ordinal);
     }
 
-    /// <summary>Where the sources are not under git nobody knows the commit.</summary>
+    /// <summary>The commit is absent when the sources are not in a git checkout.</summary>
     [Fact]
-    public async Task The_version_has_the_commit() =>
+    public async Task Version_includes_the_commit_when_available() =>
         Assert.Matches(@"^0\.\d+\.\d+(\+[0-9a-f]{12})?\n$", (await Run("--version")).Output);
 
     [Fact]
-    public async Task The_journal_is_looked_for_where_the_configuration_has_it()
+    public async Task Journal_command_uses_the_configured_data_directory()
     {
         Assert.Equal(
             (1, "", "ipvland journal: There is no journal /nowhere/at/all/journal.db.\n"),

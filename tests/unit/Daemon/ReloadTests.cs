@@ -9,7 +9,7 @@ using LogLevel = Akka.Event.LogLevel;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>What of a configuration counts while the node runs.</summary>
+/// <summary>Tests which settings can be reloaded while the node runs.</summary>
 public sealed class ReloadTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-reload-").FullName;
@@ -46,7 +46,7 @@ public sealed class ReloadTests : IAsyncLifetime
     }
 
     [Fact]
-    public void The_log_s_level_counts_at_once_and_other_settings_are_named_until_they_are_as_they_were()
+    public void Log_level_applies_immediately_and_other_changes_stay_pending_until_reverted()
     {
         var first = Reload(
             "ipvland.log.level = ERROR, ipvland.cluster.port = 4099, ipvland.cluster.seeds = [\"10.0.0.1:1\"]"
@@ -66,7 +66,7 @@ public sealed class ReloadTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Of_a_configuration_with_mistakes_nothing_counts_and_all_of_them_are_named()
+    public void Invalid_configuration_applies_nothing_and_reports_every_error()
     {
         var before = _facts.Settings;
         var wrong = Reload("ipvland.log.level = WARNING\nipvland.cluster.prt = 1\nipvland.web.port = none");
@@ -86,7 +86,7 @@ public sealed class ReloadTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_renewed_certificate_is_shown_from_the_next_connection_on()
+    public async Task Renewed_certificate_is_used_for_new_connections()
     {
         await using var api = await TcpApi.Open(_facts);
         var page = new Uri(api!.App!.Urls.Single());
@@ -114,7 +114,7 @@ public sealed class ReloadTests : IAsyncLifetime
     {
         var shown = "";
         using var handler = new SocketsHttpHandler();
-#pragma warning disable CA5359 // the server's is what is looked at
+#pragma warning disable CA5359 // the test only inspects the server certificate
         handler.SslOptions.RemoteCertificateValidationCallback = (_, certificate, _, _) =>
         {
             shown = certificate!.GetCertHashString();
@@ -128,7 +128,7 @@ public sealed class ReloadTests : IAsyncLifetime
         }
         catch (HttpRequestException)
         {
-            // it wants a certificate of ours, which is not what is tried here
+            // The server requires a client certificate, which is irrelevant to this test.
         }
 
         return shown;

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>A host that is away fills no log.</summary>
+/// <summary>Verifies that an unreachable host does not flood the log.</summary>
 public class RepetitionsTests
 {
     private const string Writer =
@@ -18,7 +18,7 @@ public class RepetitionsTests
     public RepetitionsTests() => _repetitions = new(_clock);
 
     [Fact]
-    public void What_remoting_says_again_and_again_is_told_once_in_ten_minutes()
+    public void Repeated_remoting_message_is_logged_once_per_ten_minutes()
     {
         Assert.False(IsOne("remoting (akka://ipvland)", Refused, minute: 0));
         Assert.True(IsOne("remoting (akka://ipvland)", Refused, minute: 0));
@@ -30,7 +30,7 @@ public class RepetitionsTests
     }
 
     [Fact]
-    public void What_others_say_is_told_each_time()
+    public void Messages_from_other_sources_are_never_suppressed()
     {
         Assert.False(IsOne("akka://host/user/node", Refused, minute: 0));
         Assert.False(IsOne("akka://host/user/node", Refused, minute: 0));
@@ -39,7 +39,7 @@ public class RepetitionsTests
     }
 
     [Fact]
-    public void A_line_of_remoting_names_no_actor_of_one_connection_and_has_no_stack()
+    public void Remoting_log_line_omits_the_connection_actor_path_and_stack_trace()
     {
         var line = LogLine.AsText(Said(Writer, "failed. Reason is: [Disassociated\n   at Akka.Remote.X()]"));
         Assert.EndsWith(" warn  remoting: failed. Reason is: [Disassociated", line, StringComparison.Ordinal);

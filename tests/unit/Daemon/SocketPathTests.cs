@@ -12,7 +12,7 @@ public sealed class SocketPathTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void Only_a_socket_makes_way_for_a_socket()
+    public void Clear_deletes_a_stale_socket_but_refuses_a_regular_file()
     {
         var path = Path.Combine(_folder, "new", "api.sock");
         SocketPath.Clear(path);

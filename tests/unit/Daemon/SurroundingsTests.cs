@@ -3,11 +3,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>What a default subnet must not swallow though no link has an address of it.</summary>
+/// <summary>Tests the prefixes that a default subnet must avoid even though no link has an address in them.</summary>
 public class SurroundingsTests
 {
     [Fact]
-    public void What_has_a_route_is_taken_but_for_default_routes_and_those_of_a_whole_private_range()
+    public void Routed_prefixes_are_in_use_except_default_routes_and_whole_private_ranges()
     {
         const string Routes = """
             Iface	Destination	Gateway 	Flags	RefCnt	Use	Metric	Mask		MTU	Window	IRTT
@@ -30,7 +30,7 @@ public class SurroundingsTests
     }
 
     [Fact]
-    public void A_default_route_that_is_unreachable_leads_by_no_link()
+    public void Unreachable_default_route_is_ignored_when_choosing_the_default_link()
     {
         string[] routes =
         [
@@ -44,7 +44,7 @@ public class SurroundingsTests
     }
 
     [Fact]
-    public void Name_servers_are_those_of_either_file()
+    public void Name_servers_are_parsed_from_resolver_configuration()
     {
         string[] lines =
         [
@@ -56,7 +56,7 @@ public class SurroundingsTests
             "nameserver fe80::1%eth0",
         ];
         Assert.Equal(["172.18.0.53/32", "2001:db8::53/128"], Surroundings.NameServers(lines).Select(p => p.ToString()));
-        // of the machine that this runs on: whatever it says can be read
+        // Reading the test machine's real files must not throw.
         Assert.NotNull(Surroundings.Taken().ToArray());
     }
 }

@@ -20,7 +20,7 @@ public sealed class TraceTests : IAsyncLifetime
     public async Task DisposeAsync() => await _host.DisposeAsync();
 
     [Fact]
-    public async Task A_join_is_one_trace_from_the_door_to_the_kernel()
+    public async Task Join_is_one_trace_from_the_API_to_the_kernel()
     {
         await _node.Create("web", "10.1.0.0/24", ("parent", "eth0"));
         var command = TestNode.Joining("web", _host.Container("c1"));
@@ -44,11 +44,9 @@ public sealed class TraceTests : IAsyncLifetime
         Assert.Equal("done", spans["JoinEndpointCommand"].GetTagItem(Instruments.OutcomeTag));
     }
 
-    /// <summary>
-    /// That is what an exemplar is made of: from the slow bucket of a histogram to the trace of one that was slow.
-    /// </summary>
+    /// <summary>Exemplars rely on this to link a slow histogram bucket to the trace of a slow command.</summary>
     [Fact]
-    public async Task How_long_a_command_took_is_measured_in_its_trace()
+    public async Task Command_duration_is_recorded_within_its_trace()
     {
         var measured = new ConcurrentQueue<ActivityTraceId?>();
         using var meter = new MeterListener { InstrumentPublished = static (i, l) => Listen(i, l) };
@@ -65,14 +63,14 @@ public sealed class TraceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refused_command_says_so_in_its_trace()
+    public async Task Trace_of_a_refused_command_records_the_refusal_code()
     {
         var spans = await Traced(TestNode.Joining("nowhere", _host.Container("c1")));
         Assert.Equal("network-unknown", spans["JoinEndpointCommand"].GetTagItem(Instruments.OutcomeTag));
         Assert.DoesNotContain("kernel", spans.Keys);
     }
 
-    /// <summary>Spans of other tests, which run meanwhile, have other traces.</summary>
+    /// <summary>Runs a command and returns the spans of its trace, which excludes those of concurrent tests.</summary>
     private async Task<Dictionary<string, Activity>> Traced(INodeCommand command)
     {
         var ended = new ConcurrentQueue<Activity>();

@@ -9,7 +9,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>Two hosts, 127.0.0.1 and 127.0.0.2, on one port, as on two machines.</summary>
+/// <summary>Simulates two hosts by binding the same port on 127.0.0.1 and 127.0.0.2.</summary>
 public sealed class UdpEchoTests : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
@@ -35,7 +35,7 @@ public sealed class UdpEchoTests : IDisposable
     }
 
     [Fact]
-    public void A_question_comes_back_with_its_number()
+    public void Reply_carries_the_number_of_the_probe()
     {
         foreach (var number in new[] { 0UL, 0x0123456789abcdefUL, ulong.MaxValue })
         {
@@ -45,7 +45,7 @@ public sealed class UdpEchoTests : IDisposable
     }
 
     [Fact]
-    public void What_nobody_answers_and_what_cannot_be_sent_is_lost_without_a_word()
+    public void Unanswered_and_unsendable_probes_are_dropped_silently()
     {
         _here.Ask(Ip.Parse("127.0.0.3"), 0, 1);
         _here.Ask(Ip.Parse("fe80::1"), 9999, 2);
@@ -55,7 +55,7 @@ public sealed class UdpEchoTests : IDisposable
     }
 
     [Fact]
-    public void Nobody_but_another_probe_is_answered()
+    public void Packets_from_other_source_ports_are_ignored()
     {
         using var stranger = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
         var question = new byte[EchoPacket.Length];
@@ -64,14 +64,14 @@ public sealed class UdpEchoTests : IDisposable
         EchoPacket.Write(question, EchoKind.Answer, 8);
         stranger.Send(question, new IPEndPoint(IPAddress.Loopback, _port));
 
-        // what comes after them on the same sockets is answered, so these were taken and dropped
+        // A later probe on the same sockets gets a reply, which proves that the earlier packets were dropped.
         _here.Ask(Ip.Parse("127.0.0.2"), 0, 9);
         Assert.Equal(9UL, Answer());
         Assert.Equal(0, stranger.Available);
     }
 
     [Fact]
-    public void Whatever_comes_from_the_right_port_only_a_question_is_answered_and_the_rest_does_no_harm()
+    public void Malformed_packets_from_the_probe_port_are_ignored()
     {
         using var peer = new UdpClient(new IPEndPoint(IPAddress.Parse("127.0.0.3"), _port));
         var there = new IPEndPoint(IPAddress.Parse("127.0.0.2"), _port);
@@ -105,11 +105,11 @@ public sealed class UdpEchoTests : IDisposable
     }
 
     [Fact]
-    public void A_port_that_is_taken_is_told() =>
+    public void Binding_a_port_in_use_throws() =>
         Assert.Throws<SocketException>(() => new UdpEcho((IPAddress.Loopback, null), _port, _ => { }));
 
     [Fact]
-    public void Noise_is_no_packet()
+    public void Random_bytes_and_corrupted_headers_are_not_parsed_as_packets()
     {
         Gen.Byte.Array[0, 40].Sample(bytes => Assert.False(EchoPacket.TryRead(bytes, out _, out _)));
         Gen.Select(Gen.ULong, Gen.Int[0, 7], Gen.Byte)

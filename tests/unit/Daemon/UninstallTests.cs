@@ -9,9 +9,11 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 
 public class UninstallTests
 {
-    /// <summary>The journal has a path for each of them, and no inode that would tell one from the other.</summary>
+    /// <summary>
+    /// The journal records only a path for each of these containers, with no inode to distinguish them.
+    /// </summary>
     [Fact]
-    public void Links_that_Docker_took_into_running_containers_are_found_in_each()
+    public void Uninstall_finds_links_in_every_running_Docker_container()
     {
         var kernel = new FakeKernel();
         kernel.AddLink("eth0", "10.0.0.1/24");

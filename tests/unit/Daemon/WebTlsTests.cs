@@ -21,9 +21,9 @@ public sealed class WebTlsTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    /// <summary>A browser knows the root alone.</summary>
+    /// <summary>Browsers have only the root certificate.</summary>
     [Fact]
-    public async Task What_stands_between_the_page_s_certificate_and_the_root_is_sent_with_it()
+    public async Task Web_server_sends_intermediate_certificates()
     {
         var certificates = new SentCertificates(_folder);
         File.WriteAllText(In("ca.pem"), File.ReadAllText(In("root.pem")) + File.ReadAllText(In("between.pem")));
@@ -31,7 +31,7 @@ public sealed class WebTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task The_page_is_for_those_with_a_certificate_of_the_cluster_s_CA_that_counts_today()
+    public async Task Web_page_requires_a_currently_valid_certificate_from_the_cluster_CA()
     {
         var (ours, theirs) = (new TestAuthority("our CA"), new TestAuthority("their CA"));
         var host = ours.Of(CertificateRole.Host, "h1").Certificate;
@@ -52,14 +52,14 @@ public sealed class WebTlsTests : IDisposable
         });
     }
 
-    /// <summary>The connection ends before there is an answer.</summary>
+    /// <summary>Asserts that the connection is closed without a response.</summary>
     private static Task IsRefused(Uri page, X509Certificate2? certificate) =>
         Assert.ThrowsAsync<HttpRequestException>(() => Ask(page, certificate));
 
     private static async Task<HttpStatusCode> Ask(Uri page, X509Certificate2? certificate)
     {
         using var handler = new SocketsHttpHandler();
-#pragma warning disable CA5359 // the server's is not what is tried here
+#pragma warning disable CA5359 // the server certificate is not under test
         handler.SslOptions.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
 #pragma warning restore CA5359
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
