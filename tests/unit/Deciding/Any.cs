@@ -12,7 +12,8 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Deciding;
 
 /// <summary>
-/// Any command and any event of each family, out of few hosts, networks, endpoints and addresses, so that they meet.
+/// Generates every kind of command and event. Hosts, networks, endpoints and addresses come from small sets so that
+/// they often collide.
 /// </summary>
 internal static class Any
 {

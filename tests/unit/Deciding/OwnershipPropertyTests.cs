@@ -4,7 +4,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Deciding;
 
 /// <summary>
-/// Whatever is lost, late or said twice: no address is in two hosts' power, and no epoch names two claims.
+/// Verifies that no two hosts can allocate the same address and no epoch identifies two claims, even when messages are
+/// lost, delayed or duplicated.
 /// </summary>
 public class OwnershipPropertyTests
 {
@@ -14,7 +15,7 @@ public class OwnershipPropertyTests
     ];
 
     [Fact]
-    public void No_two_hosts_can_give_out_one_address_and_all_agree_in_the_end() =>
+    public void No_two_hosts_can_allocate_the_same_address_and_all_hosts_converge() =>
         Steps.Sample(
             steps =>
             {
@@ -26,9 +27,9 @@ public class OwnershipPropertyTests
             iter: 300
         );
 
-    /// <summary>A world in which nothing happens proves nothing.</summary>
+    /// <summary>Guards against the ownership property passing because nothing happens in the simulation.</summary>
     [Fact]
-    public void In_those_worlds_blocks_are_granted_lent_and_fenced()
+    public void Simulation_exercises_grants_loans_and_fencing()
     {
         var (grants, loans, fences) = (0, 0, 0);
         Steps.Sample(

@@ -14,7 +14,7 @@ internal sealed partial class OwnershipWorld
 
         public HostNetworkState State { get; private set; } = HostNetworkDecider.Initial;
 
-        /// <summary>Claims that wait for their answers, and since when.</summary>
+        /// <summary>The start time of each pending claim, by request ID.</summary>
         public Dictionary<int, double> Claims { get; } = [];
 
         public CatalogueEntry? Entry { get; set; }

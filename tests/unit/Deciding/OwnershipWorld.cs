@@ -10,10 +10,9 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Deciding;
 
 /// <summary>
-/// One network, its registry and three hosts, as their deciders alone. What they say to each other may be lost,
-/// repeated and overtaken at will. Two things are taken for granted, which the actors see to: an answer counts only for
-/// the claim that it answers and not later than <see cref="BlockCooldown.AnswerLifetime"/>, and a host that an operator
-/// forgets is down.
+/// Simulates one network, its registry and three hosts using only their deciders. Messages can be lost, duplicated and
+/// reordered. The model assumes two guarantees that the actors provide: a response applies only to its own claim and
+/// only within <see cref="BlockCooldown.AnswerLifetime"/>, and a host is down when an operator forgets it.
 /// </summary>
 internal sealed partial class OwnershipWorld
 {
@@ -97,7 +96,7 @@ internal sealed partial class OwnershipWorld
         Check();
     }
 
-    /// <summary>Nobody asks for anything more, and everything that is said arrives: then all say the same.</summary>
+    /// <summary>Stops new requests, delivers messages reliably and asserts that all hosts converge.</summary>
     public void Settle()
     {
         _wire.Clear();
@@ -131,7 +130,7 @@ internal sealed partial class OwnershipWorld
         }
     }
 
-    /// <summary>No address that two hosts could give out, or that one could while another's container has it.</summary>
+    /// <summary>Asserts that no host can allocate an address that another host can allocate or is using.</summary>
     private void Check()
     {
         var owner = new Dictionary<Ip, HostId>();
@@ -196,7 +195,7 @@ internal sealed partial class OwnershipWorld
             _decided.Add((claim, host, id));
     }
 
-    /// <summary>What was decided together is one write, and its answers come when all of it has happened.</summary>
+    /// <summary>Commits the pending decisions as one write and responds only after all have been applied.</summary>
     private void Write()
     {
         foreach (var (claim, asker, id) in _decided)
@@ -236,7 +235,7 @@ internal sealed partial class OwnershipWorld
     private void Answered(Loan loan, bool agreed)
     {
         if (!_asked.Remove(loan.Epoch, out var asked))
-            return; // it came too late, or twice
+            return; // late or duplicate response
         if (!agreed)
             Registry(new ReturnAddress(At(_now), loan.Address, loan.Epoch));
         else if (Registry(new LendAddress(At(_now), loan.Address, loan.Epoch)))
@@ -312,7 +311,7 @@ internal sealed partial class OwnershipWorld
     }
 
     /// <summary>
-    /// A host that was forgotten meets the registry before anything else; one that was only down needs nobody.
+    /// Restarts a host. A forgotten host must register first; one that was only down does not need the registry.
     /// </summary>
     private void Return(HostModel host)
     {
@@ -376,7 +375,7 @@ internal sealed partial class OwnershipWorld
         Assert.True(epoch == 0 || (epoch > _registry.LastEpoch && _epochs.Add(epoch)), $"epoch {epoch} came twice");
     }
 
-    /// <summary>Not every host hears of every version.</summary>
+    /// <summary>Publishes the catalogue to only some hosts, so that each host misses versions.</summary>
     private void Publish()
     {
         var (entry, version) = (Catalogue(), _version);

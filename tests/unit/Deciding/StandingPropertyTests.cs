@@ -11,23 +11,23 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Deciding;
 
-/// <summary>What holds of every decider, whatever is asked of it and whatever has happened.</summary>
+/// <summary>Tests properties that every decider must satisfy for any commands and any history.</summary>
 public class StandingPropertyTests
 {
     [Fact]
-    public void Asking_the_registry_twice_changes_nothing() =>
+    public void Registry_commands_are_idempotent() =>
         Idempotent<RegistryDecider, RegistryCommand, RegistryEvent, RegistryState>(Any.RegistryCommand);
 
     [Fact]
-    public void Asking_a_network_twice_changes_nothing() =>
+    public void Network_commands_are_idempotent() =>
         Idempotent<NetworkDecider, NetworkCommand, NetworkEvent, NetworkState>(Any.NetworkCommand);
 
     [Fact]
-    public void Asking_a_host_s_part_twice_changes_nothing() =>
+    public void Host_network_commands_are_idempotent() =>
         Idempotent<HostNetworkDecider, HostNetworkCommand, HostNetworkEvent, HostNetworkState>(Any.HostNetworkCommand);
 
     [Fact]
-    public void Asking_an_endpoint_twice_changes_nothing() =>
+    public void Endpoint_commands_are_idempotent() =>
         Idempotent<EndpointDecider, EndpointCommand, EndpointEvent, EndpointState>(Any.EndpointCommand);
 
     [Fact]
@@ -85,7 +85,7 @@ public class StandingPropertyTests
             );
 
     [Fact]
-    public void A_block_and_an_epoch_name_one_claim_for_ever() =>
+    public void Block_and_epoch_uniquely_identify_a_claim() =>
         Any
             .NetworkCommand.Array[1, 60]
             .Sample(
@@ -119,7 +119,7 @@ public class StandingPropertyTests
             );
 
     [Fact]
-    public void Owners_are_the_blocks_and_the_loans_of_a_network() =>
+    public void Owner_map_equals_the_blocks_plus_the_loans() =>
         Any
             .NetworkCommand.Array[1, 60]
             .Sample(
@@ -175,8 +175,8 @@ public class StandingPropertyTests
     }
 
     /// <summary>
-    /// A start of the host is not among them: it counts. Nor is a claim: asked again, its answer was lost, and it
-    /// counts anew.
+    /// Asserts that repeating a command yields no events. Host starts are exempt because each one is counted. Claims
+    /// are exempt because a repeat means the response was lost, so the block is claimed again.
     /// </summary>
     private static void Idempotent<TDecider, TCommand, TEvent, TState>(Gen<TCommand> command)
         where TDecider : IDecider<TCommand, TEvent, TState> =>
@@ -203,8 +203,8 @@ public class StandingPropertyTests
             .Sample(events => Assert.NotNull(events.Aggregate(TDecider.Initial, TDecider.Evolve)), iter: 1000);
 
     /// <summary>
-    /// Sampled until all were seen, since some have their effect in rare states only: an address that comes back must
-    /// have been lent.
+    /// Samples until every command and event type is covered. Some take effect only in rare states: for example, an
+    /// address must be lent before it can be returned.
     /// </summary>
     private static void Complete<TDecider, TCommand, TEvent, TState>(Gen<TCommand> command, Gen<TEvent> @event)
         where TDecider : IDecider<TCommand, TEvent, TState>
@@ -232,7 +232,7 @@ public class StandingPropertyTests
             }
             catch (Exception x) when (x is not UnreachableException)
             {
-                // of events in an order that no journal has: a name's first digits where there is no name
+                // An event order that no real journal has can make the decider abbreviate an ID that is still empty.
             }
 
             decided.Add(c!.GetType());
