@@ -7,12 +7,12 @@ namespace IpvlanActors.Tests.Unit.Docker;
 
 public class AutoCreateTests
 {
-    /// <summary>Docker 28 and later want an IPv4 subnet unless told that there is none.</summary>
+    /// <summary>Docker 28 and later require an IPv4 subnet unless IPv4 is explicitly disabled.</summary>
     [Theory]
     [InlineData("10.1.0.0/16", true, false)]
     [InlineData("2001:db8:1::/64", false, true)]
     [InlineData("10.1.0.0/16 2001:db8:1::/64", true, true)]
-    public void Docker_is_told_which_families_a_network_has(string subnets, bool ipv4, bool ipv6)
+    public void Create_request_specifies_the_address_families_of_the_network(string subnets, bool ipv4, bool ipv6)
     {
         var spec = NetworkSpecReader.Read(Request(subnets) with { Ipv4 = ipv4 }).Spec!;
         var creation = DockerNetworks.Creation(Network('1'), spec, "ipvland");

@@ -4,8 +4,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Docker;
 
 /// <summary>
-/// What dockerd 20.10 and 29 were recorded to say in whole commands, said to the real plugin over a real node, each
-/// call twice. It is granted and refused as it should be, and when all is removed nothing is left.
+/// Replays calls recorded from dockerd 20.10 and 29 against the real plugin and node, repeating each call. Verifies
+/// that calls succeed or fail as expected and that no state remains after removal.
 /// </summary>
 public class CapturedTests
 {
@@ -34,7 +34,7 @@ public class CapturedTests
 
     [Theory]
     [MemberData(nameof(Scenarios))]
-    public async Task What_dockerd_says_is_answered_and_leaves_nothing(string scenario)
+    public async Task Recorded_dockerd_calls_have_the_expected_outcome_and_leak_nothing(string scenario)
     {
         await using var host = new TestHost();
         var node = await host.Start();
@@ -43,7 +43,7 @@ public class CapturedTests
         foreach (var (command, method, body, recorded) in Dockerd.Read(scenario))
         {
             var answer = await dockerd.Replay(method, body, recorded);
-            // the recorded IPAM driver refused what a dockerd that starts anew asks for again
+            // Unlike this plugin, the recorded IPAM driver refused the requests that dockerd repeats after a restart.
             var isRefused =
                 (recorded.ContainsKey("Err") || recorded.ContainsKey("Error"))
                 && !command.StartsWith("start dockerd", StringComparison.Ordinal);
@@ -59,8 +59,6 @@ public class CapturedTests
         await node.Agrees();
     }
 
-    /// <summary>
-    /// Without the headings of containers' namespaces, which dockerd removes; what is in them is left.
-    /// </summary>
+    /// <summary>Strips the headings of container namespaces, which dockerd removes, but keeps their contents.</summary>
     private static string Bare(string kernel) => string.Join('\n', kernel.Split('\n').Where(l => !l.StartsWith('#')));
 }

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
 
-/// <summary>What dockerd is asked, and in which words.</summary>
+/// <summary>Tests the requests sent to dockerd and API version negotiation.</summary>
 public sealed class DockerApiTests : IAsyncLifetime
 {
     private FakeNode _dockerd = null!;
@@ -27,7 +27,7 @@ public sealed class DockerApiTests : IAsyncLifetime
     [InlineData("1.41", "/v1.41")]
     [InlineData("1.52", "/v1.47")]
     [InlineData(null, "")]
-    public async Task It_is_asked_in_a_version_that_both_know(string? its, string path)
+    public async Task Client_negotiates_a_common_API_version(string? its, string path)
     {
         Speaks(its);
         _dockerd.On($"GET {path}/networks", """[{"Id":"a","Name":"web","Driver":"ipvland","Labels":null}]""");
@@ -35,7 +35,7 @@ public sealed class DockerApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_that_has_given_up_the_versions_known_here_is_asked_without_one()
+    public async Task Client_omits_the_API_version_when_dockerd_rejects_it_as_too_old()
     {
         Speaks("1.90");
         _dockerd.On("GET /v1.47/_ping", context =>
@@ -53,7 +53,7 @@ public sealed class DockerApiTests : IAsyncLifetime
     [InlineData("""["bridge","registry.example:5000/team/ipvland:0.9"]""", "registry.example:5000/team/ipvland:0.9")]
     [InlineData("""["bridge","ipvlan","ipvland"]""", "ipvland")]
     [InlineData("""["bridge","ipvlan","other:latest"]""", "ipvland")]
-    public async Task A_managed_plugin_is_called_as_dockerd_calls_it(string drivers, string name)
+    public async Task Managed_plugin_uses_the_driver_name_reported_by_dockerd(string drivers, string name)
     {
         Speaks("1.47");
         _dockerd.On("GET /v1.47/info", $$"""{"Plugins":{"Network":{{drivers}} } }""");

@@ -6,9 +6,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Docker;
 
 /// <summary>
-/// In dockerd's place: says to the real plugin over a real node what dockerd was recorded to say, and does to the
-/// kernel what dockerd does to links. What the recorded answers named (pools, addresses), it replaces by what the
-/// plugin answers.
+/// A fake dockerd that replays recorded calls against the real plugin and node, and changes links as dockerd would.
+/// Recorded pools and addresses are replaced with those that the plugin returns.
 /// </summary>
 internal sealed class Dockerd(TestHost host, TestNode node)
 {
@@ -17,10 +16,10 @@ internal sealed class Dockerd(TestHost host, TestNode node)
     private readonly Dictionary<string, string> _addresses = [];
     private readonly Dictionary<string, (string Link, string Sandbox, string Name)> _links = [];
 
-    /// <summary>Every Join's answer, by endpoint.</summary>
+    /// <summary>The Join response for each endpoint.</summary>
     public Dictionary<string, JsonObject> Joined { get; } = [];
 
-    /// <returns>Method, body and recorded answer of each call, after the command that led to it.</returns>
+    /// <returns>The originating command, method, body and recorded response of each call.</returns>
     public static IEnumerable<(string Command, string Method, string Body, JsonObject Recorded)> Read(string scenario)
     {
         using var stream = typeof(Dockerd).Assembly.GetManifestResourceStream("docker/" + scenario)!;
@@ -42,8 +41,8 @@ internal sealed class Dockerd(TestHost host, TestNode node)
     }
 
     /// <summary>
-    /// Says it twice, as dockerd does when a connection breaks, and expects the same answer; but for what may be given
-    /// once only.
+    /// Sends a call twice, as dockerd does after a broken connection, and expects identical responses. Pool and address
+    /// requests are not idempotent and are sent once.
     /// </summary>
     public async Task<JsonObject> Replay(string method, string body, JsonObject recorded)
     {
@@ -76,7 +75,7 @@ internal sealed class Dockerd(TestHost host, TestNode node)
 
         if (json["Interface"] is JsonObject link)
         {
-            link["MacAddress"] = ""; // the recorded IPAM driver asked for one, and ours does not
+            link["MacAddress"] = ""; // only the recorded IPAM driver requested a MAC address
             foreach (var key in new[] { "Address", "AddressIPv6" })
                 link[key] = _addresses.GetValueOrDefault(link[key]!.GetValue<string>(), link[key]!.GetValue<string>());
         }

@@ -8,11 +8,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
 
-/// <summary>What ipvland or dockerd forgot, or died in, comes to an end all the same.</summary>
+/// <summary>Tests recovery after ipvland or dockerd crashes or loses state.</summary>
 public sealed class PluginRecoveryTests : PluginScene
 {
     [Fact]
-    public async Task After_a_new_boot_what_Docker_had_is_free()
+    public async Task Docker_endpoints_and_addresses_are_released_after_a_reboot()
     {
         var pool = await Created('a', "10.1.0.0/24");
         await Run(pool, 'a', 'b', "10.1.0.2/24");
@@ -30,7 +30,7 @@ public sealed class PluginRecoveryTests : PluginScene
     }
 
     [Fact]
-    public async Task A_dockerd_that_starts_anew_gets_the_addresses_of_its_endpoints_again_and_once()
+    public async Task Restarted_dockerd_can_reclaim_each_endpoint_address_once()
     {
         var pool = await Created('a', "10.1.0.0/24");
         await Run(pool, 'a', 'b', "10.1.0.2/24");
@@ -78,18 +78,18 @@ public sealed class PluginRecoveryTests : PluginScene
     }
 
     [Fact]
-    public async Task A_reservation_that_no_endpoint_came_for_is_free_after_a_restart()
+    public async Task Unused_address_reservation_is_released_after_a_restart()
     {
         var pool = await Created('a', "10.1.0.0/24");
         Assert.Equal("10.1.0.2/24", Text(await Said("IpamDriver.RequestAddress", Address(pool, "")), "Address"));
         await Restart();
         await Eventually.True(() => Node.View.Networks.Values.Single().Holders.IsEmpty, "the address is free");
-        // it may come after all, if nobody took it
+        // The endpoint can still be created as long as the address is free.
         await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
     }
 
     [Fact]
-    public async Task What_was_left_in_the_host_s_namespace_is_swept_and_what_Docker_may_still_move_is_not()
+    public async Task Orphaned_host_link_is_deleted_but_a_link_awaiting_Docker_is_kept()
     {
         var pool = await Created('a', "10.1.0.0/24");
         await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
@@ -107,7 +107,7 @@ public sealed class PluginRecoveryTests : PluginScene
     }
 
     [Fact]
-    public async Task What_Docker_forgot_is_released_wherever_its_link_stands()
+    public async Task Endpoint_forgotten_by_Docker_is_released_even_if_its_link_is_in_a_container()
     {
         var pool = await Created('a', "10.1.0.0/24", ("parent", "eth0"));
         await Run(pool, 'a', 'b', "10.1.0.2/24");
@@ -115,7 +115,7 @@ public sealed class PluginRecoveryTests : PluginScene
         Machine.Kernel.AddSandbox("/run/docker/netns/b");
         Machine.Kernel.TakeLink(link, "/run/docker/netns/b", "eth0");
         var kernel = Machine.Kernel.ToString();
-        await Said("NetworkDriver.Join", Join('a', 'b')); // asked again: it was taken, so none is made
+        await Said("NetworkDriver.Join", Join('a', 'b')); // retry: the link was moved, so none is created
         Assert.Equal(kernel, Machine.Kernel.ToString());
 
         await Node.Granted<EndpointReply>(new ForgetEndpointCommand(EndpointId.Parse(new('b', 32))));
@@ -126,7 +126,7 @@ public sealed class PluginRecoveryTests : PluginScene
     }
 
     [Fact]
-    public async Task A_call_that_dockerd_repeats_without_its_words_is_refused_so_that_it_takes_all_back() =>
+    public async Task Retry_with_an_empty_body_is_refused_so_that_dockerd_rolls_back() =>
         Assert.Contains("do it again", await Refusal("NetworkDriver.Join", ""), StringComparison.Ordinal);
 
     [Theory]
@@ -138,7 +138,7 @@ public sealed class PluginRecoveryTests : PluginScene
     [InlineData("endpoint-rm.journaled", "NetworkDriver.DeleteEndpoint")]
     [InlineData("network-bind.journaled", "NetworkDriver.CreateNetwork")]
     [InlineData("network-create.linked", "NetworkDriver.CreateNetwork")]
-    public async Task A_call_that_ipvland_died_in_succeeds_when_dockerd_repeats_it(string point, string method)
+    public async Task Call_interrupted_by_a_crash_succeeds_when_dockerd_retries(string point, string method)
     {
         (string Method, string Body)[] calls =
         [

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
 
-/// <summary>A node, and a dockerd that calls its plug-in.</summary>
+/// <summary>A node and a fake dockerd that calls its plugin.</summary>
 public abstract class PluginScene : IAsyncLifetime
 {
     private protected TestHost Machine { get; } = new();

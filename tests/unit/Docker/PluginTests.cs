@@ -2,11 +2,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
 
-/// <summary>What a Docker user can say beyond the recorded commands, and what becomes of it.</summary>
+/// <summary>Tests Docker usage that the recorded scenarios do not cover.</summary>
 public sealed class PluginTests : PluginScene
 {
     [Fact]
-    public async Task A_network_of_the_cluster_is_bound_and_stays_when_Docker_removes_its_own()
+    public async Task Bound_cluster_network_survives_removal_of_the_Docker_network()
     {
         var blue = await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"));
         var pool = await Said("IpamDriver.RequestPool", Pool("", "blue"));
@@ -28,7 +28,7 @@ public sealed class PluginTests : PluginScene
     }
 
     [Fact]
-    public async Task A_network_that_only_the_IPAM_driver_was_told_of_is_asked_for()
+    public async Task Network_named_only_in_the_IPAM_options_is_refused_with_a_hint()
     {
         await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"));
         await Said("IpamDriver.RequestPool", Pool("10.1.0.0/24", "blue"));
@@ -42,7 +42,7 @@ public sealed class PluginTests : PluginScene
     [Theory]
     [InlineData("false")]
     [InlineData("No")]
-    public async Task A_wish_for_the_default_route_is_yes_or_no(string wish)
+    public async Task Default_route_option_must_be_yes_or_no(string wish)
     {
         await Created('a', "10.1.0.0/24");
         Assert.Contains(
@@ -57,7 +57,7 @@ public sealed class PluginTests : PluginScene
     }
 
     [Fact]
-    public async Task Binding_says_what_does_not_fit()
+    public async Task Binding_errors_describe_the_mismatch()
     {
         await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"));
         Assert.Contains(
@@ -98,7 +98,7 @@ public sealed class PluginTests : PluginScene
     }
 
     [Fact]
-    public async Task dockerd_that_refuses_every_offer_hears_how_to_go_on()
+    public async Task Repeated_pool_request_is_refused_with_a_hint_to_specify_the_subnet()
     {
         await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"));
         await Said("IpamDriver.RequestPool", Pool("", "blue"));
@@ -107,14 +107,14 @@ public sealed class PluginTests : PluginScene
             await Refusal("IpamDriver.RequestPool", Pool("", "blue")),
             StringComparison.Ordinal
         );
-        await Said("Plugin.Activate", ""); // another dockerd
+        await Said("Plugin.Activate", ""); // a new dockerd process
         await Said("IpamDriver.RequestPool", Pool("", "blue"));
         var first = Text(await Said("IpamDriver.RequestPool", Pool("")), "Pool");
         Assert.NotEqual(first, Text(await Said("IpamDriver.RequestPool", Pool("")), "Pool"));
     }
 
     [Fact]
-    public async Task An_address_that_Docker_s_own_IPAM_chose_is_claimed_and_a_collision_refused()
+    public async Task Address_from_Docker_IPAM_is_claimed_and_a_conflict_is_refused()
     {
         await Said("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("parent", "eth0"), ("network", "blue")));
         await Node.Join("blue", Machine.Container("c1"), ip: "10.1.0.2");
@@ -143,7 +143,7 @@ public sealed class PluginTests : PluginScene
     }
 
     [Fact]
-    public async Task The_host_has_an_address_of_its_own_only_where_nobody_else_gives_them_out()
+    public async Task Host_access_requires_the_ipvland_IPAM_driver()
     {
         Assert.Contains(
             "add --ipam-driver ipvland",
@@ -157,7 +157,7 @@ public sealed class PluginTests : PluginScene
     }
 
     [Fact]
-    public async Task A_second_container_with_the_same_address_does_not_take_the_first_one_s()
+    public async Task Second_container_cannot_take_an_address_in_use()
     {
         var pool = await Created('a', "10.1.0.0/24");
         await Run(pool, 'a', 'b', "10.1.0.2/24");
@@ -166,13 +166,13 @@ public sealed class PluginTests : PluginScene
             await Refusal("IpamDriver.RequestAddress", Address(pool, "10.1.0.2")),
             StringComparison.Ordinal
         );
-        // of an endpoint: dockerd is asked whether it has lost it
+        // The address belongs to an endpoint, so the plugin checks with dockerd before releasing it.
         await Said("IpamDriver.ReleaseAddress", Address(pool, "10.1.0.2"));
         Assert.Single(Node.View.Endpoints);
     }
 
     [Fact]
-    public async Task Of_a_container_s_networks_the_first_brings_the_default_route_and_the_others_their_own_prefixes()
+    public async Task Only_the_first_network_of_a_container_provides_the_default_route()
     {
         Machine.Kernel.AddLink("eth1", "10.0.1.1/24");
         var (one, two) = (
@@ -187,7 +187,7 @@ public sealed class PluginTests : PluginScene
     }
 
     [Fact]
-    public async Task Pools_that_no_network_of_ours_has_give_out_nothing_and_a_subnet_is_had_once()
+    public async Task Allocation_from_a_pool_without_a_network_and_duplicate_subnets_are_refused()
     {
         var pool = await Said("IpamDriver.RequestPool", Pool("10.1.0.0/24"));
         Assert.Contains(
@@ -205,7 +205,7 @@ public sealed class PluginTests : PluginScene
     }
 
     [Fact]
-    public async Task A_network_without_a_gateway_leaves_it_to_the_next()
+    public async Task Next_network_provides_the_default_route_when_the_first_has_no_gateway()
     {
         Machine.Kernel.AddLink("eth1", "10.0.1.1/24");
         await Said("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("gateway", "none"), ("parent", "eth0")));
@@ -220,7 +220,7 @@ public sealed class PluginTests : PluginScene
     }
 
     [Fact]
-    public async Task In_L3_no_address_is_lost_to_a_gateway_unless_the_network_has_one_already()
+    public async Task L3_skips_gateway_allocation_unless_the_network_already_has_a_gateway()
     {
         var wish = Network('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0"));
         Assert.True((await Said("NetworkDriver.GwAllocCheck", wish))["SkipIPv4"]!.GetValue<bool>());
@@ -235,7 +235,7 @@ public sealed class PluginTests : PluginScene
     }
 
     [Fact]
-    public async Task A_user_may_say_which_network_brings_it()
+    public async Task Endpoint_option_can_disable_the_default_route()
     {
         var pool = await Created('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0"));
         await Said(
@@ -247,7 +247,7 @@ public sealed class PluginTests : PluginScene
     }
 
     [Fact]
-    public async Task A_network_whose_parent_is_in_the_container_is_none_for_Docker()
+    public async Task Docker_cannot_use_a_network_whose_parent_is_in_the_container()
     {
         var wish = Network('a', "10.1.0.0/24", ("parent", "eth1"), ("parent_in", "container"));
         Assert.Contains(

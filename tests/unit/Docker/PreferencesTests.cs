@@ -9,7 +9,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
 
-/// <summary>What a Docker user prefers, and who sees to it: Docker since version 28, or ipvland.</summary>
+/// <summary>
+/// Tests Docker user preferences, which are applied either by Docker (version 28 and later) or by ipvland.
+/// </summary>
 public sealed class PreferencesTests : PluginScene
 {
     private const string SwarmId = "tx2jbjjb7rnt4utoe3lznziud";
@@ -18,7 +20,7 @@ public sealed class PreferencesTests : PluginScene
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Docker_28_is_offered_a_default_route_by_each_network_and_an_older_one_by_the_first(bool isNew)
+    public async Task Every_network_offers_a_default_route_to_Docker_28_but_only_the_first_to_older_versions(bool isNew)
     {
         Machine.Kernel.AddLink("eth1", "10.0.1.1/24");
         if (isNew)
@@ -31,9 +33,9 @@ public sealed class PreferencesTests : PluginScene
         Assert.Equal(isNew ? [DefaultByDevice] : [], Routes(await Run(two, 'c', 'd', "10.2.0.2/24")));
     }
 
-    /// <summary>Docker may prefer another network's default route, and the way to these must remain.</summary>
+    /// <summary>These subnets must stay reachable if Docker chooses another network's default route.</summary>
     [Fact]
-    public async Task Beside_an_offer_the_network_s_other_subnets_have_routes_of_their_own()
+    public async Task Other_subnets_get_explicit_routes_when_a_default_route_is_offered()
     {
         await Said("NetworkDriver.GwAllocCheck", Network('a', "10.1.0.0/24"));
         var creation = TestNode.Creation("blue", "10.1.0.0/24", ("parent", "eth0"));
@@ -47,7 +49,7 @@ public sealed class PreferencesTests : PluginScene
     }
 
     [Fact]
-    public void What_dockerd_can_do_is_known_at_the_next_boot()
+    public void Docker_version_is_persisted_across_restarts()
     {
         var file = Path.GetTempFileName();
         try
@@ -65,7 +67,7 @@ public sealed class PreferencesTests : PluginScene
     }
 
     [Fact]
-    public async Task Who_publishes_ports_hears_where_the_container_is_reached()
+    public async Task Publishing_ports_adds_a_note_with_the_container_address()
     {
         const string Ports = """
             {"com.docker.network.portmap":[
@@ -86,7 +88,7 @@ public sealed class PreferencesTests : PluginScene
     }
 
     [Fact]
-    public async Task IPv6_without_a_subnet_comes_from_a_pool_of_the_host_s_own()
+    public async Task IPv6_without_a_subnet_uses_a_host_specific_pool()
     {
         var asked = Pool("").Replace("\"V6\":false", "\"V6\":true", StringComparison.Ordinal);
         var (first, second) = (
@@ -96,9 +98,9 @@ public sealed class PreferencesTests : PluginScene
         Assert.Equal((true, 64, false), (Prefix.Parse("fd00::/8").Contains(first), first.Length, first == second));
     }
 
-    /// <summary>Recorded of Docker 29: nothing of what the user said reaches the nodes.</summary>
+    /// <summary>Recorded with Docker 29: none of the user's options reach the swarm nodes.</summary>
     [Fact]
-    public async Task A_network_of_a_swarm_without_a_configuration_on_its_nodes_is_refused()
+    public async Task Swarm_network_without_a_node_local_configuration_is_refused()
     {
         var plain = Network('a', "172.18.0.0/16").Replace(Id('a'), SwarmId, StringComparison.Ordinal);
         Assert.Contains("--config-from", await Refusal("NetworkDriver.CreateNetwork", plain), StringComparison.Ordinal);

@@ -7,10 +7,10 @@ namespace IpvlanActors.Tests.Unit.Docker;
 public sealed class PublishedPortsTests
 {
     /// <summary>
-    /// An endpoint's texts have an end, and thousands of ports must not keep a container from starting.
+    /// Endpoint text fields have a length limit, and thousands of ports must not prevent a container from starting.
     /// </summary>
     [Fact]
-    public void Of_a_large_range_a_few_ports_are_named()
+    public void Large_port_range_is_abbreviated()
     {
         var range = Enumerable
             .Range(1000, 3000)

@@ -8,12 +8,12 @@ namespace IpvlanActors.Tests.Unit.Docker;
 public class WatchTests
 {
     [Fact]
-    public async Task A_look_that_fails_is_not_the_last_one()
+    public async Task Watch_continues_after_a_failed_poll()
     {
         await using var host = new TestHost();
         var node = await host.Start();
         await using var dockerd = await FakeNode.Start();
-        dockerd.On("GET /networks", "[null]"); // which no dockerd says, so nobody has thought of it
+        dockerd.On("GET /networks", "[null]"); // never sent by dockerd, so it causes an unexpected error
         var (api, log) = (new DockerApi(dockerd.Socket), node.System.Log);
         await using var watch = new DockerWatch(
             node.Ask,
@@ -26,9 +26,9 @@ public class WatchTests
         await Eventually.True(() => dockerd.Asked.Count > 1, "dockerd is asked again");
     }
 
-    /// <summary>Else each host that has no Docker would report a fault when ipvland starts.</summary>
+    /// <summary>Otherwise every host without Docker would report an error at startup.</summary>
     [Fact]
-    public async Task A_host_without_dockerd_is_asked_for_no_version()
+    public async Task Version_is_null_when_dockerd_is_absent()
     {
         using var api = new DockerApi("/nonexistent/docker.sock");
         Assert.Null(await api.Version());
