@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Endpoints;
 
-/// <summary>What an endpoint may receive and send: how it is written, and what a node makes of it.</summary>
+/// <summary>Tests parsing and enforcement of endpoint bandwidth limits.</summary>
 public sealed class BandwidthTests : IAsyncLifetime
 {
     private const string Web = "/run/netns/web";
@@ -32,7 +32,7 @@ public sealed class BandwidthTests : IAsyncLifetime
     [InlineData("2.5Gbit", 2_500_000_000, "2.5gbit")]
     [InlineData("1tbit", 1_000_000_000_000)]
     [InlineData("1234567", 1_234_567, "1234567bit")]
-    public void Numbers_of_bits_are_written_in_tc_s_words(string text, long bits, string? again = null)
+    public void Bit_counts_are_parsed_and_formatted_with_tc_units(string text, long bits, string? again = null)
     {
         Assert.True(BitCount.TryParse(text, out var read));
         Assert.Equal((bits, again ?? text), (read, BitCount.Text(read)));
@@ -48,11 +48,10 @@ public sealed class BandwidthTests : IAsyncLifetime
     [InlineData("0.5")]
     [InlineData("99999999999tbit")]
     [InlineData("99999999999999999999999999999999999999")]
-    public void What_is_no_number_of_bits_is_not_taken_for_one(string text) =>
-        Assert.False(BitCount.TryParse(text, out _));
+    public void Malformed_bit_count_is_rejected(string text) => Assert.False(BitCount.TryParse(text, out _));
 
     [Fact]
-    public async Task Limits_outlive_the_node_and_are_restored_when_somebody_changes_them()
+    public async Task Limits_survive_a_restart_and_are_restored_after_external_changes()
     {
         await _node.Granted<EndpointReply>(Join(100 * Mega, 0, 1000 * Mega, 0));
         Assert.Equal(Limits, Seen());
@@ -75,7 +74,7 @@ public sealed class BandwidthTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_somebody_else_limits_stays_as_it_is()
+    public async Task Limits_set_externally_on_unmanaged_directions_are_preserved()
     {
         await _node.Join("one", "web");
         _host.Kernel.SetBandwidth(Web, "eth0", Limits);
@@ -96,7 +95,7 @@ public sealed class BandwidthTests : IAsyncLifetime
     [InlineData(0, 5_000_000, "--ingress-burst 5mbit: it belongs to a rate; add --ingress-rate")]
     [InlineData(100_000_000, 8000, "--ingress-burst 8000: with a rate of 100mbit give 1mbit to 6gbit")]
     [InlineData(100_000_000, 6_000_000_001, "or leave it out for 25mbit")]
-    public async Task A_limit_that_cannot_be_is_refused(long rate, long burst, string text)
+    public async Task Invalid_limit_is_refused(long rate, long burst, string text)
     {
         var refusal = await _node.IsRefusedWithoutATrace(Join(rate, burst, 0, 0));
         Assert.Equal(RefusalCodes.BandwidthInvalid, refusal.Code);
@@ -104,7 +103,7 @@ public sealed class BandwidthTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task In_L3S_only_what_a_container_sends_has_a_limit()
+    public async Task L3S_supports_only_egress_limits()
     {
         await _node.Create("strict", "10.1.0.0/16", ("parent", "eth0.7"), ("ipvlan_mode", "l3s"));
         var refusal = await _node.IsRefusedWithoutATrace(Join(100 * Mega, 0, 0, 0) with { Network = "strict" });
@@ -114,9 +113,9 @@ public sealed class BandwidthTests : IAsyncLifetime
         Assert.Equal(new Bandwidth(null, Limits.Ingress), Seen());
     }
 
-    /// <summary>The least burst is more than the slowest rate lets pass in a quarter of a second.</summary>
+    /// <summary>The minimum burst exceeds a quarter of a second of traffic at the lowest rate.</summary>
     [Fact]
-    public async Task Any_rate_has_a_usual_burst()
+    public async Task Default_burst_is_clamped_at_the_minimum_and_maximum_rates()
     {
         await _node.Granted<EndpointReply>(Join(RateLimit.MinRate, 0, RateLimit.MaxRate, 0));
         Assert.Equal(new Bandwidth(new(RateLimit.MinRate, Mega), new(RateLimit.MaxRate, uint.MaxValue * 8L)), Seen());

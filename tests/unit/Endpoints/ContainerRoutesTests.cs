@@ -8,7 +8,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Endpoints;
 
-/// <summary>What <c>ip route</c> shows in a container, beside what the kernel adds by itself.</summary>
+/// <summary>Tests the routes in a container, excluding those that the kernel adds automatically.</summary>
 public class ContainerRoutesTests
 {
     [Theory]
@@ -26,7 +26,7 @@ public class ContainerRoutesTests
         );
 
     [Fact]
-    public void In_L2_the_gateway_is_that_of_the_address_s_own_subnet()
+    public void L2_uses_the_gateway_of_the_subnet_containing_the_address()
     {
         var spec = Spec("10.1.0.0/16 10.2.0.0/16", "parent=eth0", "10.2.0.254");
         Assert.Equal("default via 10.1.0.1 dev eth0 proto 3", Routes(spec, "10.1.0.2/16"));
@@ -38,7 +38,7 @@ public class ContainerRoutesTests
     [InlineData("parent=eth0 default_route=no", "10.3.0.0/16 via 10.2.0.1 dev eth0 proto 3")]
     [InlineData("parent=eth0 ipvlan_mode=l3", "default dev eth0 proto 3")]
     [InlineData("ipvlan_mode=l3", "10.3.0.0/16 dev eth0 proto 3")]
-    public void Of_several_addresses_of_a_family_the_first_brings_the_routes_once(string options, string routes)
+    public void First_address_of_a_family_determines_the_routes(string options, string routes)
     {
         var spec = Spec("10.1.0.0/16 10.2.0.0/16 10.3.0.0/16", options);
         ImmutableArray<InterfaceAddress> addresses =
@@ -52,7 +52,7 @@ public class ContainerRoutesTests
     }
 
     [Fact]
-    public void A_gateway_outside_the_subnet_is_on_the_link()
+    public void Gateway_outside_the_subnet_uses_an_onlink_route()
     {
         var spec = Spec(
             "192.0.2.8/32 2001:db8::/64",
@@ -81,7 +81,7 @@ public class ContainerRoutesTests
     }
 
     [Fact]
-    public void Isolated_L2_has_none_at_all()
+    public void Isolated_L2_network_has_no_routes()
     {
         Assert.Equal("", Routes(Spec("10.1.0.0/16 10.2.0.0/16 2001:db8::/64"), "10.1.0.2/16", "2001:db8::2/64"));
         Assert.Equal("", Routes(Spec(Request("10.1.0.0/16", "parent=eth0") with { Internal = true }), "10.1.0.2/16"));
@@ -90,7 +90,7 @@ public class ContainerRoutesTests
     [Theory]
     [InlineData("l3")]
     [InlineData("l3s")]
-    public void Isolated_L3_reaches_the_network_s_other_subnets(string mode)
+    public void Isolated_L3_network_has_routes_to_its_other_subnets(string mode)
     {
         var spec = Spec(
             "192.168.214.0/24 10.1.214.0/24 10.2.0.0/16 2001:db8::/64 2001:db9::/64",
@@ -110,14 +110,14 @@ public class ContainerRoutesTests
         "10.8.0.0/16 via 10.1.0.9, default via 2001:db8::9",
         "10.8.0.0/16 via 10.1.0.9 dev eth0 proto 3; default via 2001:db8::9 dev eth0 proto 3 metric 1024"
     )]
-    public void In_L2_given_routes_are_all_there_are(string given, string routes) =>
+    public void Explicit_routes_replace_the_default_routes_in_L2(string given, string routes) =>
         Assert.Equal(
             routes,
             Given(Spec("10.1.0.0/16 2001:db8::/64", "parent=eth0"), given, "10.1.0.2/16", "2001:db8::2/64")
         );
 
     [Fact]
-    public void They_may_have_a_metric_and_limits()
+    public void Explicit_routes_support_metric_MTU_MSS_and_table()
     {
         const string Given = "10.8.0.0/16 via 10.1.0.9 metric 7 mtu 1400 advmss 1360 table 100";
         Assert.Equal(
@@ -131,14 +131,14 @@ public class ContainerRoutesTests
     [Theory]
     [InlineData("parent=eth0 gateway=none")]
     [InlineData("")]
-    public void In_L2_without_a_gateway_they_go_to_the_device(string options) =>
+    public void Explicit_routes_are_device_routes_in_L2_without_a_gateway(string options) =>
         Assert.Equal("10.8.0.0/16 dev eth0 proto 3", Given(Spec("10.1.0.0/16", options), "10.8.0.0/16", "10.1.0.2/16"));
 
     [Theory]
     [InlineData("", "default dev eth0 proto 3")]
     [InlineData("default via 10.1.0.9", "default dev eth0 proto 3")]
     [InlineData("10.8.0.0/16 via 10.1.0.9", "default dev eth0 proto 3; 10.8.0.0/16 dev eth0 proto 3")]
-    public void In_L3_they_are_beside_the_default_route_and_all_go_to_the_device(string given, string routes) =>
+    public void Explicit_routes_are_device_routes_added_to_the_default_route_in_L3(string given, string routes) =>
         Assert.Equal(routes, Given(Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"), given, "10.1.0.2/16"));
 
     [Theory]
@@ -154,10 +154,11 @@ public class ContainerRoutesTests
     [InlineData("10.0.0.0/8 dev eth0")]
     [InlineData("10.0.0.0/8 table 255")]
     [InlineData("")]
-    public void What_is_no_route_is_not_read(string text) => Assert.False(GivenRoute.TryParse(text, out _));
+    public void Malformed_route_is_rejected(string text) => Assert.False(GivenRoute.TryParse(text, out _));
 
     [Fact]
-    public void No_address_no_route() => Assert.Equal("", Routes(Spec("10.1.0.0/16", "parent=eth0")));
+    public void Endpoint_without_addresses_has_no_routes() =>
+        Assert.Equal("", Routes(Spec("10.1.0.0/16", "parent=eth0")));
 
     private static string Given(NetworkSpec spec, string given, params string[] addresses)
     {

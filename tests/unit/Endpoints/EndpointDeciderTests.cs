@@ -15,7 +15,7 @@ public class EndpointDeciderTests
     private EndpointState _state = EndpointDecider.Initial;
 
     [Fact]
-    public void A_join_creates_the_endpoint_and_is_asked_once()
+    public void Join_creates_the_endpoint_and_is_idempotent()
     {
         Assert.Equal(
             [
@@ -33,7 +33,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void A_joined_endpoint_joins_nowhere_else()
+    public void Joined_endpoint_cannot_join_with_another_sandbox_or_interface()
     {
         Do(Join());
         Refused(
@@ -47,7 +47,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void Given_routes_are_kept_and_are_the_same_when_asked_again()
+    public void Explicit_routes_are_stored_and_must_match_on_a_repeated_join()
     {
         var given = new GivenRoutes([new(P("10.9.0.0/16"), null)]);
         Assert.Equal(given, Assert.IsType<EndpointJoined>(Do(Join() with { Routes = given })[1]).Routes);
@@ -60,7 +60,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void Limits_are_kept_and_are_the_same_when_asked_again()
+    public void Bandwidth_limits_are_stored_and_must_match_on_a_repeated_join()
     {
         var limits = new Bandwidth(new(100_000_000, 10_000_000), null);
         Assert.Equal(limits, Assert.IsType<EndpointJoined>(Do(Join() with { Bandwidth = limits })[1]).Bandwidth);
@@ -95,7 +95,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void A_failed_join_says_why_until_one_succeeds()
+    public void Join_failure_reason_is_kept_until_a_join_succeeds()
     {
         Do(Join());
         Assert.Equal([new EndpointJoinFailed(At(), "File exists")], Do(new FailJoin(At(), "File exists")));
@@ -122,7 +122,7 @@ public class EndpointDeciderTests
     [InlineData(EndpointStage.Created)]
     [InlineData(EndpointStage.Left)]
     [InlineData(EndpointStage.Failed)]
-    public void One_that_is_not_joined_is_just_removed(EndpointStage stage)
+    public void Unjoined_endpoint_is_removed_without_a_leave_event(EndpointStage stage)
     {
         Do(Join());
         _state = _state with { Stage = stage };
@@ -130,7 +130,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void Nothing_is_asked_of_one_that_never_was()
+    public void Commands_for_a_nonexistent_endpoint_produce_no_events()
     {
         foreach (
             var command in new EndpointCommand[]

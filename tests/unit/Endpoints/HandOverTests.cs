@@ -10,7 +10,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Endpoints;
 
-/// <summary>Endpoints whose link a container runtime moves, names and addresses.</summary>
+/// <summary>Tests endpoints whose link is moved, renamed and configured by the container runtime.</summary>
 public class HandOverTests
 {
     private static readonly Sandbox Box = new("/run/docker/netns/fa4d20c213b4", 0, "boot");
@@ -18,7 +18,7 @@ public class HandOverTests
     private EndpointState _state = EndpointDecider.Initial;
 
     [Fact]
-    public void It_is_created_first_and_handed_over_later_each_once()
+    public void Create_and_handover_are_separate_idempotent_steps()
     {
         Assert.Equal(
             [new EndpointCreated(At(), Endpoint('1'), Network('1'), "web", Addresses) { BringsDefault = false }],
@@ -33,7 +33,7 @@ public class HandOverTests
     }
 
     [Fact]
-    public void The_runtime_may_take_it_elsewhere()
+    public void Endpoint_can_be_handed_over_to_another_sandbox()
     {
         Do(Create());
         Do(HandOver());
@@ -41,7 +41,7 @@ public class HandOverTests
     }
 
     [Fact]
-    public void What_was_never_created_or_is_gone_is_not_handed_over()
+    public void Handover_of_an_unknown_or_removed_endpoint_is_refused()
     {
         Refused(RefusalCodes.EndpointUnknown, Try(HandOver()), "has been removed, or never was");
         Do(Create());
@@ -51,7 +51,7 @@ public class HandOverTests
     }
 
     [Fact]
-    public void One_that_joined_by_itself_is_not_handed_over()
+    public void Handover_of_a_directly_joined_endpoint_is_refused()
     {
         Do(new JoinEndpoint(At(), Endpoint('1'), Network('1'), "web", Addresses, Box with { Inode = 7 }, Link("eth0")));
         Assert.False(_state.IsOfRuntime);
@@ -74,7 +74,12 @@ public class HandOverTests
     [InlineData("l3", false, "", false)]
     [InlineData("l3 no", null, "", false)]
     [InlineData("l3 no", true, "", true)]
-    public void Of_several_networks_one_brings_the_default_route(string mode, bool? wish, string other, bool brings)
+    public void Only_one_of_several_networks_provides_the_default_route(
+        string mode,
+        bool? wish,
+        string other,
+        bool brings
+    )
     {
         var words = mode.Split(' ');
         var spec = Spec(
@@ -86,13 +91,13 @@ public class HandOverTests
     }
 
     [Fact]
-    public void An_isolated_network_never_brings_it() =>
+    public void Isolated_network_never_provides_the_default_route() =>
         Assert.False(ContainerRoutes.MayBringDefault(Spec("10.1.0.0/16", "ipvlan_mode=l3"), true, []));
 
     [Theory]
     [InlineData("l3", "10.2.0.0/16 dev eth0 proto 3")]
     [InlineData("l2", "10.2.0.0/16 via 10.1.0.1 dev eth0 proto 3")]
-    public void Without_the_default_route_a_network_brings_its_other_subnets(string mode, string routes)
+    public void Network_without_the_default_route_adds_routes_to_its_other_subnets(string mode, string routes)
     {
         var spec = Spec("10.1.0.0/16 10.2.0.0/16", $"parent=eth0 ipvlan_mode={mode}");
         Assert.Equal(routes, string.Join("; ", ContainerRoutes.For(spec, Addresses, Link("eth0"), withDefault: false)));
