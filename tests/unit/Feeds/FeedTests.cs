@@ -15,7 +15,7 @@ public class FeedTests
         .Select(c => c.ToImmutableArray());
 
     [Fact]
-    public void Contents_are_equal_when_their_hashes_are_whatever_the_way_to_them()
+    public void Content_hash_does_not_depend_on_the_change_history()
     {
         Gen.Select(AnyChanges.Array[0, 12], AnyChanges)
             .Sample(
@@ -53,7 +53,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void The_difference_of_two_contents_leads_from_one_to_the_other() =>
+    public void Applying_the_difference_transforms_one_content_into_the_other() =>
         Gen.Select(AnyChanges, AnyChanges)
             .Sample(
                 (a, b) =>
@@ -68,10 +68,10 @@ public class FeedTests
             );
 
     /// <summary>
-    /// Whatever is lost, repeated or overtaken, and whoever starts again: digests alone bring all to the same end.
+    /// Digests alone must make all readers converge, despite restarts and lost, duplicated or reordered messages.
     /// </summary>
     [Fact]
-    public void Any_loss_repetition_reordering_and_restart_converges_by_digests_alone()
+    public void Readers_converge_after_any_loss_duplication_reordering_or_restart()
     {
         var step = Gen.Select(Gen.Int[0, 11], Gen.Int[0, 50], Gen.Int[0, 2], AnyChanges);
         step.Array[0, 60]
@@ -119,10 +119,11 @@ public class FeedTests
     }
 
     /// <summary>
-    /// Digests overtake what they are of, and readers ask at any time: what is on its way does not go a second time.
+    /// Digests can overtake their changes, and readers can send requests at any time. Changes in flight must not be
+    /// resent.
     /// </summary>
     [Fact]
-    public void Nothing_is_told_twice_when_nothing_was_lost()
+    public void No_change_is_sent_twice_without_message_loss()
     {
         var step = Gen.Select(Gen.Int[0, 9], Gen.Int[0, 50], Gen.Int[0, 2], AnyChanges);
         step.Array[0, 60]
@@ -158,7 +159,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void Who_has_lost_something_is_told_where_it_leads_to_and_then_what_it_was_once()
+    public void Reader_that_lost_a_change_detects_the_gap_and_receives_the_change_once()
     {
         var world = new FeedWorld(readers: 1);
         world.Change(Put(1, 1));
@@ -171,14 +172,14 @@ public class FeedTests
         world.DeliverNext(0);
         Assert.True(world.Readers[0].HasGap);
         world.Ask(0, other: null);
-        world.Ask(0, other: null); // impatient: the answer is on its way
+        world.Ask(0, other: null); // duplicate request while the response is in flight
         Assert.Equal(3, world.Sent[0]);
         Assert.Equal(0, world.Settle());
         Assert.Equal((3, world.Writer.Digest), (world.Sent[0], world.Readers[0].Held.Digest));
     }
 
     [Fact]
-    public void Who_misses_a_change_is_given_the_change_and_who_has_nothing_the_whole()
+    public void Lagging_reader_gets_a_delta_and_an_empty_reader_gets_the_full_content()
     {
         var world = new FeedWorld(readers: 2);
         world.Change([.. Enumerable.Range(0, 500).Select(n => Put(n, n))]);
@@ -197,7 +198,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void A_large_delta_is_several_messages_and_takes_effect_at_once_and_whole()
+    public void Large_delta_is_split_into_messages_and_applied_atomically()
     {
         var world = new FeedWorld(readers: 1);
         (var feed, var delta) = world.Writer.Change(1, [.. Enumerable.Range(0, 9_000).Select(n => Put(n, n))]);
@@ -231,7 +232,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void What_is_not_from_the_writer_counts_only_if_it_is_what_the_digest_says()
+    public void Relayed_data_is_accepted_only_if_it_matches_the_digest()
     {
         var world = new FeedWorld(readers: 2);
         world.Change(Put(1, 1), Put(2, 2));
@@ -256,7 +257,9 @@ public class FeedTests
         Assert.Equal(FeedOutcome.Old, world.Receive(0, part, fromWriter: false));
     }
 
-    /// <summary>Altered in any field, by whoever relays it: it leads to what the writer said, or to nothing.</summary>
+    /// <summary>
+    /// Whichever field a relay alters, the reader either reaches the writer's state or ignores the delta.
+    /// </summary>
     [Fact]
     public void Forged_deltas_change_nothing()
     {
@@ -289,7 +292,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void More_items_than_a_feed_may_have_are_not_kept()
+    public void Feed_exceeding_the_item_limit_is_not_stored()
     {
         var world = new FeedWorld(readers: 1, limit: 10);
         world.Change([.. Enumerable.Range(0, 11).Select(n => Put(n, n))]);
@@ -303,7 +306,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void Of_two_writers_with_one_mark_everybody_takes_the_same_digest()
+    public void Conflicting_digests_with_the_same_mark_resolve_deterministically()
     {
         var (one, two) = (Feed.Start(new(1, 1), [Put(1, 1)]).Digest, Feed.Start(new(1, 1), [Put(1, 2)]).Digest);
         var reader = FeedReader.New(10);

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Feeds;
 namespace IpvlanActors.Tests.Unit.Feeds;
 
 /// <summary>
-/// One writer, some readers, and a network between them that loses, repeats and reorders what it is told to.
+/// Simulates one writer and several readers on a network that drops, duplicates and reorders messages on demand.
 /// </summary>
 internal sealed class FeedWorld(int readers, int limit = 100_000)
 {
@@ -19,14 +19,14 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
 
     public FeedReader[] Readers { get; } = [.. Enumerable.Repeat(FeedReader.New(limit), readers)];
 
-    /// <summary>Every state that the writer ever had.</summary>
+    /// <summary>The digest of every state that the writer has had.</summary>
     public HashSet<FeedDigest> History { get; } = [FeedDigest.None, new(new(1, 0), 0, FeedContent.Empty.Hash)];
 
     public List<FeedDigest> Digests { get; } = [];
 
     public int Messages { get; private set; }
 
-    /// <summary>How many changes went to each reader, those that went twice counted twice.</summary>
+    /// <summary>The number of changes sent to each reader, including duplicates.</summary>
     public int[] Sent { get; } = new int[readers];
 
     public static FeedItem Item(int key, int value) =>
@@ -36,7 +36,7 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
 
     public static FeedChange Drop(int key) => new(Item(key, 0).Key, null);
 
-    /// <summary>The writer changes, and says so to all.</summary>
+    /// <summary>Applies changes at the writer and sends them to all readers.</summary>
     public void Change(params ImmutableArray<FeedChange> changes)
     {
         (Writer, var delta) = Writer.Change(Writer.Mark.Version + 1, changes);
@@ -45,7 +45,7 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
             Send(reader, delta, fromWriter: true);
     }
 
-    /// <summary>The writer forgets what it told, and comes back with something else or the same.</summary>
+    /// <summary>Restarts the writer with the given content, discarding its change history.</summary>
     public void Restart(params ImmutableArray<FeedChange> items)
     {
         Writer = Feed.Start(new(++_incarnation, 1), items);
@@ -58,14 +58,14 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
         (_assemblies[reader, 0], _assemblies[reader, 1]) = (FeedAssembly.Nothing, FeedAssembly.Nothing);
     }
 
-    /// <summary>A digest of any age comes by.</summary>
+    /// <summary>Delivers a possibly stale digest to a reader.</summary>
     public void Gossip(int reader, int digest)
     {
         if (Digests.Count > 0)
             Readers[reader] = Readers[reader].Learn(Digests[digest % Digests.Count]);
     }
 
-    /// <summary>A reader that misses something asks the writer, or another reader.</summary>
+    /// <summary>Makes a lagging reader request the missing changes from the writer or another reader.</summary>
     public void Ask(int reader, int? other)
     {
         if (Readers[reader].Wants is not { } have)
@@ -92,7 +92,7 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
         Receive(to, part, fromWriter);
     }
 
-    /// <summary>The next message to a reader, in the order of telling.</summary>
+    /// <summary>Delivers a reader's oldest pending message.</summary>
     public void DeliverNext(int reader)
     {
         if (_wire.FindIndex(m => m.To == reader) is var next and >= 0)
@@ -118,7 +118,8 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
     }
 
     /// <summary>
-    /// From now on nothing is lost, and digests come by: how often each reader had to ask until all agree.
+    /// Gossips and delivers without loss. Returns the number of request rounds needed to converge, or -1 if the readers
+    /// do not converge.
     /// </summary>
     public int Settle()
     {
