@@ -12,9 +12,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace IpvlanActors.Tests.Unit.Http;
 
-/// <summary>
-/// The API's document, made of what the routes and the contract say of themselves, comments included.
-/// </summary>
+/// <summary>Generates the OpenAPI document from route metadata, contract types and their XML comments.</summary>
 internal sealed partial class ApiDocument
 {
     private static readonly JsonSerializerOptions Readable = new()
@@ -37,7 +35,7 @@ internal sealed partial class ApiDocument
             .OfType<RouteEndpoint>()
             .Where(r =>
                 r.Metadata.GetMetadata<IExcludeFromDescriptionMetadata>() is not { ExcludeFromDescription: true }
-            ); // pages are for people
+            ); // HTML pages are not part of the API
 
     public static string Of(WebApplication app) => new ApiDocument().Write(Routes(app));
 
@@ -162,7 +160,7 @@ internal sealed partial class ApiDocument
         if (context.Path.Length > 0 && type.Namespace == typeof(Problem).Namespace)
             return Schema(type);
         if (schema is not JsonObject json)
-            return new JsonObject(); // anything: true, which not every reader knows
+            return new JsonObject(); // any value; not all tools support the schema "true"
         var text =
             context.Path.Length == 0 ? Comment(type)
             : context.PropertyInfo is { } property ? Comment(owner, property.Name)

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Http;
 
-/// <summary>The document that the node serves is that of the routes it has.</summary>
+/// <summary>Verifies that the OpenAPI document served by the node matches its routes.</summary>
 public sealed class ApiDocumentTests : IAsyncLifetime
 {
     private HttpNode _node = null!;
@@ -15,9 +15,9 @@ public sealed class ApiDocumentTests : IAsyncLifetime
 
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 
-    /// <summary>Only additions may change it.</summary>
+    /// <summary>Changes to the document must be additive.</summary>
     [Fact]
-    public async Task The_document_says_what_the_routes_say()
+    public async Task OpenAPI_document_matches_the_routes()
     {
         var document = ApiDocument.Of(_node.App);
         Repository.MustHave("host/daemon/Http/openapi.json", document);
@@ -25,7 +25,7 @@ public sealed class ApiDocumentTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Every_route_says_what_it_is_and_what_it_takes() => Assert.All(ApiDocument.Routes(_node.App), route =>
+    public void Every_route_documents_its_purpose_and_parameters() => Assert.All(ApiDocument.Routes(_node.App), route =>
         {
             var operation = route.Metadata.GetMetadata<Operation>();
             Assert.True(operation?.Summary.Length > 10, $"{route.DisplayName} says nothing of itself");
@@ -45,7 +45,7 @@ public sealed class ApiDocumentTests : IAsyncLifetime
         });
 
     [Fact]
-    public void The_document_is_a_valid_one_of_OpenAPI()
+    public void Document_is_valid_OpenAPI()
     {
         var read = OpenApiDocument.Parse(ApiDocument.Of(_node.App), "json");
         Assert.Empty(read.Diagnostic!.Errors);

@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Unit.Http;
 public class BareWebTests
 {
     [Fact]
-    public void Neither_the_environment_nor_a_file_beside_it_opens_another_door()
+    public void Environment_variables_and_settings_files_cannot_add_listeners()
     {
         Environment.SetEnvironmentVariable("ASPNETCORE_URLS", "http://0.0.0.0:7777");
         try

@@ -19,7 +19,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Http;
 
-/// <summary>Too much at once: what is refused was not done, and nobody is left without an answer.</summary>
+/// <summary>Tests overload: rejected requests have no effect, and every caller gets a response.</summary>
 public sealed class BusyTests : IAsyncLifetime
 {
     private HttpNode _node = null!;
@@ -28,9 +28,9 @@ public sealed class BusyTests : IAsyncLifetime
 
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 
-    /// <summary>The kernel answers nobody, so that all commands pile up.</summary>
+    /// <summary>Blocks the kernel so that all commands queue up.</summary>
     [Fact]
-    public async Task What_is_too_much_is_refused_at_once_and_what_nobody_waits_for_is_not_done()
+    public async Task Excess_commands_are_rejected_immediately_and_cancelled_ones_are_not_run()
     {
         const int AtOnce = 250,
             Waiting = 1000,
@@ -57,7 +57,7 @@ public sealed class BusyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Lists_are_written_as_they_are_made_in_the_same_bytes()
+    public async Task Streamed_lists_are_identical_to_buffered_serialization()
     {
         for (var n = 0; n < 40; n++)
             await _node.Node.Create($"net{n}", $"10.{n + 1}.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"));
@@ -75,7 +75,7 @@ public sealed class BusyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Whoever_lists_keeps_nobody_from_a_look_or_a_command()
+    public async Task List_requests_do_not_block_other_queries_or_commands()
     {
         var held = new TaskCompletionSource();
         var limits = new QueryLimits(async context =>
@@ -95,14 +95,14 @@ public sealed class BusyTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Whoever finds no room at a Unix socket is not made to wait, and many clients take that for a reset.
+    /// Connecting to a Unix socket with a full backlog fails instead of waiting, which many clients report as a reset.
     /// </summary>
     [Fact]
-    public void There_is_room_for_all_who_connect_at_once() =>
+    public void Listen_backlog_is_large_enough_for_connection_bursts() =>
         Assert.Equal(4096, _node.App.Services.GetRequiredService<IOptions<SocketTransportOptions>>().Value.Backlog);
 
     [Fact]
-    public async Task A_connection_too_many_is_answered()
+    public async Task Connection_over_the_limit_receives_503()
     {
         var path = Path.Combine(Path.GetTempPath(), $"few-{Guid.NewGuid():N}.sock");
         var builder = BareWeb.New();
@@ -148,7 +148,7 @@ public sealed class BusyTests : IAsyncLifetime
         }
         catch (OperationCanceledException)
         {
-            // it has waited long enough
+            // The test cancelled the request.
         }
     }
 
@@ -189,7 +189,7 @@ public sealed class BusyTests : IAsyncLifetime
         return Encoding.UTF8.GetString(buffer, 0, await socket.ReceiveAsync(buffer));
     }
 
-    /// <summary>How many were turned away, as metrics count them.</summary>
+    /// <summary>Counts rejected requests as reported by the metrics.</summary>
     private sealed class TurnedAway : IDisposable
     {
         private readonly MeterListener _listener = new();

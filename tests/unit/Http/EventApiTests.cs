@@ -8,7 +8,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Http;
 
-/// <summary>Server-sent events, read by the base library's own parser.</summary>
+/// <summary>Tests server-sent events using the .NET SSE parser.</summary>
 public sealed class EventApiTests : IAsyncLifetime
 {
     private static readonly (string, string)[] L3 = [("parent", "eth0"), ("ipvlan_mode", "l3")];
@@ -19,7 +19,7 @@ public sealed class EventApiTests : IAsyncLifetime
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Everything_comes_once_over_restarts_of_the_node_by_the_last_id()
+    public async Task Last_event_ID_delivers_each_event_exactly_once_across_restarts()
     {
         await _node.Node.Create("web", "10.1.0.0/24", L3);
         var (events, last) = (new List<JournalMessage>(), "0");
@@ -59,7 +59,7 @@ public sealed class EventApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_browser_that_comes_back_goes_on_where_it_was_though_its_address_says_from_the_beginning()
+    public async Task Last_event_ID_takes_precedence_over_the_from_parameter()
     {
         await _node.Node.Create("web", "10.1.0.0/24", L3);
         var (first, again) = (new List<SseItem<string>>(), new List<SseItem<string>>());
@@ -82,7 +82,7 @@ public sealed class EventApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_follower_that_is_there_does_not_keep_the_node_from_stopping()
+    public async Task Open_event_stream_does_not_block_shutdown()
     {
         var live = new TaskCompletionSource();
         var reading = Read("v1/events", null, item =>
@@ -97,7 +97,7 @@ public sealed class EventApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task State_begins_with_a_reset_and_has_the_words_of_the_lists()
+    public async Task State_stream_starts_with_a_reset_and_uses_the_list_representations()
     {
         await _node.Node.Create("web", "10.1.0.0/24", L3);
         await _node.Node.Join("web", _node.Host.Container("c1"));
@@ -132,7 +132,7 @@ public sealed class EventApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_cannot_be_followed_is_refused_before_the_stream_begins()
+    public async Task Invalid_request_is_refused_before_the_stream_starts()
     {
         foreach (
             var (query, status, code) in new[]
@@ -169,7 +169,7 @@ public sealed class EventApiTests : IAsyncLifetime
     private string EndpointOf(string name) =>
         _node.Node.View.Endpoints.Values.Single(e => e.Name == name).Endpoint.Value;
 
-    /// <summary>Until the stream ends, or <paramref name="seen"/> says so.</summary>
+    /// <summary>Reads events until the stream ends or <paramref name="seen"/> returns true.</summary>
     private async Task Read(string path, string? last, Func<SseItem<string>, bool> seen)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, path);
@@ -187,7 +187,7 @@ public sealed class EventApiTests : IAsyncLifetime
         }
         catch (Exception e) when (e is HttpIOException or IOException)
         {
-            // the node stopped
+            // The node stopped.
         }
     }
 }

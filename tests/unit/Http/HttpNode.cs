@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Builder;
 
 namespace IpvlanActors.Tests.Unit.Http;
 
-/// <summary>A node with its HTTP API on a Unix socket, and a client of it.</summary>
+/// <summary>A node that serves its HTTP API on a Unix socket, and a client connected to it.</summary>
 internal sealed class HttpNode : IAsyncDisposable
 {
     private readonly string _socket = Path.Combine(Path.GetTempPath(), $"api-{Guid.NewGuid():N}.sock");
@@ -35,7 +35,7 @@ internal sealed class HttpNode : IAsyncDisposable
 
     public WebApplication App => _app!;
 
-    /// <summary>Where TLS listens, if it does.</summary>
+    /// <summary>The address of the TLS listener. Valid only while it is open.</summary>
     public Uri Tls => new(_tls!.App!.Urls.Single());
 
     public bool HasTls => _tls is { App: not null };
@@ -73,7 +73,7 @@ internal sealed class HttpNode : IAsyncDisposable
         _tls = await TcpApi.Open(facts, TimeSpan.FromMilliseconds(50));
     }
 
-    /// <summary>As ipvland does it: the APIs first.</summary>
+    /// <summary>Stops the APIs before the node, as ipvland does.</summary>
     public async Task Stop()
     {
         if (_tls is not null)

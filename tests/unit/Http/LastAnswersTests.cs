@@ -9,7 +9,7 @@ namespace IpvlanActors.Tests.Unit.Http;
 public class LastAnswersTests
 {
     [Fact]
-    public async Task Who_has_asked_before_the_end_is_answered()
+    public async Task In_flight_request_completes_during_shutdown()
     {
         using var asked = new SemaphoreSlim(0);
         using var answer = new SemaphoreSlim(0);

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Http;
 
-/// <summary>Lists in parts, and what was.</summary>
+/// <summary>Tests list pagination and journal history.</summary>
 public sealed class ListTests : IAsyncLifetime
 {
     private HttpNode _node = null!;
@@ -24,7 +24,7 @@ public sealed class ListTests : IAsyncLifetime
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Whoever_follows_the_links_sees_everything_once()
+    public async Task Following_pagination_links_returns_every_item_once()
     {
         var (seen, parts, next) = (new List<string>(), 0, "/v1/endpoints?network=web&limit=2");
         while (next is not null)
@@ -49,7 +49,7 @@ public sealed class ListTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Lists_as_a_whole_are_in_the_order_of_people()
+    public async Task Unpaginated_lists_are_sorted_by_name()
     {
         Assert.Equal(
             ["db", "web"],
@@ -82,7 +82,7 @@ public sealed class ListTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_happened_to_one_thing_and_what_it_was_then()
+    public async Task Journal_API_returns_the_events_and_past_state_of_an_entity()
     {
         var endpoint = _node.Node.View.Endpoints.Values.Single(e => e.Name == "c1");
         var id = $"endpoint-{endpoint.Endpoint}";

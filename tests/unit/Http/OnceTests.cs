@@ -7,7 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Http;
 
-/// <summary>What is asked for again with the same key comes about once.</summary>
+/// <summary>Verifies that requests with the same idempotency key take effect once.</summary>
 public sealed class OnceTests : IAsyncLifetime
 {
     private const string Web =
@@ -19,7 +19,7 @@ public sealed class OnceTests : IAsyncLifetime
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task A_network_comes_about_once_over_a_restart()
+    public async Task Network_creation_is_idempotent_across_a_restart()
     {
         var first = await Post("v1/networks", Web, "k1");
         Assert.Equal((HttpStatusCode.Created, first), (first.Status, await Post("v1/networks", Web, "k1")));
@@ -45,13 +45,13 @@ public sealed class OnceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_endpoint_without_a_name_comes_about_once_over_a_restart()
+    public async Task Unnamed_endpoint_creation_is_idempotent_across_a_restart()
     {
         await Post("v1/networks", Web, null);
         var body = $$"""{"network":"web","netns":"{{_node.Host.Container("c1")}}"}""";
         var first = await Post("v1/endpoints", body, "e1");
         Assert.Equal((HttpStatusCode.OK, first), (first.Status, await Post("v1/endpoints", body, "e1")));
-        // the hashes of the key and of what was asked, as the first version that had keys made them
+        // The hashes of the key and the request must match those of the first version with idempotency keys.
         Assert.StartsWith(
             "8b5cc4df7eec0dbd4e56",
             Assert.Single(_node.Node.View.Endpoints).Key.Value,
@@ -82,7 +82,7 @@ public sealed class OnceTests : IAsyncLifetime
         );
         await _node.Node.Agrees();
 
-        // what it brought about is gone, and the key with it; an id never returns
+        // Removing the endpoint frees the key, but its ID is never reused.
         await _node.Node.Granted<EndpointReply>(
             new RemoveEndpointCommand(JsonSerializer.Deserialize(first.Body, ContractJson.Default.EndpointDetail)!.Id)
         );
@@ -96,7 +96,7 @@ public sealed class OnceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_many_at_once_with_one_key_one_is_done()
+    public async Task Concurrent_requests_with_the_same_key_take_effect_once()
     {
         var answers = await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => Post("v1/networks", Web, "k")));
         Assert.Contains(answers, a => a.Status == HttpStatusCode.Created);
@@ -106,14 +106,14 @@ public sealed class OnceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_key_that_is_none_is_refused()
+    public async Task Empty_or_overlong_key_is_refused()
     {
         Assert.Equal("idempotency-key-invalid", Code(await Post("v1/networks", Web, "")));
         Assert.Equal("idempotency-key-invalid", Code(await Post("v1/networks", Web, new string('k', 256))));
     }
 
     [Fact]
-    public async Task A_refusal_leaves_the_key_free()
+    public async Task Key_can_be_reused_after_a_refusal()
     {
         Assert.Equal(
             "parent-missing",

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Http;
 
-/// <summary>Whatever comes in: what is wrong is a problem with a code, and changes nothing.</summary>
+/// <summary>Verifies that any invalid request returns problem details with a code and changes nothing.</summary>
 public sealed class ProblemTests : IAsyncLifetime
 {
     private HttpNode _node = null!;
@@ -47,7 +47,7 @@ public sealed class ProblemTests : IAsyncLifetime
     [InlineData("GET", "v1/journal/none/state", null, 404, "journal-unknown")]
     [InlineData("GET", "v1/journal/host?limit=5000", null, 400, "request-invalid")]
     [InlineData("GET", "v1/journal/host/state?at=x", null, 400, "request-invalid")]
-    public async Task What_is_wrong_is_told_with_its_code(
+    public async Task Invalid_request_returns_its_status_and_error_code(
         string method,
         string path,
         string? body,
@@ -62,7 +62,7 @@ public sealed class ProblemTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_body_that_is_not_JSON_or_too_large_is_told()
+    public async Task Non_JSON_or_oversized_body_is_rejected()
     {
         using var text = new HttpRequestMessage(HttpMethod.Post, "v1/networks")
         {
@@ -80,7 +80,7 @@ public sealed class ProblemTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_fails_here_is_no_fault_of_the_asker_s_and_nothing_to_ask_for_again()
+    public async Task Unhandled_exception_returns_500_internal_error()
     {
         using var services = new ServiceCollection().AddLogging().BuildServiceProvider();
         using var body = new MemoryStream();
@@ -95,9 +95,9 @@ public sealed class ProblemTests : IAsyncLifetime
         Assert.Equal((500, "internal-error"), (context.Response.StatusCode, problem.Reasons[0].Code));
     }
 
-    /// <summary>Bytes, JSON of any shape, and good requests with something broken in them.</summary>
+    /// <summary>Sends random bytes, arbitrary JSON and corrupted versions of valid requests.</summary>
     [Fact]
-    public async Task Any_body_is_a_problem_or_a_wish_and_never_a_fault()
+    public async Task No_request_body_causes_an_internal_error()
     {
         string[] good =
         [

@@ -5,15 +5,15 @@ using IpvlanActors.Daemon.Security;
 namespace IpvlanActors.Tests.Unit.Http;
 
 /// <summary>
-/// A certificate that is not signed by the CA itself but by one between them, as those of companies are; and who is
-/// told of that one.
+/// Creates a certificate issued by an intermediate CA, as is common in companies, and inspects the chain that a server
+/// sends.
 /// </summary>
 internal sealed class SentCertificates
 {
     private static readonly DateTimeOffset From = DateTimeOffset.UtcNow.AddDays(-1);
     private static readonly DateTimeOffset To = DateTimeOffset.UtcNow.AddDays(1);
 
-    /// <summary>In the folder: h1.pem and h1.key, between.pem, and root.pem.</summary>
+    /// <summary>Writes h1.pem, h1.key, between.pem and root.pem to the folder.</summary>
     public SentCertificates(string folder)
     {
         var root = Authority("root", null);
@@ -26,7 +26,7 @@ internal sealed class SentCertificates
 
     public X509Certificate2 Own { get; }
 
-    /// <returns>Whose certificates a server sends besides its own.</returns>
+    /// <returns>The subjects of the certificates that the server sends in addition to its own.</returns>
     public async Task<IReadOnlyList<string>> Of(Uri server)
     {
         var sent = new List<string>();

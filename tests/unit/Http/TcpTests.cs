@@ -16,7 +16,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Http;
 
-/// <summary>The API over TCP: TLS, and only for whom the node knows.</summary>
+/// <summary>Tests the TCP API, which requires TLS and authentication.</summary>
 public sealed class TcpTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-tcp-").FullName;
@@ -49,7 +49,7 @@ public sealed class TcpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nobody_is_let_in_who_is_not_known()
+    public async Task Unauthenticated_requests_are_rejected()
     {
         using var http = Client(null, null);
         foreach (var path in (string[])["v1/status", "v1/events", "v1/nothing", ""])
@@ -60,7 +60,7 @@ public sealed class TcpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_token_lets_in_from_when_it_is_in_the_file_until_it_is_taken_out()
+    public async Task Token_is_valid_only_while_it_is_in_the_token_file()
     {
         using var reader = Client(Make("eve", TokenRole.Read), null);
         using var admin = Client(Make("ops", TokenRole.Admin), null);
@@ -80,7 +80,7 @@ public sealed class TcpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_certificate_of_the_CA_lets_in_and_no_other()
+    public async Task Only_certificates_from_the_configured_CA_are_accepted()
     {
         using var ours = Client(null, X509Certificate2.CreateFromPemFile(In("ops.pem"), In("ops.key")));
         Assert.Equal(HttpStatusCode.OK, (await Get(ours, "v1/status")).Status);
@@ -93,7 +93,7 @@ public sealed class TcpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_certificate_allows_what_its_role_and_its_networks_say()
+    public async Task Certificate_is_limited_to_its_role_and_networks()
     {
         using var reader = Client(null, X509Certificate2.CreateFromPemFile(In("eve.pem"), In("eve.key")));
         Assert.Equal(HttpStatusCode.OK, (await Get(reader, "v1/status")).Status);
@@ -115,7 +115,7 @@ public sealed class TcpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_is_revoked_is_let_in_nowhere_until_that_is_taken_back()
+    public async Task Revoked_identity_is_rejected_until_it_is_reinstated()
     {
         var token = Make("ops", TokenRole.Admin);
         using var admin = Client(token, null);
@@ -131,7 +131,7 @@ public sealed class TcpTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.NoContent, (await other.DeleteAsync("v1/access/revoked/ops")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await Get(admin, "v1/status")).Status);
 
-        // one of several with the same name, as openssl prints its hash
+        // Revoke one of several credentials with the same name by its hash, in OpenSSL format.
         var hash = Convert
             .ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(token)))
             .Chunk(2)
@@ -145,7 +145,7 @@ public sealed class TcpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_journal_keeps_who_asked()
+    public async Task Journal_records_the_caller_identity()
     {
         using var admin = Client(Make("ops", TokenRole.Admin), null);
         Assert.Equal((HttpStatusCode.Created, ""), await Post(admin, "by-token"));
@@ -167,15 +167,17 @@ public sealed class TcpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_TLS_nothing_is_answered()
+    public async Task Plaintext_HTTP_is_rejected()
     {
         using var plain = new HttpClient { BaseAddress = new UriBuilder(_node.Tls) { Scheme = "http" }.Uri };
         await Assert.ThrowsAnyAsync<HttpRequestException>(() => plain.GetAsync("v1/status"));
     }
 
-    /// <summary>As when it comes to this host after ipvland, or another program has the port.</summary>
+    /// <summary>
+    /// This happens when the address is assigned after ipvland starts, or another program holds the port.
+    /// </summary>
     [Fact]
-    public async Task An_address_that_cannot_be_had_is_a_problem_until_it_can_and_keeps_no_node_from_running()
+    public async Task Bind_failure_is_reported_and_retried_without_stopping_the_node()
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
@@ -201,7 +203,7 @@ public sealed class TcpTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_stands_between_the_certificate_and_the_CA_is_sent_with_it()
+    public async Task API_sends_intermediate_certificates()
     {
         var certificates = new SentCertificates(_folder);
         await File.AppendAllTextAsync(In("h1.pem"), await File.ReadAllTextAsync(In("between.pem")));
@@ -211,9 +213,9 @@ public sealed class TcpTests : IAsyncLifetime
         Assert.Contains("CN=between", await certificates.Of(node.Tls));
     }
 
-    /// <summary>An editor may have left the last line without an end.</summary>
+    /// <summary>An editor may have removed the final newline.</summary>
     [Fact]
-    public async Task A_token_is_a_line_of_its_own_whatever_the_file_ends_with()
+    public async Task Token_is_appended_on_its_own_line_when_the_file_lacks_a_final_newline()
     {
         using var first = Client(Make("eve", TokenRole.Read), null);
         await File.WriteAllTextAsync(Tokens, (await File.ReadAllTextAsync(Tokens)).TrimEnd());
@@ -251,11 +253,11 @@ public sealed class TcpTests : IAsyncLifetime
         """bind = "0.0.0.0", port = 70000, certificate = "h1.pem", key = "h1.key", client-ca = "ca.pem" """,
         "is not a number from 0 to 65535"
     )]
-    public void What_would_be_open_to_all_or_to_nobody_is_refused_at_the_start(string tcp, string why) =>
+    public void Insecure_or_unusable_TCP_settings_are_rejected_at_startup(string tcp, string why) =>
         Assert.Contains(why, Assert.Throws<ConfigException>(() => Read(tcp)).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void A_file_that_others_may_write_is_refused()
+    public void World_writable_token_file_is_rejected()
     {
         File.SetUnixFileMode(Tokens, UnixFileMode.UserRead | UnixFileMode.OtherWrite);
         Assert.Contains(
