@@ -22,21 +22,21 @@ public class BlockPlanTests
     [InlineData("10.1.0.0/16", "block_size=16", 16)]
     [InlineData("10.1.0.0/16", "block_size6=100", 26)]
     [InlineData("2001:db8::/64", "block_size6=100 block_size=20", 100)]
-    public void Blocks_have_the_length_that_was_asked_for_or_suits_the_subnet(string subnet, string options, int length)
+    public void Block_length_is_the_configured_one_or_derived_from_the_subnet(string subnet, string options, int length)
     {
         var spec = Spec(subnet, options);
         Assert.Equal(length, BlockPlan.Length(spec.Subnets[0], spec.Settings));
     }
 
     [Fact]
-    public void A_block_size_larger_than_a_default_subnet_is_the_subnet()
+    public void Block_size_is_clamped_to_a_smaller_default_subnet()
     {
         var spec = Spec("", "block_size=8").WithDefaultSubnet(P("172.18.0.0/16"));
         Assert.Equal(P("172.18.0.0/16"), BlockPlan.FirstFree(spec.Subnets[0], spec.Settings, _ => false));
     }
 
     [Fact]
-    public void The_block_of_an_address_is_the_one_that_holds_it()
+    public void BlockOf_returns_the_block_containing_the_address()
     {
         var spec = Spec("10.1.0.0/16");
         Assert.Equal(P("10.1.7.64/26"), BlockPlan.BlockOf(I("10.1.7.99"), spec.Subnets[0], spec.Settings));
@@ -49,7 +49,7 @@ public class BlockPlanTests
     [InlineData("10.1.0.0/32", "10.1.0.0/32", 1)]
     [InlineData("2001:db8::/127", "2001:db8::/128 2001:db8::1/128", 2)]
     [InlineData("2001:db8::/126", "2001:db8::2/128 2001:db8::3/128", 2)]
-    public void Blocks_that_could_give_nothing_are_left_out(string subnet, string blocks, int count)
+    public void Blocks_without_allocatable_addresses_are_skipped(string subnet, string blocks, int count)
     {
         var all = All(Request(subnet));
         Assert.Equal(blocks, string.Join(' ', all));
@@ -57,7 +57,7 @@ public class BlockPlanTests
     }
 
     [Fact]
-    public void A_range_bounds_the_blocks()
+    public void IP_range_restricts_the_available_blocks()
     {
         Assert.Equal(
             "10.1.0.64/28 10.1.0.80/28",
@@ -72,7 +72,7 @@ public class BlockPlanTests
     }
 
     [Fact]
-    public void Many_owned_blocks_in_a_row_are_passed_over_at_once()
+    public void Consecutive_owned_blocks_are_skipped_in_one_step()
     {
         var (spec, asked) = (Spec("10.0.0.0/8"), 0);
         var owned = Enumerable.Range(0, 90_000).ToPrefixMap(n => P("10.0.0.0/8").Nth(26, (ulong)n), n => n);
@@ -89,7 +89,7 @@ public class BlockPlanTests
     public void Sixteen_hosts_can_share_a_small_subnet() => Assert.Equal(16, All(Request("10.1.0.0/24")).Count);
 
     [Fact]
-    public void The_end_of_all_addresses_is_no_end_of_the_program()
+    public void Blocks_at_the_end_of_the_address_space_do_not_overflow()
     {
         var last = new SubnetSpec(P("255.255.255.252/30"), null, null, Spec("10.1.0.0/24").Subnets[0].Reserved, false);
         Assert.Equal(2, All(last, NetworkSettings.Default).Count);
@@ -98,7 +98,7 @@ public class BlockPlanTests
     }
 
     [Fact]
-    public void Blocks_lie_side_by_side_in_their_subnet_and_each_can_give_something() =>
+    public void Blocks_are_distinct_inside_their_subnet_and_have_allocatable_addresses() =>
         Gen.Select(Gen.Int[20, 32], Gen.Int[0, 8], Gen.Int[20, 32], Gen.UInt)
             .Sample(
                 (length, bits, range, any) =>

@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Unit.Ipam;
 public class BlockProbeTests
 {
     [Fact]
-    public void The_lowest_addresses_are_asked_for_and_the_wanted_one_once()
+    public void Probe_covers_the_lowest_addresses_and_the_requested_one_without_duplicates()
     {
         var spec = Spec("10.1.0.0/16", "parent=eth0");
         Assert.Equal(
@@ -22,7 +22,7 @@ public class BlockProbeTests
     }
 
     [Fact]
-    public void The_last_address_of_a_subnet_is_not_asked_for() =>
+    public void Last_address_of_a_subnet_is_not_probed() =>
         Assert.Equal(
             [I("10.1.0.252"), I("10.1.0.253"), I("10.1.0.254")],
             BlockProbe.Addresses(P("10.1.0.252/30"), null, Spec("10.1.0.0/24", "parent=eth0"))
@@ -33,7 +33,7 @@ public class BlockProbeTests
     [InlineData(3, "aa aa bb", 3)]
     [InlineData(4, "aa aa aa", 3)] // one is free, so it is no router
     [InlineData(2, "aa aa", 2)] // too few to tell
-    public void One_who_answers_for_all_addresses_has_none(int asked, string macs, int inUse)
+    public void Device_that_replies_for_every_address_is_ignored(int asked, string macs, int inUse)
     {
         var answers = macs.Split(' ')
             .Select((mac, n) => (Ip: I($"10.1.0.{n + 1}"), mac))

@@ -8,21 +8,21 @@ namespace IpvlanActors.Tests.Unit.Ipam;
 
 public class DefaultPoolsTests
 {
-    /// <summary>What others take for themselves without being asked.</summary>
+    /// <summary>Address ranges that other software uses by default.</summary>
     private static readonly Prefix[] Others =
     [
-        .. Enumerable.Range(17, 15).Select(n => P($"172.{n}.0.0/16")), // Docker's bridges
+        .. Enumerable.Range(17, 15).Select(n => P($"172.{n}.0.0/16")), // Docker bridge networks
         P("192.168.0.0/16"),
         P("10.0.0.0/16"), // the first 256 networks of a swarm
-        P("10.88.0.0/15"), // Podman's first
-        P("10.96.0.0/12"), // services and pods of Kubernetes
+        P("10.88.0.0/15"), // Podman's first networks
+        P("10.96.0.0/12"), // Kubernetes services and pods
         P("10.244.0.0/16"),
         P("10.42.0.0/15"),
-        P("100.64.0.0/10"), // providers, and VPNs
+        P("100.64.0.0/10"), // carrier-grade NAT and VPNs
     ];
 
     [Fact]
-    public void Pools_are_nobody_else_s()
+    public void Default_pools_avoid_ranges_used_by_other_software()
     {
         var taken = new List<Prefix>();
         while (DefaultPools.Standard.FirstFree(IpFamily.V4, taken) is { } pool)
@@ -41,11 +41,11 @@ public class DefaultPoolsTests
     [InlineData("192.168.1.0/24", "10.64.0.0/18")]
     [InlineData("0.0.0.0/0", null)]
     [InlineData("::/0", "10.64.0.0/18")]
-    public void What_overlaps_is_passed_over(string taken, string? free) =>
+    public void Overlapping_pool_is_skipped(string taken, string? free) =>
         Assert.Equal(free, DefaultPools.Standard.FirstFree(IpFamily.V4, [P(taken)])?.ToString());
 
     [Fact]
-    public void A_pool_overlaps_nothing_that_is_taken() =>
+    public void Selected_pool_never_overlaps_a_prefix_in_use() =>
         AnyPrefix
             .Array[0, 30]
             .Sample(taken =>
@@ -55,7 +55,7 @@ public class DefaultPoolsTests
             );
 
     [Fact]
-    public void IPv6_comes_from_a_prefix_that_each_host_has_for_itself()
+    public void IPv6_pools_come_from_a_host_specific_prefix()
     {
         var (a, b) = (DefaultPools.Of(HostA, []), DefaultPools.Of(HostB, []));
         var first = a.FirstFree(IpFamily.V6, [])!.Value;
@@ -67,7 +67,7 @@ public class DefaultPoolsTests
     }
 
     [Fact]
-    public void An_operator_s_pools_replace_those_of_their_family()
+    public void Configured_pools_replace_the_defaults_of_their_family()
     {
         var pools = DefaultPools.Of(HostA, [Pool("10.9.0.0/16 size 24")]);
         Assert.Equal("10.9.0.0/24", pools.FirstFree(IpFamily.V4, []).ToString());
@@ -87,8 +87,7 @@ public class DefaultPoolsTests
     [InlineData("10.64.0.0/12 size 31")]
     [InlineData("10.64.0.1/12 size 18")]
     [InlineData("fd00::/48 size 127")]
-    public void A_pool_is_a_prefix_and_the_length_of_its_subnets(string text) =>
-        Assert.False(SubnetPool.TryParse(text, out _));
+    public void Malformed_pool_is_rejected(string text) => Assert.False(SubnetPool.TryParse(text, out _));
 
     private static SubnetPool Pool(string text) => SubnetPool.TryParse(text, out var pool) ? pool.Value : default;
 }

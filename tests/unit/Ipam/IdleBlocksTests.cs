@@ -6,14 +6,14 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Ipam;
 
-/// <summary>When a host has more blocks than it needs, and when it soon has too few.</summary>
+/// <summary>Tests when a host has surplus blocks and when it is running low.</summary>
 public class IdleBlocksTests
 {
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
     private readonly HostNetworkScene _scene = new(Spec("10.1.0.0/20 2001:db8::/64", "parent=eth0"));
 
     [Fact]
-    public void The_only_block_of_a_subnet_stays_and_so_does_one_that_is_used()
+    public void Used_block_and_the_only_block_of_a_subnet_are_kept()
     {
         Assert.Equal("", Idle(_scene.With("10.1.0.0/26", "2001:db8::/122")));
         Assert.Equal("10.1.0.64/26", Idle(_scene.With("10.1.0.64/26")));
@@ -22,7 +22,7 @@ public class IdleBlocksTests
     }
 
     [Fact]
-    public void Nothing_goes_back_that_would_be_claimed_again_at_once()
+    public void Block_is_kept_if_it_would_be_claimed_again_immediately()
     {
         _scene.With("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
         foreach (var n in Enumerable.Range(2, 46))
@@ -33,7 +33,7 @@ public class IdleBlocksTests
     }
 
     [Fact]
-    public void What_rests_or_is_lent_is_not_idle()
+    public void Block_with_a_lent_or_cooling_down_address_is_not_idle()
     {
         _scene.With("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
         _scene.Allocate('1', "10.1.0.70");
@@ -46,7 +46,7 @@ public class IdleBlocksTests
     }
 
     [Fact]
-    public void A_loan_that_has_rested_always_goes_back()
+    public void Borrowed_address_is_always_returned_after_its_cooldown()
     {
         _scene.With("2001:db8::/122", "10.1.0.9/32");
         Assert.Equal("10.1.0.9/32", Idle(_scene));
@@ -63,7 +63,7 @@ public class IdleBlocksTests
     }
 
     [Fact]
-    public void Where_no_block_is_free_every_unused_one_goes_back_the_only_one_too()
+    public void All_unused_blocks_are_released_when_the_subnet_is_exhausted()
     {
         _scene.With("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
         Assert.Equal("10.1.0.64/26 10.1.0.0/26", Idle(_scene, "10.1.0.0/20"));
@@ -88,7 +88,7 @@ public class IdleBlocksTests
     }
 
     [Fact]
-    public void Small_blocks_and_subnets_without_one_are_claimed_when_they_are_needed()
+    public void Small_blocks_and_first_blocks_are_not_claimed_in_advance()
     {
         Assert.False(IsShort(_scene));
         Assert.False(IsShort(new HostNetworkScene(Spec("10.1.0.0/25", "parent=eth0")).With("10.1.0.0/29")));

@@ -12,7 +12,7 @@ public class ShortageTests
     private static readonly Refusal Exhausted = new(RefusalCodes.AddressesExhausted, "");
 
     [Fact]
-    public void A_subnet_without_a_free_block_is_left_once_for_what_others_may_lend()
+    public void Exhausted_subnet_falls_back_to_borrowing_only_once()
     {
         var after = Shortage.None.After(new(Subnet, null), Exhausted, _ => [I("10.1.0.9")]);
         Assert.NotNull(after);
@@ -35,10 +35,10 @@ public class ShortageTests
     }
 
     [Fact]
-    public void An_address_that_was_asked_for_has_no_substitute() =>
+    public void Explicitly_requested_address_has_no_fallback() =>
         Assert.Null(Shortage.None.After(new(Subnet, I("10.1.0.7")), new(RefusalCodes.AddressInUse, ""), _ => []));
 
     [Fact]
-    public void Any_other_refusal_of_a_block_is_final() =>
+    public void Refusal_other_than_exhaustion_is_not_retried() =>
         Assert.Null(Shortage.None.After(new(Subnet, null), new(RefusalCodes.Fenced, ""), _ => [I("10.1.0.9")]));
 }
