@@ -3,7 +3,7 @@ namespace IpvlanActors.Tests.Unit.Journal;
 internal static partial class EventSamples
 {
     /// <summary>
-    /// Line by line the bytes of <see cref="All"/>, as the first version that had the event wrote them.
+    /// The serialized form of <see cref="All"/>, one event per line, as written by the version that introduced it.
     /// </summary>
     public static readonly string[] Lines = """
         HostRegistered 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1210b0b1b2b3b4b5b6b7b8b9babbbcbdbebf1a026832

@@ -11,7 +11,7 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Tests.Unit.Journal;
 
 /// <summary>
-/// Events as they are stored, at least one of each kind, with their bytes. A line is added, never changed.
+/// At least one sample of each stored event type, with its bytes. Add samples, but never change existing ones.
 /// </summary>
 internal static partial class EventSamples
 {

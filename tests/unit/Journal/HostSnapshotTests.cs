@@ -22,11 +22,11 @@ namespace IpvlanActors.Tests.Unit.Journal;
 public class HostSnapshotTests
 {
     /// <summary>
-    /// If this fails since the state says more than it did, snapshots must say it too: see
+    /// If this fails after a field was added to the state, add the field to snapshots too. See
     /// <see cref="SnapshotSerializer"/>.
     /// </summary>
     [Fact]
-    public void A_snapshot_is_the_whole_state() =>
+    public void Snapshot_preserves_the_entire_state() =>
         Any
             .HostNetworkCommand.Array[1, 60]
             .Sample(
@@ -48,7 +48,7 @@ public class HostSnapshotTests
                 iter: 1000
             );
 
-    /// <summary>What is decided next depends on what a state only remembers for itself, too.</summary>
+    /// <summary>Returns the next allocation decision, which also depends on the state's internal fields.</summary>
     private static string Next(HostNetworkState state) =>
         HostNetworkDecider.Decide(
             new AllocateAddresses(
@@ -68,8 +68,8 @@ public class HostSnapshotTests
 }
 
 /// <summary>
-/// A host's part of a network is kept beside its events, so that a start does not take the longer the more containers
-/// there ever were.
+/// Tests snapshots of host network state, which keep startup time from growing with the number of containers ever
+/// created.
 /// </summary>
 public sealed class HostSnapshotRecoveryTests : TestKit
 {
@@ -88,7 +88,7 @@ public sealed class HostSnapshotRecoveryTests : TestKit
         ) { }
 
     [Fact]
-    public async Task A_recovery_reads_the_newest_snapshot_and_what_came_after_it_and_so_does_the_start_of_a_node()
+    public async Task Actor_recovery_and_node_startup_read_the_latest_snapshot_and_later_events()
     {
         var id = PersistenceIds.HostNetwork(Host, Network);
         var part = Start();
@@ -97,7 +97,7 @@ public sealed class HostSnapshotRecoveryTests : TestKit
         var whole = await State(part);
         await AwaitAssertAsync(() => Assert.Equal([3L * Every], Numbers("SELECT sequence_nr FROM snapshot")), Patience);
 
-        // so that only the snapshot can tell of them
+        // Corrupt the events so that the state can come only from the snapshot.
         var payloads = Payloads();
         Execute($"UPDATE event_journal SET payload = x'00' WHERE sequence_nr <= {3 * Every}");
         Assert.Equal(whole, await State(await Again(part)));
@@ -147,7 +147,7 @@ public sealed class HostSnapshotRecoveryTests : TestKit
         using var connection = new SqliteConnection($"Data Source={Journal};Pooling=False;Default Timeout=10");
         connection.Open();
         using var command = connection.CreateCommand();
-#pragma warning disable CA2100 // the test's own words
+#pragma warning disable CA2100 // the SQL comes from test code
         command.CommandText = sql;
 #pragma warning restore CA2100
         using var rows = command.ExecuteReader();
@@ -159,7 +159,7 @@ public sealed class HostSnapshotRecoveryTests : TestKit
 
     private sealed record Put(Stamp Stamp, HostNetworkEvent Event);
 
-    /// <summary>Takes any event for a decision of its own.</summary>
+    /// <summary>Persists any event it receives as if it had decided it.</summary>
     private sealed class Part()
         : DeciderActor<Recorder, Put, HostNetworkEvent, HostNetworkState>(PersistenceIds.HostNetwork(Host, Network))
     {

@@ -12,7 +12,7 @@ public sealed class JournalCommandTests : IDisposable
     public void Dispose() => _file.Dispose();
 
     [Fact]
-    public void Ls_names_every_id_with_what_people_call_it()
+    public void Ls_lists_every_persistence_ID_with_its_display_name()
     {
         var (code, output, _) = Run("ls");
         Assert.Equal(0, code);
@@ -21,7 +21,7 @@ public sealed class JournalCommandTests : IDisposable
     }
 
     [Fact]
-    public void Show_gives_a_line_per_event_from_the_one_asked_for()
+    public void Show_prints_one_line_per_event_from_the_requested_sequence_number()
     {
         var (code, output, _) = Run("show", "endpoint-00000002", "--from", "2");
         Assert.Equal(0, code);
@@ -35,7 +35,7 @@ public sealed class JournalCommandTests : IDisposable
     }
 
     [Fact]
-    public void Replay_gives_the_state_as_it_was()
+    public void Replay_prints_the_state_at_a_sequence_number()
     {
         var (code, output, _) = Run("replay", "host", "--to", "1");
         Assert.Equal(0, code);
@@ -43,11 +43,11 @@ public sealed class JournalCommandTests : IDisposable
         Assert.Contains("\"incarnation\": 0", output, StringComparison.Ordinal);
     }
 
-    /// <summary>Other programs may read it.</summary>
+    /// <summary>Other programs may depend on this JSON field name.</summary>
     [Theory]
     [InlineData("network-c0")]
     [InlineData("host-")]
-    public void What_cools_down_is_called_resting_there_as_ever(string id)
+    public void Replay_output_keeps_the_field_name_resting_for_cooldowns(string id)
     {
         var (code, output, _) = Run("replay", id);
         Assert.Equal(0, code);
@@ -55,7 +55,7 @@ public sealed class JournalCommandTests : IDisposable
     }
 
     [Fact]
-    public void Verify_says_what_it_looked_at_and_ends_in_1_if_something_is_wrong()
+    public void Verify_lists_its_checks_and_exits_with_1_on_a_problem()
     {
         var (code, output, _) = Run("verify");
         Assert.Equal(0, code);
@@ -70,7 +70,7 @@ public sealed class JournalCommandTests : IDisposable
     }
 
     [Fact]
-    public void Backup_makes_a_whole_copy_and_overwrites_nothing()
+    public void Backup_creates_a_complete_copy_and_never_overwrites()
     {
         var copy = Path.Combine(_file.Directory, "copy.db");
         var (code, output, _) = Run("backup", copy);
@@ -96,7 +96,7 @@ public sealed class JournalCommandTests : IDisposable
     [InlineData("replay", "host-")]
     [InlineData("replay", "endpoint-00000001")]
     [InlineData("verify")]
-    public void Everything_is_to_be_had_as_json(params string[] args)
+    public void Subcommands_support_JSON_output(params string[] args)
     {
         var (code, output, _) = Run([.. args, "--format", "json"]);
         Assert.Equal(0, code);
@@ -108,7 +108,7 @@ public sealed class JournalCommandTests : IDisposable
     [InlineData("'endpoint-' begins 2 persistence ids", "show", "endpoint-")]
     [InlineData("no persistence id begins with 'x'", "replay", "x")]
     [InlineData("journal export --config FILE", "show", "network-5f")]
-    public void An_id_that_is_not_one_is_refused(string why, params string[] args)
+    public void Invalid_persistence_ID_is_rejected(string why, params string[] args)
     {
         var (code, output, error) = Run(args);
         Assert.Equal(1, code);
@@ -117,7 +117,7 @@ public sealed class JournalCommandTests : IDisposable
     }
 
     [Fact]
-    public void A_journal_that_is_not_there_is_refused_in_a_sentence()
+    public void Missing_journal_produces_a_one_line_error()
     {
         foreach (var args in new string[][] { ["ls"], ["show", "host"], ["verify"], ["backup", "/tmp/never.db"] })
         {
@@ -133,7 +133,7 @@ public sealed class JournalCommandTests : IDisposable
     [InlineData("show", "host", "--from", "x")]
     [InlineData("prune")]
     [InlineData("ls", "--format", "xml")]
-    public void Wrong_words_are_usage(params string[] args)
+    public void Invalid_arguments_are_a_usage_error(params string[] args)
     {
         var (code, output, error) = Run(args);
         Assert.Equal(2, code);

@@ -18,7 +18,7 @@ namespace IpvlanActors.Tests.Unit.Journal;
 public class JournalInspectionTests
 {
     [Fact]
-    public void A_sound_journal_has_no_problems()
+    public void Valid_journal_has_no_problems()
     {
         using var file = new JournalFile(Of(70));
         var report = JournalCheck.Run(file.Path);
@@ -30,7 +30,7 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void The_view_is_the_fold_of_what_this_host_wrote()
+    public void View_is_built_only_from_the_events_of_this_host()
     {
         using var file = new JournalFile(Of(70));
         file.AddRow("somebody-else", "Whatever", [1, 2, 3], serializer: 1);
@@ -46,12 +46,12 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void A_file_that_is_not_there_yet_holds_nothing() =>
+    public void Missing_journal_file_yields_an_empty_view() =>
         Assert.Equal(HostView.Empty, HostJournal.LoadView("/nonexistent/journal.db"));
 
     [Theory]
     [InlineData(3_300)]
-    public void A_view_of_thousands_of_events_is_there_at_once(int endpoints)
+    public void View_of_thousands_of_events_loads_quickly(int endpoints)
     {
         using var file = new JournalFile(Of(endpoints));
         var clock = System.Diagnostics.Stopwatch.StartNew();
@@ -61,7 +61,7 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void A_cut_event_is_found_named_and_never_folded()
+    public void Truncated_event_is_reported_and_never_applied()
     {
         using var file = new JournalFile(Of(2));
         file.Execute(
@@ -83,7 +83,7 @@ public class JournalInspectionTests
     [Theory]
     [InlineData(1, "event 1 is missing")]
     [InlineData(3, "event 3 is missing")]
-    public void A_missing_event_is_a_gap(int sequence, string problem)
+    public void Missing_event_is_reported_as_a_gap(int sequence, string problem)
     {
         using var file = new JournalFile(Of(3));
         file.Execute(
@@ -93,7 +93,7 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void Events_deleted_on_purpose_are_no_gap()
+    public void Intentionally_deleted_events_are_not_a_gap()
     {
         using var file = new JournalFile(Of(3));
         file.Execute($"DELETE FROM event_journal WHERE persistence_id = '{EndpointId_(1)}' AND sequence_nr = 1");
@@ -190,7 +190,7 @@ public class JournalInspectionTests
 
     [Theory]
     [MemberData(nameof(Damages))]
-    public void What_may_not_follow_is_found(string problem)
+    public void Event_that_violates_an_invariant_is_reported(string problem)
     {
         using var file = new JournalFile(Of(1));
         file.Add(DamagesByProblem[problem]);
@@ -198,7 +198,7 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void An_allocation_whose_endpoint_was_never_written_is_noted_and_is_no_problem()
+    public void Allocation_without_an_endpoint_is_a_note_rather_than_a_problem()
     {
         using var file = new JournalFile(Of(1));
         file.Add((HostNetworkId, new AddressAllocated(At, Address(1), Endpoint(1), "late", AddressKind.Dynamic)));
@@ -208,7 +208,7 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void Damage_to_the_file_itself_is_a_problem_and_no_crash()
+    public void Corrupt_file_is_reported_without_throwing()
     {
         using var file = new JournalFile(Of(300));
         file.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
@@ -240,7 +240,7 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void A_name_finds_the_id_of_what_is_called_so()
+    public void Network_or_endpoint_name_resolves_to_its_persistence_ID()
     {
         using var file = new JournalFile(Of(1));
         Assert.Equal((JournalStory.NetworkId, null), JournalReader.Find(file.Path, "web"));
@@ -251,7 +251,7 @@ public class JournalInspectionTests
             StringComparison.Ordinal
         );
 
-        // the registry is on another host
+        // The registry is on another host.
         using var elsewhere = new JournalFile(Of(1).Where(e => e.Id != JournalStory.NetworkId));
         Assert.Equal((HostNetworkId, null), JournalReader.Find(elsewhere.Path, "web"));
 
@@ -264,7 +264,7 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void Every_event_has_words_of_its_own_and_a_form_in_json()
+    public void Every_event_has_a_text_description_and_a_JSON_form()
     {
         foreach (var @event in EventSamples.All)
         {
@@ -276,7 +276,7 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void An_event_is_one_line_of_time_number_name_and_facts()
+    public void Event_line_shows_time_sequence_number_name_and_details()
     {
         using var file = new JournalFile(Of(1));
         Assert.Equal(
@@ -290,7 +290,7 @@ public class JournalInspectionTests
         [.. JournalCheck.Run(file.Path).Checks.SelectMany(c => c.Problems)];
 }
 
-/// <summary>The same, on a file that the plug-in wrote and still has open.</summary>
+/// <summary>Tests inspection of a journal that the persistence plugin wrote and still has open.</summary>
 public sealed class JournalThroughAkkaTests : TestKit
 {
     private static readonly string Folder = Directory.CreateTempSubdirectory("ipvland-journal-").FullName;
@@ -300,7 +300,7 @@ public sealed class JournalThroughAkkaTests : TestKit
         : base(SqlitePersistence.ConfigFor(File_).WithFallback(JournalSerializer.Config)) { }
 
     [Fact]
-    public void What_actors_persisted_is_read_without_them()
+    public void Events_persisted_by_actors_can_be_read_directly_from_the_file()
     {
         foreach (var (id, events) in Of(5).GroupBy(e => e.Id, e => e.Event).Select(g => (g.Key, g.ToArray())))
         {

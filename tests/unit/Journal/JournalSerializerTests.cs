@@ -18,7 +18,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
 
     [Theory]
     [MemberData(nameof(Samples))]
-    public void Every_event_comes_back_equal(int sample)
+    public void Every_event_round_trips(int sample)
     {
         var @event = EventSamples.All[sample];
         var serializer = (SerializerWithStringManifest)Sys.Serialization.FindSerializerFor(@event);
@@ -30,10 +30,12 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
         );
     }
 
-    /// <summary>Bytes and names written by an earlier version. Lines are added, never changed.</summary>
+    /// <summary>
+    /// Pins the bytes and manifests written by earlier versions. Add sample lines, but never change existing ones.
+    /// </summary>
     [Theory]
     [MemberData(nameof(Samples))]
-    public void What_an_earlier_version_wrote_is_still_read_and_still_written(int sample)
+    public void Stored_format_matches_earlier_versions_in_both_directions(int sample)
     {
         var @event = EventSamples.All[sample];
         var today = $"{JournalEvents.Manifest(@event)} {Convert.ToHexStringLower(JournalEvents.Write(@event))}";
@@ -44,10 +46,10 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     }
 
     /// <summary>
-    /// C# 14 cannot tell that a closed family is covered, so this does: a new case without a sample is red.
+    /// C# 14 cannot check a closed hierarchy for exhaustiveness, so this test fails if a new event has no sample.
     /// </summary>
     [Fact]
-    public void Every_case_of_every_event_family_has_a_sample_and_a_name()
+    public void Every_event_type_has_a_sample_and_a_manifest()
     {
         var families = typeof(RegistryEvent)
             .Assembly.GetTypes()
@@ -65,7 +67,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     }
 
     [Fact]
-    public void The_same_network_gives_the_same_bytes_in_whatever_order_it_was_typed()
+    public void Serialized_network_does_not_depend_on_option_order()
     {
         var other = EventSamples.FullSpec with
         {
@@ -81,7 +83,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     }
 
     [Fact]
-    public void Numbers_of_stored_enums_are_those_of_the_domain()
+    public void Stored_enum_values_match_the_domain_enums()
     {
         Same<IpvlanMode, Schema.IpvlanMode>();
         Same<IpvlanFlag, Schema.IpvlanFlag>();
@@ -91,7 +93,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     }
 
     [Fact]
-    public void An_unknown_event_is_named()
+    public void Unknown_manifest_is_named_in_the_error()
     {
         var e = Assert.Throws<UnreadableEventException>(() => JournalEvents.Read("AddressSold", []));
         Assert.Equal("The event 'AddressSold' cannot be read: this version knows no such event.", e.Message);
@@ -101,7 +103,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     [InlineData("HostBorn", "", "it has no stamp")]
     [InlineData("HostBorn", "0a021200", "a host id has 16 bytes, not 0")]
     [InlineData("HostBorn", "0a", "ended unexpectedly")]
-    public void Damaged_bytes_are_told_with_what_is_wrong(string manifest, string hex, string why)
+    public void Corrupt_bytes_are_rejected_with_a_reason(string manifest, string hex, string why)
     {
         var e = Assert.Throws<UnreadableEventException>(() => JournalEvents.Read(manifest, Convert.FromHexString(hex)));
         Assert.Contains(why, e.Message, StringComparison.Ordinal);
@@ -109,7 +111,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     }
 
     [Fact]
-    public void An_enum_number_of_a_newer_version_is_not_taken_for_another()
+    public void Unknown_enum_value_from_a_newer_version_is_rejected()
     {
         var bytes = JournalEvents.Write(new EndpointLeft(EventSamples.At, LeaveReason.SandboxGone));
         bytes[^1] = 9;
@@ -118,7 +120,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     }
 
     [Fact]
-    public void An_event_that_could_not_be_read_again_is_not_written()
+    public void Invalid_event_is_rejected_on_serialization()
     {
         Assert.Throws<UnreadableEventException>(() => JournalEvents.Write(new EndpointLeft(EventSamples.At, 0)));
         Assert.Throws<UnreadableEventException>(() =>
@@ -128,7 +130,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     }
 
     [Fact]
-    public void Cut_or_altered_bytes_are_an_event_or_a_clear_exception_and_nothing_else()
+    public void Truncated_or_corrupted_bytes_deserialize_or_throw_UnreadableEventException()
     {
         foreach (var @event in EventSamples.All)
         {
@@ -145,7 +147,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     }
 
     [Fact]
-    public void Random_bytes_are_an_event_or_a_clear_exception_and_nothing_else() =>
+    public void Random_bytes_deserialize_or_throw_UnreadableEventException() =>
         Gen.Select(Gen.Int[0, JournalEvents.Manifests.Length - 1], Gen.Byte.Array[0, 200])
             .Sample((manifest, bytes) => Try(JournalEvents.Manifests[manifest], bytes), iter: 20_000);
 

@@ -13,7 +13,8 @@ using Microsoft.Data.Sqlite;
 namespace IpvlanActors.Tests.Unit.Journal;
 
 /// <summary>
-/// What a single host writes: the registry, one network, its part here, and endpoints in blocks of 64 addresses.
+/// Builds the events of a single host: the registry, one network, its host-local state, and endpoints in blocks of 64
+/// addresses.
 /// </summary>
 internal static class JournalStory
 {
@@ -73,7 +74,7 @@ internal static class JournalStory
     private static NetworkSpec Read(NetworkRequest request) => NetworkSpecReader.Read(request).Spec!;
 }
 
-/// <summary>A journal's file in a directory of its own, filled by hand.</summary>
+/// <summary>A journal file in a temporary directory, populated directly with SQL.</summary>
 internal sealed class JournalFile : IDisposable
 {
     private readonly Dictionary<string, long> _last = new(StringComparer.Ordinal);
@@ -113,7 +114,7 @@ internal sealed class JournalFile : IDisposable
         Insert(_connection, id, manifest, payload, serializer, number);
     }
 
-    /// <summary>To a journal that a node has written, and that nobody has open.</summary>
+    /// <summary>Appends events to a journal that a node wrote. The journal must be closed.</summary>
     public static void Append(string path, params (string Id, object Event)[] events)
     {
         using var connection = new SqliteConnection($"Data Source={path};Pooling=False");
@@ -168,7 +169,7 @@ internal sealed class JournalFile : IDisposable
     public void Execute(string sql)
     {
         using var command = _connection.CreateCommand();
-#pragma warning disable CA2100 // the tests' own words
+#pragma warning disable CA2100 // the SQL comes from test code
         command.CommandText = sql;
 #pragma warning restore CA2100
         command.ExecuteNonQuery();

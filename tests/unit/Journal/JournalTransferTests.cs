@@ -7,7 +7,7 @@ using static IpvlanActors.Tests.Unit.Journal.JournalStory;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
-/// <summary><c>journal export</c> and <c>import</c>, from file to file.</summary>
+/// <summary>Tests <c>journal export</c> and <c>import</c> between journal files.</summary>
 public sealed class JournalTransferTests : IDisposable
 {
     private readonly JournalFile _from = new(Of(3));
@@ -26,7 +26,7 @@ public sealed class JournalTransferTests : IDisposable
     }
 
     [Fact]
-    public void A_whole_journal_arrives_as_it_was()
+    public void Export_and_import_preserve_the_whole_journal()
     {
         Assert.Equal((0, ""), Run("export", Export, "--data", _from.Directory));
         Assert.Equal((0, ""), Run("import", Export, "--data", To));
@@ -36,7 +36,7 @@ public sealed class JournalTransferTests : IDisposable
     }
 
     [Fact]
-    public void The_registry_alone_takes_nothing_of_the_host_with_it()
+    public void Registry_export_excludes_host_events()
     {
         Assert.Equal((0, ""), Run("export", "--registry", Export, "--data", _from.Directory));
         Assert.Equal((0, ""), Run("import", Export, "--data", To));
@@ -51,9 +51,11 @@ public sealed class JournalTransferTests : IDisposable
         );
     }
 
-    /// <summary>A registry that was in a database meanwhile comes back to where its beginning still is.</summary>
+    /// <summary>
+    /// Covers moving a registry back from a database to the journal that still holds its earlier events.
+    /// </summary>
     [Fact]
-    public void An_import_again_changes_nothing_and_a_later_one_adds_the_rest_and_an_earlier_one_is_refused()
+    public void Import_is_idempotent_appends_newer_events_and_rejects_an_older_export()
     {
         Run("export", Export, "--data", _from.Directory);
         Run("import", Export, "--data", To);
@@ -77,7 +79,7 @@ public sealed class JournalTransferTests : IDisposable
     [InlineData("cut")]
     [InlineData("edited")]
     [InlineData("foreign")]
-    public void A_file_that_is_not_whole_is_refused_before_anything_is_written(string what)
+    public void Damaged_export_is_rejected_before_anything_is_written(string what)
     {
         Run("export", Export, "--data", _from.Directory);
         var lines = File.ReadAllLines(Export);
@@ -99,7 +101,7 @@ public sealed class JournalTransferTests : IDisposable
     }
 
     [Fact]
-    public void What_is_there_is_not_overwritten_and_what_cannot_be_read_is_not_exported()
+    public void Export_refuses_an_existing_target_file_and_unreadable_events()
     {
         File.WriteAllText(Export, "mine");
         Assert.Contains("exists", Run("export", Export, "--data", _from.Directory).Error, StringComparison.Ordinal);

@@ -7,19 +7,19 @@ using static IpvlanActors.Tests.Unit.Journal.JournalStory;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
-/// <summary>How far long work on a journal is, for a person at a terminal and for a log.</summary>
+/// <summary>Tests progress reporting for long journal operations, on a terminal and in the log.</summary>
 public sealed class ProgressTests : IDisposable
 {
-    private const int Endpoints = 400; // three events each and a few more: told of once on the way
+    private const int Endpoints = 400; // about three events each: enough for one intermediate report
     private readonly JournalFile _file = new(Of(Endpoints));
     private readonly List<JournalProgress> _told = [];
 
     public void Dispose() => _file.Dispose();
 
     [Fact]
-    public void Whoever_reads_a_whole_journal_tells_how_far_it_is()
+    public void Reading_a_whole_journal_reports_progress()
     {
-        const int Many = 1100; // an event each in the network's part here, and a few more
+        const int Many = 1100; // one host network event each, plus a few others
         using var file = new JournalFile(Of(Many));
         HostJournal.LoadView(file.Path, new Heard(_told.Add));
         Assert.Equal([(0L, true), (1024L, true)], _told.Select(p => (p.Done, p.Total > Many)));
@@ -31,7 +31,7 @@ public sealed class ProgressTests : IDisposable
     }
 
     [Fact]
-    public void A_terminal_has_one_line_that_is_written_over_and_gone_at_the_end()
+    public void Terminal_progress_line_is_overwritten_and_finally_cleared()
     {
         using var terminal = new StringWriter();
         var line = new ProgressLine(terminal);
@@ -52,7 +52,7 @@ public sealed class ProgressTests : IDisposable
     }
 
     [Fact]
-    public void Short_work_and_work_without_a_terminal_show_nothing()
+    public void No_progress_is_shown_for_short_operations_or_without_a_terminal()
     {
         using var terminal = new StringWriter();
         using var output = new StringWriter();
@@ -64,7 +64,7 @@ public sealed class ProgressTests : IDisposable
     }
 
     [Fact]
-    public void The_log_has_a_line_a_second_of_a_replay_that_takes_longer()
+    public void Long_replay_logs_progress_once_per_second()
     {
         var (clock, log) = (new StoppedClock(), new Lines());
         var replay = new ReplayLog(log, clock);

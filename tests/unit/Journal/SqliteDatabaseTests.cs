@@ -7,11 +7,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
-/// <summary>Who may share a file: everybody in this process, nobody in another.</summary>
+/// <summary>Verifies that a database file can be shared within a process but not between processes.</summary>
 public class SqliteDatabaseTests : SqliteFolder
 {
     [Fact]
-    public async Task A_file_that_another_process_writes_is_refused_by_name_until_that_ends()
+    public async Task File_locked_by_another_process_is_refused_until_the_lock_is_released()
     {
         using var database = SqliteDatabase.Open(
             await HeldElsewhere(async () =>
@@ -44,7 +44,7 @@ public class SqliteDatabaseTests : SqliteFolder
     }
 
     [Fact]
-    public async Task All_who_name_the_same_file_share_one_writer_and_the_last_closes_it()
+    public async Task Handles_to_one_file_share_a_writer_that_closes_with_the_last_handle()
     {
         var first = SqliteDatabase.Open(Database);
         var second = SqliteDatabase.Open(Path.Combine(Folder, ".", "journal.db"));
@@ -60,7 +60,7 @@ public class SqliteDatabaseTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_link_is_the_file_it_leads_to()
+    public async Task Symbolic_link_shares_the_writer_of_its_target()
     {
         using var database = SqliteDatabase.Open(Database);
         await database.Ready();
@@ -117,7 +117,7 @@ public class SqliteDatabaseTests : SqliteFolder
     [InlineData("synchronous = OFF")]
     [InlineData("readers = 0")]
     [InlineData("max-group = -1")]
-    public void A_setting_that_makes_no_sense_is_refused_by_name(string setting)
+    public void Invalid_setting_is_rejected_by_name(string setting)
     {
         var e = Assert.Throws<ConfigurationException>(() =>
             SqliteSettings.From(ConfigurationFactory.ParseString(setting))
@@ -127,7 +127,7 @@ public class SqliteDatabaseTests : SqliteFolder
     }
 
     [Fact]
-    public void The_reference_configuration_says_what_the_code_does_without_it() =>
+    public void Reference_configuration_matches_the_defaults_in_code() =>
         Assert.Equal(
             new(),
             SqliteSettings.From(SqlitePersistence.DefaultConfig.GetConfig(SqlitePersistence.JournalPlugin))
@@ -147,7 +147,7 @@ public class SqliteDatabaseTests : SqliteFolder
 
     private async Task<string> HeldElsewhere(Func<Task> meanwhile)
     {
-        // an flock is held by a descriptor, so within this process it refuses as it would another
+        // An flock belongs to an open file, so it blocks this process just as it would block another.
         using (LockFile.Take(Database))
             await meanwhile();
         await SqliteDatabase.WhenClosed(Database);

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
-/// <summary>A directory of the test's own, with a database file in it, and the rows to fill it with.</summary>
+/// <summary>Provides a temporary directory with a database file, and helpers to populate it.</summary>
 public abstract class SqliteFolder : IAsyncLifetime
 {
     protected string Folder { get; } = Directory.CreateTempSubdirectory("ipvlan-sqlite-").FullName;
@@ -47,8 +47,8 @@ public abstract class SqliteFolder : IAsyncLifetime
         database.File.Write(new(id, 1, 0, c => c.DeleteEvents(id, to), CancellationToken.None));
 
     /// <summary>
-    /// What is asked of the writer inside waits until it is over, <paramref name="meanwhile"/> too, and is then one
-    /// group.
+    /// Blocks the writer while the jobs are queued and <paramref name="meanwhile"/> runs, so that the jobs are
+    /// committed as one group.
     /// </summary>
     internal static async Task<Task[]> AtOnce(
         SqliteDatabase database,

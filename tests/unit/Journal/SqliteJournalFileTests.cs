@@ -7,7 +7,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
-/// <summary>Reading and copying a journal without an actor system, whatever its daemon is doing.</summary>
+/// <summary>
+/// Tests reading and copying a journal without an actor system, whether or not the daemon is running.
+/// </summary>
 public class SqliteJournalFileTests : SqliteFolder
 {
     [Fact]
@@ -31,7 +33,7 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public async Task Rows_written_while_reading_come_too_and_reading_stops_no_writer()
+    public async Task Reader_sees_concurrent_writes_and_does_not_block_the_writer()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 2_500);
@@ -49,7 +51,7 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_file_whose_daemon_is_down_is_read_and_left_as_it_was()
+    public async Task Reading_a_closed_journal_does_not_modify_it()
     {
         await Filled();
         var before = await File.ReadAllBytesAsync(Database);
@@ -61,9 +63,9 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_first_start_that_was_cut_short_left_no_journal_and_the_next_one_makes_it()
+    public async Task Interrupted_first_start_leaves_an_empty_file_that_the_next_start_initializes()
     {
-        // the first thing that a start does
+        // This is the first statement executed at startup.
         Assert.Equal("wal", Scalar("PRAGMA journal_mode = WAL", "ReadWriteCreate"));
         Assert.NotEqual(0, new FileInfo(Database).Length);
 
@@ -76,17 +78,17 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_file_is_read_where_nothing_can_be_made_beside_it()
+    public async Task Journal_is_readable_when_auxiliary_files_cannot_be_created()
     {
         await Filled();
-        // as in a directory of another user's, which root, who may run this, would not be kept from
+        // Simulate an unwritable directory. Permissions would have no effect if the test runs as root.
         File.CreateSymbolicLink(Database + "-shm", "/nowhere/at/all");
 
         Assert.Equal(3, SqliteJournalFile.Read(Database).Count());
     }
 
     [Fact]
-    public async Task What_a_killed_daemon_left_in_its_log_is_read()
+    public async Task Write_ahead_log_of_a_killed_daemon_is_read()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 3);
@@ -98,7 +100,7 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public void A_missing_file_is_said_to_be_missing() =>
+    public void Missing_file_throws_with_its_name() =>
         Assert.Contains(
             "nowhere.db",
             Assert
@@ -108,7 +110,7 @@ public class SqliteJournalFileTests : SqliteFolder
         );
 
     [Fact]
-    public async Task An_ordering_never_comes_twice_even_when_the_newest_events_are_deleted()
+    public async Task Ordering_is_not_reused_after_the_newest_events_are_deleted()
     {
         await Filled();
         using var database = SqliteDatabase.Open(Database);
@@ -123,7 +125,7 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_tombstone_goes_with_the_next_deletion_of_its_id()
+    public async Task Tombstone_is_removed_by_the_next_deletion_for_its_ID()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 3);
@@ -138,7 +140,7 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_number_that_was_deleted_is_refused_to_a_writer_who_slept_through_it()
+    public async Task Stale_writer_cannot_reuse_a_deleted_sequence_number()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 5);
@@ -151,7 +153,7 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_backup_taken_while_writing_is_a_journal_that_can_be_gone_on_with()
+    public async Task Backup_taken_during_writes_is_a_usable_journal()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 100);
@@ -174,7 +176,7 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public async Task Every_copy_has_a_number_of_its_own_and_the_original_none()
+    public async Task Each_backup_has_a_unique_copy_number_and_the_original_has_none()
     {
         await Filled();
         var (one, two) = (Path.Combine(Folder, "one.db"), Path.Combine(Folder, "two.db"));
@@ -187,7 +189,7 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_backup_overwrites_nothing_and_leaves_nothing_unfinished()
+    public async Task Backup_never_overwrites_a_file_or_leaves_a_partial_one()
     {
         await Filled();
         var destination = Path.Combine(Folder, "backup.db");

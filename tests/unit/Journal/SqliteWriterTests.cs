@@ -4,11 +4,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
-/// <summary>The one writer of a file: what it puts into one commit, and who pays when something in it fails.</summary>
+/// <summary>Tests group commit and failure isolation in the single writer of a database file.</summary>
 public class SqliteWriterTests : SqliteFolder
 {
     [Fact]
-    public async Task What_waits_together_is_committed_once()
+    public async Task Queued_writes_share_one_commit()
     {
         using var database = SqliteDatabase.Open(Database);
         await database.Ready();
@@ -17,14 +17,16 @@ public class SqliteWriterTests : SqliteFolder
         var asked = await AtOnce(database, () => Enumerable.Range(0, 100).Select(i => Events($"id-{i}", 1, 2)));
         await Task.WhenAll(asked);
 
-        // the commit that the hundred waited for, and theirs
+        // One commit for the blocking write, and one for the hundred queued writes.
         Assert.Equal(before.Commits + 2, database.Counters.Commits);
         Assert.Equal(200, SqliteJournalFile.Read(Database).Count());
     }
 
-    /// <summary>As a power cut leaves it: the database without what its log has, and no index of that.</summary>
+    /// <summary>
+    /// Simulates a power failure: the write-ahead log has not been checkpointed, and its index is missing.
+    /// </summary>
     [Fact]
-    public async Task The_log_has_its_room_at_once_and_is_read_as_far_as_it_was_written()
+    public async Task Write_ahead_log_is_preallocated_and_recovered_up_to_the_last_write()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 3);
@@ -41,7 +43,7 @@ public class SqliteWriterTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_group_ends_at_its_limit_of_rows()
+    public async Task Commit_group_is_split_at_the_row_limit()
     {
         using var database = SqliteDatabase.Open(Database, new() { MaxGroup = 30 });
         await database.Ready();
@@ -53,7 +55,7 @@ public class SqliteWriterTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_number_already_taken_fails_its_own_write_whole_and_no_other_of_its_group()
+    public async Task Duplicate_sequence_number_fails_only_its_own_write_in_a_group()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 3);
@@ -75,7 +77,7 @@ public class SqliteWriterTests : SqliteFolder
     }
 
     [Fact]
-    public async Task When_the_disk_is_full_what_fits_is_written_and_it_goes_on_when_there_is_room()
+    public async Task Full_disk_fails_only_writes_that_do_not_fit_until_space_is_freed()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 1);
@@ -95,7 +97,7 @@ public class SqliteWriterTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_write_that_its_caller_gave_up_before_its_turn_is_not_made()
+    public async Task Write_cancelled_while_queued_is_skipped()
     {
         using var database = SqliteDatabase.Open(Database);
         using var abandoned = new CancellationTokenSource();
@@ -112,7 +114,7 @@ public class SqliteWriterTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_read_waits_for_the_writes_that_its_id_has_under_way_and_for_no_others()
+    public async Task Read_waits_only_for_pending_writes_of_its_own_ID()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "other", 1, 1);
@@ -135,7 +137,7 @@ public class SqliteWriterTests : SqliteFolder
     }
 
     [Fact]
-    public async Task What_was_asked_before_closing_is_still_written()
+    public async Task Writes_queued_before_closing_are_completed()
     {
         var database = SqliteDatabase.Open(Database);
         var asked = Enumerable.Range(0, 50).Select(i => Write(database, $"id-{i}", 1, 1)).ToArray();
@@ -149,7 +151,7 @@ public class SqliteWriterTests : SqliteFolder
     [Theory]
     [InlineData(Synchronous.Full, 2L)]
     [InlineData(Synchronous.Normal, 1L)]
-    public async Task A_commit_is_as_durable_as_the_setting_says(Synchronous asked, long expected)
+    public async Task Writer_applies_the_configured_synchronous_mode(Synchronous asked, long expected)
     {
         using var database = SqliteDatabase.Open(Database, new() { Synchronous = asked });
         (object?, object?) found = default;
@@ -168,7 +170,7 @@ public class SqliteWriterTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_file_that_is_no_database_fails_every_write_with_the_reason_until_it_is_gone()
+    public async Task Writes_to_a_non_database_file_fail_until_it_is_deleted()
     {
         await File.WriteAllTextAsync(Database, new string('x', 8192));
         using var database = SqliteDatabase.Open(Database);

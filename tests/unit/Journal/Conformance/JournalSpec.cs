@@ -5,11 +5,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Conformance;
 
-/// <summary>What every journal owes Akka.Persistence, and this house.</summary>
+/// <summary>The contract that Akka.Persistence and this project require of every journal.</summary>
 public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
 {
     [Fact]
-    public async Task Events_come_back_as_they_were_written_and_in_that_order()
+    public async Task Events_are_replayed_unchanged_and_in_order()
     {
         await Written(Id, 1, 5);
         await Written(Id, 6, 12);
@@ -23,7 +23,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task Events_say_when_they_were_written()
+    public async Task Events_carry_their_write_timestamp()
     {
         var before = DateTime.UtcNow.AddSeconds(-1);
         await Written(Id, 1, 1);
@@ -48,7 +48,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     [InlineData("it's")]
     [InlineData("a\"b; DROP TABLE event_journal --")]
     [InlineData("größe/☃")]
-    public async Task An_id_is_any_text_and_only_itself(string text)
+    public async Task Persistence_ID_can_be_any_text_and_is_case_sensitive(string text)
     {
         var id = $"{Id}-{text}";
         await Written(id, 1, 2);
@@ -68,7 +68,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     [InlineData(2, 3, 5, new long[] { 2, 3 })]
     [InlineData(1, long.MaxValue, 0, new long[0])]
     [InlineData(5, 4, long.MaxValue, new long[0])]
-    public async Task A_replay_keeps_to_its_bounds_and_always_tells_the_highest_number(
+    public async Task Replay_respects_its_bounds_and_reports_the_highest_sequence_number(
         long from,
         long to,
         long max,
@@ -84,7 +84,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task A_replay_from_past_the_last_event_has_none()
+    public async Task Replay_starting_after_the_last_event_is_empty()
     {
         await Written(Id, 1, 10);
 
@@ -95,7 +95,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task An_actor_goes_on_after_a_rejected_event_and_recovers_without_it()
+    public async Task Actor_continues_after_a_rejected_event_and_recovers_without_it()
     {
         var probe = CreateTestProbe();
         var actor = Plugin.System.ActorOf(Props.Create<NotingActor>(Id));
@@ -120,7 +120,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task An_atomic_write_of_which_one_number_is_taken_leaves_nothing()
+    public async Task Atomic_write_with_a_duplicate_sequence_number_stores_nothing()
     {
         await Written(Id, 1, 2);
         var probe = CreateTestProbe();
@@ -135,7 +135,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task A_second_writer_of_a_number_is_refused_and_nobody_beside_it()
+    public async Task Duplicate_sequence_number_fails_without_affecting_concurrent_writers()
     {
         await Written(Id, 1, 3);
         var writers = Enumerable
@@ -160,7 +160,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task Deleted_events_are_gone_and_the_later_ones_are_not()
+    public async Task Deletion_keeps_later_events_and_other_persistence_IDs()
     {
         await Written(Id, 1, 6);
         await Written(Id + "-other", 1, 6);
@@ -190,7 +190,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task After_a_deletion_of_everything_writing_goes_on_with_the_next_number()
+    public async Task Sequence_numbers_continue_after_all_events_are_deleted()
     {
         await Written(Id, 1, 3);
         await Deleted(Id, 3);
@@ -203,7 +203,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task The_number_of_the_last_event_stays_taken_after_its_deletion()
+    public async Task Last_sequence_number_cannot_be_reused_after_deletion()
     {
         await Written(Id, 1, 3);
         await Deleted(Id, 3);
@@ -217,7 +217,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task Deleting_what_never_was_succeeds()
+    public async Task Deleting_from_an_unknown_persistence_ID_succeeds()
     {
         await Deleted(Id, 10);
 
@@ -225,7 +225,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task An_event_that_cannot_be_serialized_is_rejected_alone()
+    public async Task Unserializable_event_rejects_only_its_own_atomic_write()
     {
         var probe = CreateTestProbe();
         Ask(
@@ -246,7 +246,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task A_rejected_write_by_itself_stores_nothing()
+    public async Task Single_rejected_write_stores_nothing()
     {
         var probe = CreateTestProbe();
         Ask(probe, Atomic(Id, (1, new Unwritable())));
@@ -257,7 +257,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task A_tagged_event_comes_back_without_its_tags_wrapping()
+    public async Task Tagged_event_is_replayed_without_its_wrapper()
     {
         await Acknowledged(CreateTestProbe(), Atomic(Id, (1, new Tagged(Event(1), ["red", "blue"]))));
 
@@ -265,7 +265,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task A_large_event_comes_back_whole()
+    public async Task Large_event_round_trips()
     {
         var large = new Noted(new string('x', 5_000_000) + "end");
         await Acknowledged(CreateTestProbe(), Atomic(Id, (1, large)));
@@ -274,7 +274,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task Many_writers_at_once_are_all_acknowledged_and_each_finds_its_own()
+    public async Task Concurrent_writers_are_all_acknowledged_and_replay_their_own_events()
     {
         const int Writers = 40,
             Each = 10;
@@ -304,7 +304,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task A_recovery_sees_the_writes_that_its_id_has_under_way()
+    public async Task Recovery_includes_in_flight_writes_for_its_persistence_ID()
     {
         var writer = CreateTestProbe();
         var reader = CreateTestProbe();
@@ -318,7 +318,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task A_new_actor_system_finds_everything_acknowledged()
+    public async Task Acknowledged_writes_survive_an_actor_system_restart()
     {
         await Written(Id, 1, 20);
         await Written(Id + "-deleted", 1, 4);
@@ -331,8 +331,9 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     /// <summary>
-    /// What a plug-in says to be the highest number of ten when asked from the eleventh on, as an actor does whose
-    /// snapshot is as new as its last event. The start is a hint, and an actor never goes below its snapshot's number.
+    /// The highest sequence number reported for ten events when replay starts at 11, as it does for an actor with an
+    /// up-to-date snapshot. Plugins may differ, because the start is a hint and an actor never goes below its
+    /// snapshot's sequence number.
     /// </summary>
     protected virtual long HighestOfTenFromPastTheEnd => 10;
 }
@@ -341,6 +342,6 @@ public sealed class OurJournalSpec(OurPlugin plugin) : JournalSpec(plugin), ICla
 
 public sealed class TheirJournalSpec(TheirPlugin plugin) : JournalSpec(plugin), IClassFixture<TheirPlugin>
 {
-    /// <summary>It takes the hint, and looks at nothing before it.</summary>
+    /// <summary>This plugin uses the hint and ignores earlier events.</summary>
     protected override long HighestOfTenFromPastTheEnd => 0;
 }

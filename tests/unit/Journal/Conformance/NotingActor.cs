@@ -3,7 +3,7 @@ using Akka.Persistence;
 namespace IpvlanActors.Tests.Unit.Journal.Conformance;
 
 /// <summary>
-/// Persists whatever it is told and says what became of it; asked by any text, it says all that it knows.
+/// Persists each message and replies with the outcome. A string is instead a query for all persisted events.
 /// </summary>
 public sealed class NotingActor(string id) : UntypedPersistentActor
 {

@@ -8,7 +8,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Conformance;
 
-/// <summary>A plug-in under test: an actor system with its journal and snapshots in a directory of its own.</summary>
+/// <summary>
+/// A persistence plugin under test: an actor system with its journal and snapshots in a temporary directory.
+/// </summary>
 public abstract class Plugin : IAsyncLifetime
 {
     private static readonly Config Common = ConfigurationFactory
@@ -26,7 +28,8 @@ public abstract class Plugin : IAsyncLifetime
     public ActorSystem System => Kit.Sys;
 
     /// <summary>
-    /// Of the system that runs now; not a base class of the tests, which would end the system after the first of them.
+    /// The kit for the current actor system. Tests do not derive from TestKit, because that would terminate the system
+    /// after the first test.
     /// </summary>
     public TestKit Kit { get; private set; } = null!;
 
@@ -34,7 +37,7 @@ public abstract class Plugin : IAsyncLifetime
 
     protected abstract Config Config { get; }
 
-    /// <summary>What the plug-in finds in its actor system beside the configuration.</summary>
+    /// <summary>Additional actor system setup that the plugin needs.</summary>
     protected virtual ActorSystemSetup Setup => ActorSystemSetup.Empty;
 
     public Task InitializeAsync()
@@ -43,7 +46,7 @@ public abstract class Plugin : IAsyncLifetime
         return Task.CompletedTask;
     }
 
-    /// <summary>Ends the running system, and starts another on the same files.</summary>
+    /// <summary>Terminates the actor system and starts a new one on the same files.</summary>
     public async Task Restart()
     {
         await System.Terminate();
@@ -61,7 +64,7 @@ public abstract class Plugin : IAsyncLifetime
 
     private TestKit Start()
     {
-        // a kit leaves its own behind, and the runner's must not be it
+        // TestKit installs its own synchronization context, which must not leak into the runner.
         var context = SynchronizationContext.Current;
         var kit = new TestKit(
             ActorSystem.Create(
@@ -84,14 +87,14 @@ public sealed class OurPlugin : Plugin
 }
 
 /// <summary>
-/// The maintainers' plug-in, on SQLite as well: what passes there too is a rule of Akka.Persistence, and not a habit of
-/// ours.
+/// The official Akka.Persistence.Sql plugin on SQLite. Running the suite against it shows that the tests check the
+/// Akka.Persistence contract rather than details of this project's plugin.
 /// </summary>
 public sealed class TheirPlugin : Plugin
 {
     /// <summary>
-    /// provider-name has to be here, else its tables get no unique key; parallelism 1, because its connections lock
-    /// each other out for 150 ms at a time.
+    /// Without provider-name the tables get no unique key. Parallelism is 1 because concurrent connections block each
+    /// other for 150 ms at a time.
     /// </summary>
     protected override Config Config =>
         ConfigurationFactory

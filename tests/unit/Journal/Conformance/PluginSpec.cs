@@ -6,14 +6,14 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Conformance;
 
-/// <summary>Speaks Akka.Persistence's own protocol with a plug-in, as a persistent actor would.</summary>
+/// <summary>Drives a plugin through the Akka.Persistence protocol, as a persistent actor would.</summary>
 public abstract class PluginSpec(Plugin plugin)
 {
     private static int _ids;
 
     protected Plugin Plugin { get; } = plugin;
 
-    /// <summary>An id that no other test uses: the tests of a class share their plug-in's files.</summary>
+    /// <summary>A persistence ID unique to this test, because all tests in a class share the plugin's files.</summary>
     protected string Id { get; } = $"test-{Interlocked.Increment(ref _ids)}";
 
     protected TestProbe CreateTestProbe() => Plugin.Kit.CreateTestProbe();
@@ -32,7 +32,9 @@ public abstract class PluginSpec(Plugin plugin)
 
     protected static Noted Event(long nr) => new($"event {nr}");
 
-    /// <summary>Writes events of an id, each by itself, in one request; they must be acknowledged.</summary>
+    /// <summary>
+    /// Sends one request with a separate atomic write per event, and asserts that all are acknowledged.
+    /// </summary>
     protected Task Written(string id, long from, long to) =>
         Acknowledged(
             CreateTestProbe(),
@@ -55,7 +57,7 @@ public abstract class PluginSpec(Plugin plugin)
             await probe.ExpectMsgAsync<WriteMessageSuccess>();
     }
 
-    /// <summary>A write that storage refuses: all that was asked for at once fails, and the reason is told.</summary>
+    /// <summary>Asserts that every write in the request fails with a storage error, and returns the cause.</summary>
     protected static async Task<Exception> Failure(TestProbe probe, params AtomicWrite[] writes)
     {
         var failed = await probe.ExpectMsgAsync<WriteMessagesFailed>();

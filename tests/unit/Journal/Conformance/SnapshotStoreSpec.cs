@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Conformance;
 
-/// <summary>What every snapshot store owes Akka.Persistence.</summary>
+/// <summary>The contract that Akka.Persistence requires of every snapshot store.</summary>
 public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
 {
     private static readonly DateTime Noon = new(2030, 1, 2, 12, 0, 0, DateTimeKind.Utc);
@@ -34,7 +34,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     [InlineData(30, 30)]
     [InlineData(10, 10)]
     [InlineData(9, null)]
-    public async Task A_snapshot_is_chosen_by_the_highest_number_allowed(long max, int? expected)
+    public async Task Load_respects_the_maximum_sequence_number(long max, int? expected)
     {
         await SavedFive(Id);
 
@@ -47,7 +47,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     [InlineData(50, 50)]
     [InlineData(49, 40)]
     [InlineData(9, null)]
-    public async Task A_snapshot_is_chosen_by_the_latest_time_allowed(int minutes, int? expected)
+    public async Task Load_respects_the_maximum_timestamp(int minutes, int? expected)
     {
         await SavedFive(Id);
 
@@ -55,7 +55,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task Number_and_time_must_both_be_allowed()
+    public async Task Load_applies_both_the_sequence_number_and_timestamp_limits()
     {
         await SavedFive(Id);
 
@@ -122,7 +122,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task A_large_snapshot_comes_back_whole()
+    public async Task Large_snapshot_round_trips()
     {
         var large = new Noted(new string('x', 5_000_000) + "end");
         await Saved(Id, 1, Noon, large);
@@ -131,7 +131,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task Many_snapshots_at_once_are_all_kept()
+    public async Task Concurrent_snapshots_are_all_stored()
     {
         var probe = CreateTestProbe();
         for (var i = 0; i < 50; i++)
@@ -144,7 +144,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task A_new_actor_system_finds_the_snapshots()
+    public async Task Snapshots_survive_an_actor_system_restart()
     {
         await SavedFive(Id);
 

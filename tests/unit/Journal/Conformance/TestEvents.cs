@@ -5,13 +5,13 @@ using Akka.Serialization;
 
 namespace IpvlanActors.Tests.Unit.Journal.Conformance;
 
-/// <summary>An event, or a state, as far as a journal cares: some text.</summary>
+/// <summary>A text payload used as an event or snapshot.</summary>
 public sealed record Noted(string Text);
 
-/// <summary>What no serializer can write.</summary>
+/// <summary>A payload that always fails to serialize.</summary>
 public sealed record Unwritable;
 
-/// <summary>The serializer of the suite's events; refuses <see cref="Unwritable"/>.</summary>
+/// <summary>Serializes the suite's events and throws for <see cref="Unwritable"/>.</summary>
 public sealed class TestEventSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     public override int Identifier => 9901;

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
-/// <summary>While the registry's database is away, and after.</summary>
+/// <summary>Tests behaviour during and after an outage of the registry database.</summary>
 public sealed class AwayTests : IAsyncLifetime
 {
     private readonly PostgresServer _server = new();
@@ -33,7 +33,7 @@ public sealed class AwayTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task Every_host_names_the_database_joins_go_on_and_the_first_create_after_its_return_succeeds()
+    public async Task All_hosts_report_a_database_outage_joins_continue_and_creation_succeeds_after_it()
     {
         await Eventually.True(
             async () => await Create(_hosts[1], "web", 1) is NetworkReply,
@@ -99,9 +99,9 @@ public sealed class AwayTests : IAsyncLifetime
         await Eventually.Nothing(() => _hosts.SelectMany(h => NodeProblems.Of(h.ReadModels)));
     }
 
-    /// <summary>The registry is idle, so that its connections are those of the server that ended.</summary>
+    /// <summary>The registry is idle during the restart, so its pooled connections are stale.</summary>
     [PostgresFact]
-    public async Task A_server_that_was_restarted_costs_no_refusal()
+    public async Task Database_restart_causes_no_refusals()
     {
         await Eventually.True(
             async () => await Create(_hosts[0], "web", 1) is NetworkReply,

@@ -5,7 +5,7 @@ using Xunit.Sdk;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
-/// <summary>The suite that our journal on SQLite is held to, over the registry's journal on PostgreSQL.</summary>
+/// <summary>Runs the SQLite journal's conformance suite against the PostgreSQL registry journal.</summary>
 [Collection(PostgresCollection.Name)]
 public sealed class ConformanceTests(TestPostgres postgres)
 {
@@ -15,12 +15,12 @@ public sealed class ConformanceTests(TestPostgres postgres)
 
     [PostgresTheory]
     [MemberData(nameof(OfJournals))]
-    public Task A_rule_of_journals_holds(string rule) => Check(new Journals(postgres.Plugin), rule);
+    public Task Journal_passes_the_conformance_test(string rule) => Check(new Journals(postgres.Plugin), rule);
 
-    /// <summary>As the registry writes.</summary>
+    /// <summary>The registry writes within a term.</summary>
     [PostgresTheory]
     [MemberData(nameof(OfJournals))]
-    public async Task A_rule_of_journals_holds_within_a_term(string rule)
+    public async Task Journal_passes_the_conformance_test_within_a_term(string rule)
     {
         var plugin = new PostgresPlugin(postgres.Database(), "h1");
         await plugin.InitializeAsync();
@@ -32,9 +32,9 @@ public sealed class ConformanceTests(TestPostgres postgres)
 
     [PostgresTheory]
     [MemberData(nameof(OfSnapshotStores))]
-    public Task A_rule_of_snapshot_stores_holds(string rule) => Check(new Snapshots(postgres.Plugin), rule);
+    public Task Snapshot_store_passes_the_conformance_test(string rule) => Check(new Snapshots(postgres.Plugin), rule);
 
-    /// <summary>A rule's name, and the number of its case if it has several.</summary>
+    /// <summary>Lists each conformance test as its method name and case index.</summary>
     private static TheoryData<string> Rules(Type spec) =>
         [
             .. spec.GetMethods()

@@ -8,13 +8,13 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 /// <summary>
-/// Until our own plug-in came, databases were made and written by Akka.Persistence.Sql. They go on as they are, also
-/// while hosts of both versions take turns.
+/// Earlier versions created and wrote databases with Akka.Persistence.Sql. Those databases must work without migration,
+/// even when old and new hosts write alternately.
 /// </summary>
 [Collection(PostgresCollection.Name)]
 public sealed class EarlierVersionTests(TestPostgres postgres)
 {
-    /// <summary>Columns, indexes and constraints, in words.</summary>
+    /// <summary>Describes all columns, indexes and constraints as text.</summary>
     private const string Tables = """
         SELECT string_agg(line, E'\n' ORDER BY line COLLATE "C") FROM (
             SELECT concat_ws(' ', table_name, ordinal_position, column_name, data_type, is_nullable, column_default, identity_generation) AS line
@@ -24,7 +24,7 @@ public sealed class EarlierVersionTests(TestPostgres postgres)
                 FROM pg_constraint WHERE connamespace = 'public'::regnamespace) AS lines
         """;
 
-    /// <summary>All that is in them; only how long it is where it cannot be the same: when, and by whom.</summary>
+    /// <summary>Dumps all rows. Timestamps and writer IDs always differ, so only their lengths are included.</summary>
     private const string Rows = """
         SELECT string_agg(line, E'\n' ORDER BY line COLLATE "C") FROM (
             SELECT concat('journal ', to_jsonb(journal) || jsonb_build_object('created', length(created::text), 'writer_uuid', length(writer_uuid))) AS line FROM journal
@@ -33,7 +33,7 @@ public sealed class EarlierVersionTests(TestPostgres postgres)
         """;
 
     [PostgresFact]
-    public async Task Both_make_the_same_tables_and_write_the_same_rows()
+    public async Task Old_and_new_plugins_create_identical_tables_and_rows()
     {
         var (before, now) = (postgres.Database(), postgres.Database());
         await using (var theirs = await Side.Start(new TheirPostgresPlugin(before)))
@@ -55,7 +55,7 @@ public sealed class EarlierVersionTests(TestPostgres postgres)
     [PostgresTheory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Each_goes_on_where_the_other_stopped(bool oursFirst)
+    public async Task Old_and_new_plugins_can_write_alternately(bool oursFirst)
     {
         var database = postgres.Database();
         Plugin[] plugins = [new TheirPostgresPlugin(database), new PostgresPlugin(database)];
@@ -68,7 +68,7 @@ public sealed class EarlierVersionTests(TestPostgres postgres)
         await second.GoesOn("a", 6);
         await first.Knows("a", [4, 5, 6], 6);
         await first.IsRefused("a", 6);
-        await second.IsRefused("a", 3); // deleted, and still taken
+        await second.IsRefused("a", 3); // a deleted sequence number cannot be reused
 
         await first.Forgets("a");
         await second.Knows("a", [], 6);
@@ -78,7 +78,7 @@ public sealed class EarlierVersionTests(TestPostgres postgres)
         await first.Knows("a", [], 7);
     }
 
-    /// <summary>A plug-in, and what an actor does with it.</summary>
+    /// <summary>Drives one plugin as a persistent actor would.</summary>
     private sealed class Side : PluginSpec, IAsyncDisposable
     {
         private static readonly DateTime Noon = new(2030, 1, 2, 12, 0, 0, DateTimeKind.Utc);
@@ -92,7 +92,7 @@ public sealed class EarlierVersionTests(TestPostgres postgres)
             return new(plugin);
         }
 
-        /// <summary>Of all that there is a little.</summary>
+        /// <summary>Exercises every feature: plain and tagged events, snapshots and deletions.</summary>
         public async Task Live(string id)
         {
             await Written(id, 1, 2);
@@ -144,7 +144,7 @@ public sealed class EarlierVersionTests(TestPostgres postgres)
         }
     }
 
-    /// <summary>As the earlier version had it set.</summary>
+    /// <summary>Akka.Persistence.Sql, configured as in the earlier version.</summary>
     private sealed class TheirPostgresPlugin(string connection) : Plugin
     {
         protected override Config Config =>

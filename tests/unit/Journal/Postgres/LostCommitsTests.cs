@@ -6,8 +6,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 /// <summary>
-/// The database fails over to a replica that lacks the last commits, by which a host was granted the block that its
-/// container lives in.
+/// Tests failover to a replica that lacks the latest commits, including the grant of a block that a container is using.
 /// </summary>
 public sealed class LostCommitsTests : IAsyncLifetime
 {
@@ -35,15 +34,11 @@ public sealed class LostCommitsTests : IAsyncLifetime
         await _server.DisposeAsync();
     }
 
-    /// <param name="next">
-    /// What is written first after the failover: to the network that lost a claim, or to others.
-    /// </param>
+    /// <param name="next">Whether the first write after failover is to the affected network or another.</param>
     [PostgresTheory]
     [InlineData("the same network")]
     [InlineData("another network")]
-    public async Task A_container_whose_block_the_database_has_forgotten_keeps_its_link_and_nobody_else_gets_the_block(
-        string next
-    )
+    public async Task Block_lost_in_a_failover_stays_with_its_host_and_the_container_keeps_its_link(string next)
     {
         var (one, two) = (_hosts[0], _hosts[1]);
         await Creates(one, "web", "10.1.0.0/16");
@@ -74,7 +69,7 @@ public sealed class LostCommitsTests : IAsyncLifetime
             TestPostgres.Ask(_database, "SELECT count(*) FROM journal WHERE manifest = 'RegistryDoubted'")
         );
         await one.Stop();
-        await one.Start(); // the registry knows what the database knows
+        await one.Start(); // reloads the registry from the database
         await Creates(one, "later", "10.3.0.0/16");
         await Eventually.True(
             () => two.ReadModels.Catalogue.Current.Networks.Values.Any(n => n.Spec.Name == "later"),

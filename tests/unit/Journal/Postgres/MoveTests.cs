@@ -15,12 +15,12 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
-/// <summary>From one profile to the next with the data kept, by the commands that an operator types.</summary>
+/// <summary>Tests migrating data between deployment profiles with the commands an operator would run.</summary>
 [Collection(PostgresCollection.Name)]
 public sealed class MoveTests(TestPostgres postgres) : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-move-").FullName;
-    private readonly JournalFile _single = new(JournalStory.Of(70)); // what one host alone has come to: two blocks
+    private readonly JournalFile _single = new(JournalStory.Of(70)); // a single host with two blocks
 
     public void Dispose()
     {
@@ -29,7 +29,7 @@ public sealed class MoveTests(TestPostgres postgres) : IDisposable
     }
 
     [PostgresFact]
-    public async Task From_a_single_host_to_PostgreSQL_and_back()
+    public async Task Registry_migrates_from_a_single_host_to_PostgreSQL_and_back()
     {
         var before = Registry(_single.Path);
         var config = Configuration(postgres.Database());
@@ -47,7 +47,7 @@ public sealed class MoveTests(TestPostgres postgres) : IDisposable
     }
 
     [PostgresFact]
-    public void What_belongs_to_a_host_never_goes_into_the_database()
+    public void Import_into_the_database_rejects_host_events()
     {
         var config = Configuration(postgres.Database());
         var all = Path.Combine(_folder, "all.jsonl");
@@ -58,7 +58,7 @@ public sealed class MoveTests(TestPostgres postgres) : IDisposable
     }
 
     /// <summary>
-    /// A registry on the database knows what the host's file knew, and refuses and grants accordingly.
+    /// Asserts that a registry on the database grants and refuses requests according to the imported state.
     /// </summary>
     private static async Task GoesOn(string config)
     {
@@ -110,7 +110,7 @@ public sealed class MoveTests(TestPostgres postgres) : IDisposable
         Assert.Equal((0, ""), (JournalCommand.Run(words, TextWriter.Null, error), error.ToString()));
     }
 
-    /// <summary>The registry's events and its networks', the networks' first.</summary>
+    /// <summary>Returns the network events followed by the registry events.</summary>
     private static List<string> Registry(string path) =>
         [
             .. SqliteJournalFile

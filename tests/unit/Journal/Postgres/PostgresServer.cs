@@ -3,10 +3,10 @@ using System.Diagnostics;
 namespace IpvlanActors.Tests;
 
 /// <summary>
-/// A PostgreSQL of this run's own: its files and its socket in a directory of its own, no durability.
+/// A PostgreSQL server for this test run, with its files and socket in a temporary directory and durability disabled.
 /// </summary>
-/// <param name="space">The network namespace that it runs in; none: where the tests run.</param>
-/// <param name="address">Where it listens there; none: nowhere but at its socket.</param>
+/// <param name="space">The network namespace to run in, or null for the current one.</param>
+/// <param name="address">The address to listen on, or empty for the Unix socket only.</param>
 public sealed class PostgresServer(string? space = null, string address = "") : IAsyncDisposable
 {
     private const string Installed = "/usr/lib/postgresql";
@@ -14,7 +14,7 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-pg-").FullName;
     private bool _made;
 
-    /// <summary>Why none can be had here; null if one can.</summary>
+    /// <summary>The reason PostgreSQL is unavailable, or null if it is available.</summary>
     public static string? Missing { get; } =
         Programs() is null ? $"there is no PostgreSQL under {Installed} (apt-get install postgresql)"
         : IsRoot && !Knows("postgres") ? "root may not run PostgreSQL, and there is no user postgres"
@@ -24,7 +24,7 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
 
     private string Data => Path.Combine(_folder, "data");
 
-    /// <summary>What a replica would have that is a little behind.</summary>
+    /// <summary>The data directory of a simulated lagging replica.</summary>
     private string Replica => Path.Combine(_folder, "replica");
 
     public async Task Make()
@@ -54,7 +54,7 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
 
     public Task Stop() => Run("pg_ctl", "stop", "-w", "-t", "120", "-m", "immediate", "-D", Data);
 
-    /// <summary>Copies its files as they are at this instant, which it recovers from like from a power cut.</summary>
+    /// <summary>Takes a crash-consistent copy of the data directory.</summary>
     public Task Replicate() =>
         Run(
             "sh",
@@ -74,7 +74,7 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
             Replica
         );
 
-    /// <summary>The server is lost, and what was copied last takes its place: commits since then are gone.</summary>
+    /// <summary>Replaces the server's data with the latest copy, losing all later commits.</summary>
     public async Task FailOver()
     {
         await Stop();
@@ -83,7 +83,7 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
         await Start();
     }
 
-    /// <returns>Another server with all that this one has now. It takes no writes until it is promoted.</returns>
+    /// <returns>A standby with this server's current data. It is read-only until promoted.</returns>
     public async Task<PostgresServer> Standby()
     {
         var standby = new PostgresServer();
@@ -98,7 +98,7 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
 
     public Task Promote() => Run("pg_ctl", "promote", "-w", "-t", "120", "-D", Data);
 
-    /// <returns>How to reach a new, empty database.</returns>
+    /// <returns>The connection string of a new, empty database.</returns>
     public async Task<string> Create(string database)
     {
         await Run("createdb", "-h", _folder, "-U", "postgres", database);
@@ -112,7 +112,7 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
     {
         if (_made)
             await Stop();
-        await Run("rm", "-rf", Data, Replica); // what is in it is not ours if we are root's
+        await Run("rm", "-rf", Data, Replica); // owned by postgres if the tests run as root
         Directory.Delete(_folder, recursive: true);
     }
 
@@ -130,7 +130,8 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
         File.ReadLines("/etc/passwd").Any(l => l.StartsWith(user + ':', StringComparison.Ordinal));
 
     /// <summary>
-    /// As a user that PostgreSQL accepts. Its output goes nowhere: a server that inherits our pipe would keep it open.
+    /// Runs a program as a non-root user, as PostgreSQL requires. Its output is not piped, because a server that
+    /// inherited the pipe would keep it open.
     /// </summary>
     private async Task Run(string program, params string[] arguments)
     {

@@ -13,12 +13,12 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 /// <summary>
-/// The registry where it may move: hosts of profile cluster-sql, their meshes real, and one database.
+/// Tests registry failover with the cluster-sql profile, real cluster connections and a shared database.
 /// </summary>
 [Collection(PostgresCollection.Name)]
 public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
 {
-    /// <summary>As shipped, but in less time: nothing else runs on this machine's loopback.</summary>
+    /// <summary>Shortens the default timeouts, which is safe on an otherwise idle loopback interface.</summary>
     private static readonly Config Sooner = ConfigurationFactory.ParseString(
         """
         akka.cluster {
@@ -47,7 +47,7 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task The_registry_goes_on_elsewhere_when_its_host_is_killed_and_has_forgotten_nothing()
+    public async Task Registry_fails_over_without_data_loss_when_its_host_is_killed()
     {
         var ports = FreePort.Take(3);
         foreach (var port in ports)
@@ -69,16 +69,16 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task Of_two_registries_at_once_the_journal_refuses_the_second_which_then_learns_what_the_first_did()
+    public async Task Second_concurrent_registry_is_rejected_by_the_journal_and_then_catches_up()
     {
         var ports = FreePort.Take(2);
-        // two clusters by mistake, one database
+        // Two clusters accidentally share one database.
         var (one, twin) = (Start(ports[0], ports[0]), Start(ports[1], ports[1]));
         _hosts.AddRange([one, twin]);
         Assert.IsType<NetworkGranted>(await one.Answer(h => Creation(h.Host, Id('a'), "web", "10.1.0.0/24")));
         Assert.IsType<NetworkGranted>(await twin.Answer(h => Creation(h.Host, Id('b'), "web2", "10.2.0.0/24")));
 
-        // what one does now, its twin cannot know
+        // The second registry does not see this write.
         var granted = Assert.IsType<NetworkGranted>(
             await one.Answer(h => Creation(h.Host, Id('c'), "web3", "10.3.0.0/24"))
         );
@@ -89,7 +89,7 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task A_database_that_goes_and_comes_back_costs_refusals_only()
+    public async Task Database_outage_causes_only_temporary_refusals()
     {
         var ports = FreePort.Take(1);
         var host = Start(ports[0], ports[0]);
@@ -117,7 +117,7 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task A_database_is_the_same_by_whatever_way_it_is_reached_and_no_other_is()
+    public async Task Database_identity_is_unique_and_independent_of_connection_options()
     {
         var here = await PostgresPersistence.Identify(_connection, Patience);
 

@@ -3,12 +3,12 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
-/// <summary>How a new database gets its tables.</summary>
+/// <summary>Tests table creation in a new database.</summary>
 [Collection(PostgresCollection.Name)]
 public sealed class TablesTests(TestPostgres postgres)
 {
     [PostgresFact]
-    public async Task Hosts_that_start_at_once_all_find_them()
+    public async Task Hosts_starting_concurrently_can_all_use_the_tables()
     {
         for (var round = 0; round < 5; round++)
         {
@@ -21,7 +21,7 @@ public sealed class TablesTests(TestPostgres postgres)
     }
 
     [PostgresFact]
-    public async Task Who_may_not_make_them_may_use_them()
+    public async Task User_without_create_permission_can_use_existing_tables()
     {
         var database = postgres.Database();
         var (owner, guest) = (

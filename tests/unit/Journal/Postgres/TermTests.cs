@@ -4,7 +4,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 /// <summary>
-/// Of several that write to one database the last that began a term may, and only while all is there that it wrote.
+/// Verifies that only the writer with the latest term can append, and only while the database still has all its writes.
 /// </summary>
 public sealed class TermTests : IAsyncLifetime
 {
@@ -28,7 +28,7 @@ public sealed class TermTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task Who_was_displaced_writes_nothing_more_whatever_the_id_and_is_told_by_whom()
+    public async Task Superseded_writer_is_rejected_for_every_ID_with_the_name_of_its_successor()
     {
         var one = await Start("h1");
         await one.BeginsTerm();
@@ -47,9 +47,9 @@ public sealed class TermTests : IAsyncLifetime
         Assert.Equal(3L, TestPostgres.Ask(_database, "SELECT term FROM journal_term"));
     }
 
-    /// <summary>Hosts of earlier versions know of no terms.</summary>
+    /// <summary>Hosts running earlier versions do not support terms.</summary>
     [PostgresFact]
-    public async Task Who_has_no_term_and_who_has_one_take_turns_and_no_number_is_written_twice()
+    public async Task Writers_with_and_without_a_term_alternate_without_duplicate_sequence_numbers()
     {
         var (before, now) = (await Start(null), await Start("h2"));
         await before.Writes("a", 1);
@@ -84,7 +84,7 @@ public sealed class TermTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task A_hole_is_found_when_a_term_begins_though_nobody_wrote_in_between()
+    public async Task Lost_commits_are_detected_at_the_next_term_without_an_intervening_write()
     {
         var one = await Start("h1");
         await one.BeginsTerm();
@@ -96,7 +96,7 @@ public sealed class TermTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task An_event_without_its_predecessor_is_refused_without_a_term_too()
+    public async Task Sequence_gap_is_rejected_even_without_a_term()
     {
         var one = await Start(null);
         await one.Writes("a", 1);
@@ -104,9 +104,9 @@ public sealed class TermTests : IAsyncLifetime
         await one.Writes("a", 2);
     }
 
-    /// <summary>Cut off at any point, a write is asked for again, and is there once.</summary>
+    /// <summary>A write interrupted at any point is retried and stored exactly once.</summary>
     [PostgresFact]
-    public async Task A_server_that_is_restarted_while_many_write_loses_no_event_and_has_none_twice()
+    public async Task Server_restart_during_concurrent_writes_neither_loses_nor_duplicates_events()
     {
         const int Writers = 8,
             Each = 60;
@@ -137,7 +137,7 @@ public sealed class TermTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task Who_may_make_no_table_writes_without_terms_and_is_told_the_statement_to_run()
+    public async Task User_without_create_permission_writes_without_terms_and_is_shown_the_SQL_to_run()
     {
         var owner = await Start(null);
         await owner.Writes("a", 1);
@@ -168,9 +168,9 @@ public sealed class TermTests : IAsyncLifetime
         Assert.Equal("h2", TestPostgres.Ask(_database, "SELECT host FROM journal_term"));
     }
 
-    /// <summary>The standby is named first, and is the one that answers first.</summary>
+    /// <summary>The standby is listed first and responds first.</summary>
     [PostgresFact]
-    public async Task Of_several_servers_the_primary_is_written_to_also_after_a_failover_unless_the_user_says_otherwise()
+    public async Task Writes_go_to_the_primary_before_and_after_failover_unless_overridden()
     {
         await (await Start(null)).Writes("a", 1);
         await using var standby = await _server.Standby();
@@ -195,7 +195,7 @@ public sealed class TermTests : IAsyncLifetime
     }
 
     [Fact]
-    public void What_is_wrong_with_a_connection_string_is_told_without_the_password()
+    public void Connection_string_error_does_not_reveal_the_password()
     {
         var problem = IpvlanActors.Postgres.PostgresPersistence.ProblemOf(
             "Host=db1;Database=x;Username=x;Password=semi;colon=secret"
@@ -223,7 +223,7 @@ public sealed class TermTests : IAsyncLifetime
 
         public Task Writes(string id, int nr) => Written(id, nr, nr);
 
-        /// <returns>Why.</returns>
+        /// <returns>The cause of the failure.</returns>
         public async Task<string> IsRefused(string id, int nr)
         {
             var (probe, write) = (CreateTestProbe(), Atomic(id, (nr, Event(nr))));

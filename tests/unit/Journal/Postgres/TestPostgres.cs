@@ -7,16 +7,16 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
-/// <summary>One server for all tests of a collection, and a new database for whoever asks.</summary>
+/// <summary>A server shared by all tests in a collection, which creates databases on demand.</summary>
 public sealed class TestPostgres : IAsyncLifetime
 {
     private readonly PostgresServer _server = new();
     private int _databases;
 
-    /// <summary>Why no test can have one here; null if they can.</summary>
+    /// <summary>The reason PostgreSQL is unavailable, or null if it is available.</summary>
     public static string? Missing => PostgresServer.Missing;
 
-    /// <summary>The plug-in that the conformance suite asks.</summary>
+    /// <summary>The plugin used by the conformance suite.</summary>
     internal PostgresPlugin Plugin => field ??= new(Database());
 
     public async Task InitializeAsync()
@@ -42,7 +42,7 @@ public sealed class TestPostgres : IAsyncLifetime
 
     public Task Stop() => _server.Stop();
 
-    /// <returns>How to reach a new, empty database.</returns>
+    /// <returns>The connection string of a new, empty database.</returns>
     public string Database()
     {
         var name = $"test{Interlocked.Increment(ref _databases)}";
@@ -50,7 +50,7 @@ public sealed class TestPostgres : IAsyncLifetime
         return _server.Connection(name);
     }
 
-    /// <returns>How to reach the same database as somebody who owns nothing.</returns>
+    /// <returns>A connection string for the same database with an unprivileged user.</returns>
     public string AsGuest(string connection)
     {
         Execute("DO $$ BEGIN CREATE ROLE guest LOGIN; EXCEPTION WHEN duplicate_object THEN END $$");
@@ -62,7 +62,7 @@ public sealed class TestPostgres : IAsyncLifetime
     {
         using var connection = new NpgsqlConnection(database + ";Pooling=false");
         connection.Open();
-#pragma warning disable CA2100 // the words are our own
+#pragma warning disable CA2100 // the SQL comes from test code
         using var command = new NpgsqlCommand(sql, connection);
 #pragma warning restore CA2100
         return command.ExecuteScalar();
@@ -72,35 +72,34 @@ public sealed class TestPostgres : IAsyncLifetime
 }
 
 [CollectionDefinition(Name)]
-#pragma warning disable CA1711 // xunit's word
+#pragma warning disable CA1711 // "Collection" is the xunit term
 public sealed class PostgresCollection : ICollectionFixture<TestPostgres>
 #pragma warning restore CA1711
 {
     public const string Name = "PostgreSQL";
 }
 
-/// <summary>Skipped, with the reason, where no PostgreSQL can be started.</summary>
+/// <summary>A fact that is skipped, with a reason, if PostgreSQL is unavailable.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PostgresFactAttribute : FactAttribute
 {
     public PostgresFactAttribute() => Skip = TestPostgres.Missing;
 }
 
-/// <summary>As <see cref="PostgresFactAttribute"/>, with cases.</summary>
+/// <summary>The theory counterpart of <see cref="PostgresFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PostgresTheoryAttribute : TheoryAttribute
 {
     public PostgresTheoryAttribute() => Skip = TestPostgres.Missing;
 }
 
-/// <param name="host">
-/// Who writes in terms, which begin when <see cref="Leader"/> recovers; null: whoever writes has none.
-/// </param>
+/// <param name="host">The writer's name, or null to write without terms. A term begins when <see cref="Leader"/>
+/// recovers.</param>
 internal sealed class PostgresPlugin(string connection, string? host = null) : Plugin
 {
     public const string Leader = "leader";
 
-    /// <summary>How the database was, each time that it became so.</summary>
+    /// <summary>Every reported change of database status, in order.</summary>
     public ConcurrentQueue<DatabaseStatus> Told { get; } = [];
 
     public ConcurrentQueue<string> Lost { get; } = [];
