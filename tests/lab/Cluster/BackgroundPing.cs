@@ -28,7 +28,9 @@ internal sealed partial class BackgroundPing : IAsyncDisposable
         _process.BeginOutputReadLine();
     }
 
-    /// <summary>Between the first two containers that reach each other now; none if no two do.</summary>
+    /// <summary>
+    /// Starts pinging between the first pair of containers with connectivity, or returns null if there is none.
+    /// </summary>
     public static async Task<BackgroundPing?> Between(Site site, IEnumerable<Site> others)
     {
         foreach (var container in site.Host.Containers)
@@ -50,7 +52,7 @@ internal sealed partial class BackgroundPing : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gives the numbers of those that were never answered, but for the last ones, which were on their way.
+    /// Stops pinging and returns the lost sequence numbers. Ignores those after the last reply, which may be in flight.
     /// </summary>
     public async Task<IReadOnlyList<int>> Stop()
     {

@@ -2,7 +2,7 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>Steps that hurt the disk: full, older than it was, or another machine's.</summary>
+/// <summary>Disk faults: a full disk, a restored backup, or a clone of another machine's disk.</summary>
 internal sealed partial class ClusterLab
 {
     private const string DiskSize = "96m";
@@ -23,7 +23,7 @@ internal sealed partial class ClusterLab
     }
 
     /// <summary>
-    /// As a snapshot of the machine's disk would have it: of one instant, in the middle of whatever it does.
+    /// Takes a point-in-time copy of the data directory without a clean shutdown, like a disk snapshot.
     /// </summary>
     private static async Task<string> CopyDisk(Site site)
     {

@@ -4,7 +4,7 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>Steps that hurt.</summary>
+/// <summary>Schedule steps that inject faults.</summary>
 internal sealed partial class ClusterLab
 {
     private const int AgentsPort = 4053;
@@ -65,11 +65,11 @@ internal sealed partial class ClusterLab
         return "ready";
     }
 
-    /// <summary>While the daemon is away, a container of its host pings another host's: neither may notice.</summary>
+    /// <summary>Restarts the daemon while a local container pings a remote one. No packets may be lost.</summary>
     private async Task<string> Restart(Site site, int number)
     {
         await using var ping = await BackgroundPing.Between(site, _sites.Where(s => s != site && !s.IsOff));
-        await _recorder.Look(); // what it had, so that a loss is seen
+        await _recorder.Look(); // Take a baseline so that lost routes can be detected.
         var from = DateTimeOffset.UtcNow;
         await (number % 2 == 0 ? site.Host.Daemon.Kill() : site.Host.Daemon.Stop());
         await site.Host.Daemon.Start();
@@ -82,7 +82,7 @@ internal sealed partial class ClusterLab
         return ping is null ? "ready; nobody to ping" : $"ready; {ping} lost {unanswered.Count}";
     }
 
-    /// <summary>Nothing of the kernel survives but what the machine's own configuration makes again.</summary>
+    /// <summary>Simulates a power failure. Only the machine's static network configuration survives.</summary>
     private static async Task<string> PowerOff(Site site)
     {
         await site.Host.Daemon.Kill();
@@ -116,8 +116,8 @@ internal sealed partial class ClusterLab
     }
 
     /// <summary>
-    /// The kernel silently drops IPv4 routes and IPv6 addresses of a link that goes down; the machine's configuration
-    /// brings its own back.
+    /// Takes the uplink down and up, then reapplies the machine's configuration, because the kernel silently drops the
+    /// IPv4 routes and IPv6 addresses of a link that goes down.
     /// </summary>
     private async Task<string> Flap(Site site)
     {
@@ -134,7 +134,8 @@ internal sealed partial class ClusterLab
     }
 
     /// <summary>
-    /// With the daemon down, as somebody would do it. The seed stays: all others know it by its address.
+    /// Changes the host's addresses while its daemon is stopped, as an operator would. Skips the seed, because the
+    /// other hosts are configured with its address.
     /// </summary>
     private async Task<string> Renumber(Site site, int number)
     {
@@ -186,8 +187,7 @@ internal sealed partial class ClusterLab
     }
 
     /// <summary>
-    /// Of a machine that is off, as the operator has seen; of one that runs it would be a lie, and no invariant
-    /// survives it.
+    /// Runs <c>cluster forget</c> for a powered-off host. The invariants cannot hold if a running host is forgotten.
     /// </summary>
     private static async Task<string> Forget(Site site, Site dead)
     {
@@ -196,7 +196,7 @@ internal sealed partial class ClusterLab
         var asked = Stopwatch.StartNew();
         while (true)
         {
-            // the cluster takes a while to notice, and refuses until then: whoever sees the machine off asks again
+            // The command is rejected until the cluster detects the failure, so retry as an operator would.
             var said = await site.Host.Ctl.Type($"cluster forget {dead.Name}");
             if (!said.Err.Contains(RefusalCodes.HostAlive, StringComparison.Ordinal) || asked.Elapsed > NoticedWithin)
                 return Outcome(said);
@@ -205,7 +205,8 @@ internal sealed partial class ClusterLab
     }
 
     /// <summary>
-    /// By whole days, one to three, so that what the host stamps can still be read: a run takes minutes.
+    /// Skews the clock by one to three whole days. A run takes minutes, so the true time of each event can be
+    /// recovered.
     /// </summary>
     private static Task<string> ClockJump(Site site, int number)
     {

@@ -2,10 +2,10 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>Steps that no node may do anything about but refuse them.</summary>
+/// <summary>Schedule steps that a node must reject without side effects.</summary>
 internal sealed partial class ClusterLab
 {
-    /// <summary>Commands that no node may do anything about but refuse them.</summary>
+    /// <summary>Invalid commands.</summary>
     private static readonly string[] Nonsense =
     [
         "network create --subnet=10.300.0.0/16 nonsense",
@@ -18,7 +18,7 @@ internal sealed partial class ClusterLab
 
     private const string RegistrySetting = "ipvland.cluster.registry";
 
-    /// <summary>What no daemon says to another: printf's words.</summary>
+    /// <summary>Malformed cluster protocol data, as printf format strings.</summary>
     private static readonly string[] Bytes =
     [
         @"GET / HTTP/1.1\r\nHost: there\r\n\r\n",
@@ -41,7 +41,7 @@ internal sealed partial class ClusterLab
         );
     }
 
-    /// <summary>At a port where daemons hear each other; told is what the one that heard it logs of it.</summary>
+    /// <summary>Sends garbage to a host's cluster port and records what its daemon logs in response.</summary>
     private async Task<string> Shout(Site from, Site at, int number)
     {
         var there = $"/dev/tcp/{AddressOf(Uplink(IndexOf(at), at.Turn))}/{AgentsPort}";
@@ -61,7 +61,7 @@ internal sealed partial class ClusterLab
 
             )
             {
-                await Task.Delay(100); // its log comes to us a moment later
+                await Task.Delay(100); // Log output arrives with a short delay.
             }
 
             return thrown;
@@ -69,7 +69,7 @@ internal sealed partial class ClusterLab
     }
 
     /// <summary>
-    /// Does something that must change nothing; of what never came to the node there is nothing to judge.
+    /// Runs an action that must have no side effects and records the result, unless it never reached the node.
     /// </summary>
     private async Task<Said> Watched(Site site, string what, Func<Task<Said>> act, Func<Said, string> told)
     {
@@ -91,7 +91,7 @@ internal sealed partial class ClusterLab
         return said;
     }
 
-    /// <summary>As a second host that is to have the registry, in a cluster whose registry is on one host.</summary>
+    /// <summary>Restarts the host configured as a second registry host, in a cluster that allows only one.</summary>
     private async Task<string> Misfit(Site site)
     {
         if (site == _sites[0])

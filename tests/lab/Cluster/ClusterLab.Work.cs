@@ -4,7 +4,7 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>Steps that a cluster is there for.</summary>
+/// <summary>Schedule steps for normal cluster operations.</summary>
 internal sealed partial class ClusterLab
 {
     private const int MostNetworks = 5;
@@ -40,8 +40,8 @@ internal sealed partial class ClusterLab
         };
 
     /// <summary>
-    /// Mostly L3 over eth0 in both families, some in IPv4 only with blocks of one address, some L2 on a VLAN of their
-    /// own.
+    /// Creates a network: usually dual-stack L3 on eth0, otherwise IPv4-only L3 with single-address blocks or L2 on a
+    /// dedicated VLAN.
     /// </summary>
     private async Task<string> Create(Site site, int number)
     {
@@ -90,7 +90,7 @@ internal sealed partial class ClusterLab
         var said = await site.Host.Ctl.Type(LabHost.JoinLine(container, network + address));
         if (said.Code != Support.Ctl.Done)
         {
-            await site.Host.Forget(container); // whatever the node made of it, it has lost its namespace
+            await site.Host.Forget(container); // Delete the namespace even if the join partly succeeded.
             return $"{network}{address}: {Outcome(said)}";
         }
 

@@ -5,9 +5,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Cluster;
 
 /// <summary>
-/// A cluster of real daemons on one switch, to which a schedule is done while a <see cref="Recorder"/> writes down what
-/// happens. The first host is the seed and has the registry. A step that a node refuses is as good as one that it does:
-/// what counts is what the checker says in the end.
+/// Runs a schedule against real daemons on one switch while a <see cref="Recorder"/> collects evidence. The first host
+/// is the seed and runs the registry. A node may reject any step; only the checker decides whether the run passes.
 /// </summary>
 internal sealed partial class ClusterLab : IAsyncDisposable
 {
@@ -23,10 +22,10 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         _recorder = new(sites);
     }
 
-    /// <summary>What was done, and what came of it, a line each.</summary>
+    /// <summary>The executed steps and their outcomes, one line each.</summary>
     public IReadOnlyList<string> Diary => _diary;
 
-    /// <param name="broken">What daemons are to do wrong, by host: see FaultInjection in the daemon.</param>
+    /// <param name="broken">The IPVLAND_BREAK value for each host. See tests/faults/FaultInjection.cs.</param>
     public static async Task<ClusterLab> Make(int hosts, IReadOnlyDictionary<string, string>? broken = null)
     {
         var names = Enumerable.Range(1, hosts).Select(n => $"h{n}").ToList();
@@ -49,14 +48,14 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         }
     }
 
-    /// <summary>Does a schedule, brings everything back, waits for rest, and gives the evidence.</summary>
-    /// <param name="patience">Seconds that the cluster has to come to rest, on an ordinary machine.</param>
+    /// <summary>Runs a schedule, clears all faults, waits for convergence and returns the evidence.</summary>
+    /// <param name="patience">The convergence timeout in seconds, before scaling for slow machines.</param>
     public async Task<Evidence> Run(Schedule schedule, double patience)
     {
         foreach (var step in schedule.Steps)
         {
             await Do(step);
-            await Task.Delay(TimeSpan.FromSeconds(1)); // what the step sets off is to be seen as well
+            await Task.Delay(TimeSpan.FromSeconds(1)); // Let the snapshot include delayed effects of the step.
             await _recorder.Look();
         }
 
@@ -79,7 +78,9 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     private static string[] Uplink(int host, int turn = 0) =>
         [$"10.0.0.{host + 1 + (10 * turn)}/24", $"fd00::{host + 1 + (10 * turn)}/64"];
 
-    /// <summary>Seeds are the hosts' first addresses, also after one of them has been given others.</summary>
+    /// <summary>
+    /// Builds a host's configuration. The seed list keeps the original addresses even after renumbering.
+    /// </summary>
     private static DaemonConfig ConfigOf(string name, string[] uplink, int hosts) =>
         DaemonConfig.InCluster(
             name,
@@ -106,9 +107,7 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         await _recorder.Look();
     }
 
-    /// <summary>
-    /// A link and routes of somebody else, who must never notice us. Asked again they change nothing.
-    /// </summary>
+    /// <summary>Adds a foreign link and routes that the daemon must never modify. Idempotent.</summary>
     private static async Task PutForeignThings(Site site)
     {
         if ((await site.Host.Space.Look()).Find("others") is null)
@@ -143,7 +142,7 @@ internal sealed partial class ClusterLab : IAsyncDisposable
             [.. _sites.Select(s => s.Host)]
         );
 
-    /// <summary>Ends all that is broken; whoever is down starts.</summary>
+    /// <summary>Clears all faults and starts any stopped daemons.</summary>
     private async Task Heal()
     {
         foreach (var site in _sites)
@@ -170,7 +169,7 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until journals and kernels say the same everywhere, and takes down what is not so when patience ends.
+    /// Waits until all journals and kernels agree, and records any differences left after the timeout.
     /// </summary>
     private async Task Settle(double patience)
     {
@@ -195,7 +194,10 @@ internal sealed partial class ClusterLab : IAsyncDisposable
 
     private async Task<bool> IsUnsettled() => Rest.Check(await _recorder.Look(keep: false), _recorder.Stories()).Any();
 
-    /// <summary>Nothing is to be written now, not even by the run that somebody else's address sets off.</summary>
+    /// <summary>
+    /// Records a period in which the daemons must not write to the kernel, even though a foreign address change
+    /// triggers a reconciliation.
+    /// </summary>
     private async Task BeQuiet()
     {
         await Task.Delay(TimeSpan.FromSeconds(2));
@@ -207,7 +209,9 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         await _recorder.Look();
     }
 
-    /// <summary>Also where somebody who waits can read it.</summary>
+    /// <summary>
+    /// Appends a line to the run log and saves it to the results folder, so that progress can be followed.
+    /// </summary>
     private void Write(string what)
     {
         _diary.Add($"{DateTimeOffset.UtcNow:HH:mm:ss.f} {what}");

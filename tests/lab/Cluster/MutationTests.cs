@@ -4,14 +4,12 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>
-/// The checker is worth something only if it finds what is wrong: daemons that are told to go wrong are found out.
-/// </summary>
+/// <summary>Verifies that the checker detects bugs deliberately injected into the daemons.</summary>
 public class MutationTests
 {
     [LabFact]
     [Trait("run", "first")]
-    public async Task What_a_spoiled_kernel_gets_wrong_is_found()
+    public async Task Checker_detects_injected_kernel_faults()
     {
         var broken = new Dictionary<string, string>
         {
@@ -34,9 +32,11 @@ public class MutationTests
         );
     }
 
-    /// <summary>One that was forgotten goes on with its blocks, and a copy of another's disk with that one's.</summary>
+    /// <summary>
+    /// Without fencing, a forgotten host keeps using its blocks and a clone uses those of the original host.
+    /// </summary>
     [LabFact]
-    public async Task Nodes_that_do_not_care_whether_they_are_fenced_are_found()
+    public async Task Checker_detects_nodes_that_ignore_fencing()
     {
         var broken = new Dictionary<string, string> { ["h2"] = "skip-fence", ["h3"] = "skip-fence" };
         var schedule = Schedule.Parse(

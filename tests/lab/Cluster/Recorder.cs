@@ -7,9 +7,7 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>
-/// Writes down what happens to a cluster: looks at kernels, monitors them, and reads journals. Judges nothing.
-/// </summary>
+/// <summary>Collects kernel snapshots, kernel events and journals from a cluster, without evaluating them.</summary>
 internal sealed class Recorder(IReadOnlyList<Site> sites) : IAsyncDisposable
 {
     private const uint PeerMetric = 4213;
@@ -31,7 +29,7 @@ internal sealed class Recorder(IReadOnlyList<Site> sites) : IAsyncDisposable
 
     public List<string> Disagreements { get; } = [];
 
-    /// <summary>Follows the kernels of all hosts from now on.</summary>
+    /// <summary>Starts <c>ip monitor</c> on every host.</summary>
     public void Listen()
     {
         foreach (var site in sites)
@@ -51,7 +49,7 @@ internal sealed class Recorder(IReadOnlyList<Site> sites) : IAsyncDisposable
         }
     }
 
-    /// <summary>Looks at all hosts and containers.</summary>
+    /// <summary>Takes a snapshot of all hosts and containers.</summary>
     public async Task<Round> Look(bool settled = false, bool keep = true)
     {
         var from = DateTimeOffset.UtcNow;
@@ -141,7 +139,7 @@ internal sealed class Recorder(IReadOnlyList<Site> sites) : IAsyncDisposable
     }
 }
 
-/// <summary>A machine of the cluster under test: its host, and what has become of its disk.</summary>
+/// <summary>A machine in the cluster under test, including the history of its disk.</summary>
 internal sealed class Site(string name, LabHost host)
 {
     private readonly HashSet<Ip> _addresses = [];
@@ -154,21 +152,21 @@ internal sealed class Site(string name, LabHost host)
 
     public LabHost Host => host;
 
-    /// <summary>What the schedule has done to it and not undone.</summary>
+    /// <summary>The faults currently active on this machine.</summary>
     public HashSet<Act> Troubles { get; } = [];
 
-    /// <summary>How often its addresses have changed.</summary>
+    /// <summary>Selects the machine's underlay addresses. Zero until the machine is renumbered.</summary>
     public int Turn { get; set; }
 
-    /// <summary>Where a copy of its disk is put aside.</summary>
+    /// <summary>The path of the data directory's backup.</summary>
     public string Copy => host.Daemon.Data + ".copy";
 
-    /// <summary>Where its own disk is while it runs on a copy of another's.</summary>
+    /// <summary>The path where the original data directory is kept while the machine runs as a clone.</summary>
     public string OwnDisk => host.Daemon.Data + ".own";
 
     public bool IsOff => Troubles.Contains(Act.PowerOff);
 
-    /// <summary>Every address that its uplink is seen with may be a next hop, link-local ones too.</summary>
+    /// <summary>Records all uplink addresses, including link-local ones, as possible next hops.</summary>
     public void Note(View view)
     {
         foreach (var address in view.Find("eth0")?.Addresses ?? [])
@@ -177,10 +175,10 @@ internal sealed class Site(string name, LabHost host)
 
     public void Wiped() => _wipes.Add(DateTimeOffset.UtcNow);
 
-    /// <summary>Keeps what the disk says, for it is about to be replaced by another.</summary>
+    /// <summary>Saves the journal's events before the disk is replaced.</summary>
     public void KeepJournal() => _lost = Everything();
 
-    /// <summary>All that is on the disk now was written by another machine.</summary>
+    /// <summary>Marks all events currently on disk as written by another machine.</summary>
     public void Inherit() => _inherited.UnionWith(Read().Select(e => (e.PersistenceId, e.SequenceNr, e.Event)));
 
     public HostStory Story() => new(name, [.. _addresses], Everything()) { Current = Read(), Wipes = [.. _wipes] };
@@ -208,6 +206,8 @@ internal sealed class Site(string name, LabHost host)
                     .Select(e => e with { Ahead = AheadOf(e.At) }),
             ];
 
-    /// <summary>Clocks go wrong by whole days, and a run is much shorter, whichever host's clock it was.</summary>
+    /// <summary>
+    /// Infers the skew of any host's timestamp. Skews are whole days, and a run is much shorter than a day.
+    /// </summary>
     private TimeSpan AheadOf(DateTimeOffset stamp) => TimeSpan.FromDays(Math.Round((stamp - _begun).TotalDays));
 }

@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>Schedules by chance.</summary>
+/// <summary>Random schedule generation.</summary>
 public sealed partial record Schedule
 {
     /// <summary>
-    /// Throws steps that make sense: what is down can only be started, what is whole cannot be mended.
+    /// Generates random steps that are valid in the current state, such as starting only a stopped host.
     /// </summary>
     private sealed class Dice(int seed, int hosts, ImmutableDictionary<Act, int> weights)
     {
@@ -22,7 +22,7 @@ public sealed partial record Schedule
 
         public Schedule Throw(int length)
         {
-            // something to lose, before it goes wrong
+            // Create networks and endpoints first, so that faults have state to affect.
             List<Step> steps = [new(Act.Create, 0), new(Act.Create, 1 % hosts, Number: 2)];
             steps.AddRange(Enumerable.Range(0, hosts).Select(h => new Step(Act.Join, h, Number: h % 2)));
             while (steps.Count < length)
@@ -80,7 +80,7 @@ public sealed partial record Schedule
                 Act.Part or Act.Isolate or Act.PartOneWay or Act.PartAgents => _partitions == 0,
                 Act.Unclone => _clones.Contains(host) && IsUp(host),
                 Act.Fit => _misfits.Contains(host) && IsUp(host),
-                Act.Misfit => host > 0 && IsAllWell() && _partitions == 0, // or nobody could refuse it
+                Act.Misfit => host > 0 && IsAllWell() && _partitions == 0, // A peer must be there to reject it.
                 Act.Blackout => IsAllWell(),
                 Act.Kill or Act.Stop or Act.PowerOff => IsWhole(host) && _killed.Count + _off.Count == 0,
                 Act.Restart

@@ -3,96 +3,102 @@ using System.Globalization;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>What may be done to a cluster. Work first, then what goes wrong in this world.</summary>
+/// <summary>The kinds of schedule step: normal operations, followed by faults.</summary>
 public enum Act
 {
-    /// <summary>A network; the number chooses its kind.</summary>
+    /// <summary>Creates a network. The step's number selects the kind.</summary>
     Create,
     RemoveNetwork,
 
-    /// <summary>A container in the network that the number chooses.</summary>
+    /// <summary>Joins a container to the network selected by the step's number.</summary>
     Join,
 
-    /// <summary>The same at an address that the number chooses, which may lie in another host's block.</summary>
+    /// <summary>
+    /// Joins a container at an address selected by the step's number, possibly in another host's block.
+    /// </summary>
     JoinAt,
     Remove,
 
-    /// <summary>A container's namespace goes without a word.</summary>
+    /// <summary>Deletes a container's namespace without notifying the daemon.</summary>
     Die,
 
-    /// <summary>Something that must be refused.</summary>
+    /// <summary>Runs an invalid command, which must be rejected.</summary>
     Bogus,
 
-    /// <summary>kill -9, and start at once, while a container pings; an odd number: a graceful stop.</summary>
+    /// <summary>
+    /// Restarts the daemon while a container pings. An even number uses SIGKILL and an odd one a graceful stop.
+    /// </summary>
     Restart,
     Kill,
     Stop,
     Start,
 
-    /// <summary>The machine loses its power: nothing is left in its kernel.</summary>
+    /// <summary>Simulates a power failure, which clears the machine's kernel state.</summary>
     PowerOff,
     Boot,
 
-    /// <summary>Power off for all; they boot in the order that the number chooses.</summary>
+    /// <summary>Powers off all hosts, then boots them in an order selected by the step's number.</summary>
     Blackout,
 
-    /// <summary>Between two hosts nothing passes.</summary>
+    /// <summary>Drops all traffic between two hosts.</summary>
     Part,
 
-    /// <summary>Between a host and all others nothing passes.</summary>
+    /// <summary>Drops all traffic between one host and the others.</summary>
     Isolate,
 
-    /// <summary>The second host does not hear the first.</summary>
+    /// <summary>Drops traffic from the first host to the second.</summary>
     PartOneWay,
 
-    /// <summary>The daemons of two hosts do not hear each other, and their containers do.</summary>
+    /// <summary>Drops cluster traffic between two daemons, but not traffic between their containers.</summary>
     PartAgents,
 
     /// <summary>Ends every partition.</summary>
     Mend,
     Flap,
 
-    /// <summary>The host gets other underlay addresses.</summary>
+    /// <summary>Changes the host's underlay addresses.</summary>
     Renumber,
 
-    /// <summary>Somebody deletes routes and links of ours by hand.</summary>
+    /// <summary>Deletes one of the daemon's routes or links externally.</summary>
     Meddle,
     LoseParent,
     ParentBack,
     FillDisk,
     FreeDisk,
 
-    /// <summary>A copy of the data directory is put aside, as a backup of the machine would.</summary>
+    /// <summary>Backs up the data directory.</summary>
     CopyDisk,
 
-    /// <summary>The machine comes back with the copy as its disk.</summary>
+    /// <summary>Reboots the machine from its backup.</summary>
     RestoreDisk,
 
-    /// <summary>The second machine comes back with a copy of the first one's disk, which goes on.</summary>
+    /// <summary>
+    /// Reboots the second machine with a copy of the first one's disk, while the first keeps running.
+    /// </summary>
     Clone,
 
-    /// <summary>It comes back with its own.</summary>
+    /// <summary>Reboots a cloned machine with its original disk.</summary>
     Unclone,
 
-    /// <summary>The first host is told that the second, which is without power, is dead.</summary>
+    /// <summary>Runs <c>cluster forget</c> on the first host for the second, which is powered off.</summary>
     Forget,
 
-    /// <summary>The host's clock goes wrong by whole days, which the number chooses, backwards too.</summary>
+    /// <summary>Moves the host's clock forwards or backwards by whole days, selected by the step's number.</summary>
     ClockJump,
 
-    /// <summary>The host is started with a configuration that does not fit the others'.</summary>
+    /// <summary>Restarts the host with a configuration that is incompatible with the cluster.</summary>
     Misfit,
 
-    /// <summary>It is started with its own again.</summary>
+    /// <summary>Restarts the host with its correct configuration.</summary>
     Fit,
 
-    /// <summary>The first host throws bytes at the port where the second one's daemon hears the others.</summary>
+    /// <summary>Sends garbage from the first host to the second host's cluster port.</summary>
     Noise,
 }
 
-/// <param name="Host">Counted from 0.</param>
-/// <param name="Other">The second host, of steps that need one; -1 for others.</param>
-/// <param name="Number">What else there is to choose, taken modulo what there is to choose from.</param>
+/// <param name="Host">The zero-based host index.</param>
+/// <param name="Other">The index of the second host, or -1 if the step involves only one.</param>
+/// <param name="Number">Selects a variant of the step, modulo the number of variants.</param>
 public sealed record Step(Act Act, int Host, int Other = -1, int Number = 0)
 {
     public override string ToString() =>
@@ -104,7 +110,7 @@ public sealed record Step(Act Act, int Host, int Other = -1, int Number = 0)
     public static bool NeedsTwo(Act act) =>
         act is Act.Part or Act.PartOneWay or Act.PartAgents or Act.Clone or Act.Forget or Act.Noise;
 
-    /// <exception cref="FormatException">What is wrong with the words, and what is missing.</exception>
+    /// <exception cref="FormatException">The text is not a valid step.</exception>
     public static Step Parse(string text, int cluster)
     {
         var words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
@@ -145,8 +151,8 @@ public sealed record Step(Act Act, int Host, int Other = -1, int Number = 0)
 }
 
 /// <summary>
-/// A list of steps, in words that can be read back: <c>Create h1; Join h2 17; Part h1 h2</c>. A schedule that once
-/// found something is kept by its words, since a seed means other steps as soon as the weights change.
+/// A list of steps with a parseable text form, such as <c>Create h1; Join h2 17; Part h1 h2</c>. Save regression
+/// schedules as text, because a seed produces different steps when the weights change.
 /// </summary>
 public sealed partial record Schedule(int Hosts, ImmutableArray<Step> Steps)
 {
@@ -161,7 +167,7 @@ public sealed partial record Schedule(int Hosts, ImmutableArray<Step> Steps)
             ]
         );
 
-    /// <summary>Every step there is, each at least once, on three hosts: what every run of the lab does.</summary>
+    /// <summary>A three-host schedule containing every kind of step. Part of every lab run.</summary>
     public static Schedule Everything { get; } =
         Parse(
             3,
@@ -179,7 +185,7 @@ public sealed partial record Schedule(int Hosts, ImmutableArray<Step> Steps)
     public static Schedule Random(int seed, int hosts, int length, ImmutableDictionary<Act, int>? weights = null) =>
         new Dice(seed, hosts, weights ?? Usual).Throw(length);
 
-    /// <summary>Work half of the time.</summary>
+    /// <summary>The default step weights, chosen so that about half the steps are normal operations.</summary>
     public static ImmutableDictionary<Act, int> Usual { get; } =
         new Dictionary<Act, int>
         {

@@ -6,9 +6,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Cluster;
 
 /// <summary>
-/// A cluster lives through a random schedule of work and faults, and the checker finds nothing wrong. What to run is
-/// said by the environment: IPVLAND_SEED, IPVLAND_STEPS, IPVLAND_HOSTS, IPVLAND_SCHEDULE (in words),
-/// IPVLAND_SOAK_MINUTES.
+/// Runs random schedules of operations and faults against a cluster and checks the invariants. Configured by
+/// IPVLAND_SEED, IPVLAND_STEPS, IPVLAND_HOSTS, IPVLAND_SCHEDULE (a schedule in text form) and IPVLAND_SOAK_MINUTES.
 /// </summary>
 public class ScheduleTests
 {

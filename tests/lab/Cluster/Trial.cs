@@ -3,15 +3,13 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>
-/// A schedule done to a cluster of its own, and what the checker says of it. A report is left with the daemons' logs.
-/// </summary>
+/// <summary>Runs a schedule on a new cluster, checks the result and saves a report next to the daemon logs.</summary>
 internal static class Trial
 {
     private const double Patience = 30;
 
-    /// <returns>The violations, and everything that is needed to see them again.</returns>
-    /// <param name="broken">What daemons are to do wrong, by host.</param>
+    /// <param name="broken">The IPVLAND_BREAK value for each host.</param>
+    /// <returns>The violations, and a report that includes the command to reproduce them.</returns>
     public static async Task<(IReadOnlyList<Violation> Violations, string Told)> Run(
         Schedule schedule,
         string name,

@@ -4,13 +4,13 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Cni;
 
-/// <summary>What runtimes chain after a network's own plugin, and the one that ours stands in for.</summary>
+/// <summary>Tests chained CNI plugins and the built-in replacement for the bandwidth plugin.</summary>
 public class ChainTests(OneHost fixture) : OnOneHost(fixture)
 {
     private readonly CniRuntime _runtime = new(fixture.Host);
 
     [LabFact]
-    public async Task Limits_that_Kubernetes_asks_for_are_restored_and_go_with_the_container()
+    public async Task Kubernetes_bandwidth_limits_are_restored_on_restart_and_removed_on_DEL()
     {
         var conf = _runtime.Conf(
             "vlan20",
@@ -52,10 +52,11 @@ public class ChainTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     /// <summary>
-    /// As the second network of a container, by routes of its own: sbr takes those of the link out of the main table.
+    /// Adds a secondary network with source-based routing. The sbr plugin moves the link's routes out of the main
+    /// table.
     /// </summary>
     [CniFact("/usr/lib/cni/tuning", "/usr/lib/cni/sbr")]
-    public async Task What_tuning_and_sbr_change_after_ours_stays()
+    public async Task Changes_by_chained_tuning_and_sbr_plugins_survive_a_restart()
     {
         var conf = _runtime.Conf(
             "vlan20",
@@ -77,7 +78,7 @@ public class ChainTests(OneHost fixture) : OnOneHost(fixture)
         var made = (await c1.Look()).Everything;
         Assert.DoesNotContain(made, l => l.StartsWith("192.168.20.0/24", StringComparison.Ordinal));
         await _runtime.Add(conf, c2);
-        await c2.Pings("192.168.20.2"); // answered by the source's own table
+        await c2.Pings("192.168.20.2"); // The reply uses the source-based routing table.
 
         await Host.Daemon.Kill();
         await Host.Daemon.Start();

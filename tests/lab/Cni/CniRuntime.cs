@@ -6,16 +6,16 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Cni;
 
 /// <summary>
-/// The part of a container runtime: runs plugins as processes, by the contract, for containers of one host.
+/// Acts as a host's container runtime by running plugin processes according to the CNI specification.
 /// </summary>
 internal sealed class CniRuntime(LabHost host)
 {
-    /// <summary>Where Debian's containernetworking-plugins lie.</summary>
+    /// <summary>The install directory of Debian's containernetworking-plugins package.</summary>
     public const string Theirs = "/usr/lib/cni";
 
     public static string Ours { get; } = Path.Combine(Machine.Programs, "cni");
 
-    /// <param name="keys">Everything but cniVersion, name, type and socket, as JSON.</param>
+    /// <param name="keys">A JSON object with all configuration keys except cniVersion, name, type and socket.</param>
     public JsonObject Conf(string name, string keys, string type = "ipvland", string version = "1.0.0")
     {
         var conf = JsonNode.Parse(keys)!.AsObject();
@@ -25,14 +25,14 @@ internal sealed class CniRuntime(LabHost host)
         return conf;
     }
 
-    /// <summary>ADD that must succeed.</summary>
+    /// <summary>Runs ADD and throws if it fails.</summary>
     public async Task<JsonNode> Add(JsonObject conf, Container container, string ifName = "eth0")
     {
         var said = await Run("ADD", conf, container, ifName);
         return said.Code == 0 ? JsonNode.Parse(said.Out)! : throw new LabException($"{said}\n{host.Daemon.LogTail()}");
     }
 
-    /// <summary>DEL that must succeed.</summary>
+    /// <summary>Runs DEL and asserts that it succeeds.</summary>
     public async Task Delete(JsonObject conf, Container container, string ifName = "eth0") =>
         Assert.Equal((0, ""), await Silent("DEL", conf, container, ifName));
 
@@ -60,7 +60,7 @@ internal sealed class CniRuntime(LabHost host)
     }
 
     /// <summary>
-    /// In the host's namespace, where the reference plugins expect to be; ours would work from anywhere.
+    /// Runs a plugin in the host's namespace. The reference plugins require this, although ours does not.
     /// </summary>
     public async Task<Said> Run(string command, JsonObject conf, Container? container, string ifName = "eth0")
     {
@@ -91,9 +91,7 @@ internal sealed class CniRuntime(LabHost host)
     }
 }
 
-/// <summary>
-/// A test that needs programs of others too, which tests/run installs; skipped, with the reason, without them.
-/// </summary>
+/// <summary>A test that is skipped unless the given third-party programs exist. tests/run installs them.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class CniFactAttribute : FactAttribute
 {

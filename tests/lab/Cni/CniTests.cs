@@ -4,14 +4,14 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Cni;
 
-/// <summary>The CNI plugin as a runtime runs it: a process per call, a real kernel behind the node.</summary>
+/// <summary>Tests the CNI plugin end to end, with one process per call and a real kernel.</summary>
 public class CniTests(OneHost fixture) : OnOneHost(fixture)
 {
     private const string OnVlan = """{"master":"eth0.20","ipam":{"type":"ipvland","subnet":"192.168.20.0/24"}}""";
     private readonly CniRuntime _runtime = new(fixture.Host);
 
     [LabFact]
-    public async Task Containers_of_an_L2_network_on_a_VLAN_made_on_the_fly_reach_each_other_and_the_router()
+    public async Task L2_containers_on_an_auto_created_VLAN_reach_each_other_and_the_router()
     {
         var conf = _runtime.Conf("vlan20", OnVlan, version: "1.1.0");
         Assert.Equal((0, ""), await _runtime.Silent("STATUS", conf));
@@ -44,7 +44,7 @@ public class CniTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task In_L3_both_families_have_a_default_route_to_the_device_and_subnets_reach_each_other()
+    public async Task Dual_stack_L3_containers_get_default_device_routes_and_reach_each_other()
     {
         var conf = _runtime.Conf(
             "routed",
@@ -71,10 +71,10 @@ public class CniTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     /// <summary>
-    /// The reference plugin's own list, with its own IPAM: the same configuration to both, and the same comes of it.
+    /// Passes the same host-local configuration to the reference plugin and to ours, and compares the results.
     /// </summary>
     [CniFact("/usr/lib/cni/host-local")]
-    public async Task A_configuration_of_the_reference_plugin_changes_its_type_only()
+    public async Task Reference_plugin_configuration_works_after_changing_only_its_type()
     {
         var store = Directory.CreateTempSubdirectory("host-local-").FullName;
         var keys =
@@ -110,9 +110,11 @@ public class CniTests(OneHost fixture) : OnOneHost(fixture)
         Directory.Delete(store, recursive: true);
     }
 
-    /// <summary>Nothing of it is seen from the host: two containers with a cable between them.</summary>
+    /// <summary>
+    /// The two containers are connected directly by a veth pair, so nothing changes in the host's namespace.
+    /// </summary>
     [LabFact]
-    public async Task With_linkInContainer_a_container_s_own_link_is_the_master_and_what_is_deleted_there_comes_back()
+    public async Task LinkInContainer_uses_a_container_link_as_master_and_restores_a_deleted_slave()
     {
         var conf = _runtime.Conf(
             "inside",
@@ -150,7 +152,7 @@ public class CniTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task With_linkInContainer_in_L3_packets_go_where_the_container_s_own_routes_lead()
+    public async Task LinkInContainer_in_L3_uses_the_routes_of_the_container()
     {
         var conf = _runtime.Conf("inside", """{"linkInContainer":true,"mode":"l3","ipam":{"subnet":"10.63.0.0/24"}}""");
         var (c1, c2) = await Cabled();
@@ -161,8 +163,8 @@ public class CniTests(OneHost fixture) : OnOneHost(fixture)
         );
         await c1.Space.Ip("addr add 192.0.2.1/24 dev vif", "route add default via 192.0.2.2 dev vif");
         await c2.Space.Ip("addr add 192.0.2.2/24 dev vif", "route add default via 192.0.2.1 dev vif");
-        // else vif asks for its gateway with a slave's address, and the slave, without ARP, swallows the answer
-        // (arp_solicit)
+        // Otherwise vif sends ARP requests for its gateway from a slave's address (see arp_solicit), and the NOARP
+        // slave receives and drops the reply.
         await c1.Space.SetSysctl("ipv4/conf/vif/arp_announce", "1");
         await c2.Space.SetSysctl("ipv4/conf/vif/arp_announce", "1");
         await _runtime.Add(conf, c1, "net1");
@@ -186,7 +188,7 @@ public class CniTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task An_answer_into_a_file_neither_overwrites_nor_is_overwritten()
+    public async Task Output_redirected_to_a_file_respects_the_shared_file_offset()
     {
         var file = Path.GetTempFileName();
         (
@@ -206,7 +208,7 @@ public class CniTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task An_interface_that_is_there_already_is_an_error_that_leaves_nothing()
+    public async Task ADD_fails_without_side_effects_when_the_interface_already_exists()
     {
         var conf = _runtime.Conf("vlan20", OnVlan);
         var c1 = await Host.NewContainer();
@@ -220,7 +222,7 @@ public class CniTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task Many_at_once_with_a_node_that_is_killed_in_the_midst_leave_nothing()
+    public async Task Concurrent_ADDs_leak_nothing_when_the_node_is_killed()
     {
         const int Many = 8;
         var conf = _runtime.Conf("vlan20", OnVlan);
@@ -233,7 +235,7 @@ public class CniTests(OneHost fixture) : OnOneHost(fixture)
         var added = await adding;
         Assert.All(added.Where(a => a.Code != 0), a => Assert.Equal(11, (int)JsonNode.Parse(a.Out)!["code"]!));
 
-        // half of them are deleted while no node is there, though they live on
+        // Run DEL for half of the containers while the node is down. Their namespaces still exist.
         await Task.WhenAll(containers.Take(Many / 2).Select(c => _runtime.Delete(conf, c)));
         await Host.Daemon.Start();
         var left = added.Skip(Many / 2).Count(a => a.Code == 0);

@@ -3,13 +3,14 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Cni;
 
-/// <summary>A real client: Podman, which knows of us no more than a file in its folder of networks.</summary>
+/// <summary>Tests the CNI plugin with real Podman, integrated only through a network configuration file.</summary>
 public sealed class PodmanTests(OneHost fixture) : OnOneHost(fixture), IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("podman-").FullName;
 
     /// <summary>
-    /// Everything of Podman's in a folder of the test's, and no cgroups, which the lab kernel shares among all.
+    /// Sets up Podman with all its state in the test's folder. Cgroups are not used, because all tests share them in
+    /// the lab kernel.
     /// </summary>
     private string Script =>
         $$"""
@@ -44,7 +45,7 @@ public sealed class PodmanTests(OneHost fixture) : OnOneHost(fixture), IDisposab
     private const string Run = "run --network pods --cgroups=disabled --security-opt seccomp=unconfined";
 
     [CniFact("/usr/bin/podman", "/usr/bin/busybox", "/usr/lib/cni/tuning")]
-    public async Task Two_of_its_containers_ping_each_other_on_a_network_that_is_one_file()
+    public async Task Podman_containers_reach_each_other_on_a_network_defined_by_a_conflist()
     {
         (await Shell.Run("sh", ["-c", Script], seconds: 60)).Must();
         (await Podman($"{Run} -d --name a --entrypoint /bin/sleep busy 1000")).Must();

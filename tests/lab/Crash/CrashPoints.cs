@@ -3,8 +3,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Crash;
 
 /// <summary>
-/// The points at which the daemon kills itself if it is told to, by the command that passes them. The one list: a
-/// point added to the daemon is added here.
+/// The points at which a test can make the daemon kill itself, grouped by command. Add every new crash point here.
 /// </summary>
 internal static class CrashPoints
 {
@@ -35,19 +34,23 @@ internal static class CrashPoints
         "endpoint-rm.released",
     ];
 
-    /// <summary>On the host that leaves.</summary>
+    /// <summary>Crash points on the host that leaves the cluster.</summary>
     public static readonly TheoryData<string> LeaveCluster = ["cluster-leave.surrendered", "cluster-leave.forgotten"];
 
-    /// <summary>On the registry's host, while another is forgotten.</summary>
+    /// <summary>Crash points on the registry host while it forgets another host.</summary>
     public static readonly TheoryData<string> Forget = ["host-forget.journaled", "host-forget.taken"];
 
-    /// <summary>On the host that returns after it was forgotten.</summary>
+    /// <summary>Crash points on a host that returns after being forgotten.</summary>
     public static readonly TheoryData<string> Fence = ["block-lost.journaled", "endpoint-fence.journaled"];
 
-    /// <summary>All but the second on the registry's host; that one on the owner's.</summary>
+    /// <summary>
+    /// Crash points of an address loan. The second is on the block's owner, the others on the registry host.
+    /// </summary>
     public static readonly TheoryData<string> Lend = ["loan.offered", "loan.lent-out", "loan.agreed", "loan.lent"];
 
-    /// <summary>The first on the host that gives a block back, the second on the registry's.</summary>
+    /// <summary>
+    /// Crash points of a block release. The first is on the releasing host, the second on the registry host.
+    /// </summary>
     public static readonly TheoryData<string> GiveBack = ["block-release.surrendered", "block-release.released"];
 
     public static readonly TheoryData<string> Remove =

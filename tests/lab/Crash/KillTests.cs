@@ -5,9 +5,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Crash;
 
 /// <summary>
-/// <c>kill -9</c> at each named point of create, join, leave and rm. After the restart journal and kernel agree,
-/// whichever side of the decision the command fell on; asked again it comes out the same; and once all is removed
-/// nothing is left.
+/// Kills the daemon at each crash point of create, join, leave and rm. After the restart, the journal and kernel must
+/// agree whether or not the command was committed, a retry must reach the same result, and cleanup must leak nothing.
 /// </summary>
 public class KillTests(KillTests.Wires wires) : IClassFixture<KillTests.Wires>, IAsyncLifetime
 {
@@ -24,7 +23,9 @@ public class KillTests(KillTests.Wires wires) : IClassFixture<KillTests.Wires>, 
 
     public static TheoryData<string> Remove => CrashPoints.Remove;
 
-    /// <summary>Things of others that look a little like ours, to see that they are left alone.</summary>
+    /// <summary>
+    /// Adds foreign links and routes that resemble ours, to verify that the daemon leaves them alone.
+    /// </summary>
     public async Task InitializeAsync()
     {
         if (Machine.Missing is not null)
@@ -54,14 +55,13 @@ public class KillTests(KillTests.Wires wires) : IClassFixture<KillTests.Wires>, 
 
     [LabTheory]
     [MemberData(nameof(Create))]
-    public async Task Killed_while_it_creates_a_network(string point)
+    public async Task Node_recovers_from_a_crash_during_network_creation(string point)
     {
         await _host.Daemon.Start(point);
         await DiesOf(CreateWords);
 
         await ComesBack();
-        // what the registry has journaled comes to this host a little after its APIs open, so "it exists" is as good an
-        // answer
+        // The host receives the registry's state shortly after its APIs open, so "already exists" is also valid.
         var again = await _host.Ctl.Type(CreateWords);
         Assert.True(
             again.Code == 0 || again.ToString().Contains("already exists", StringComparison.Ordinal),
@@ -74,7 +74,7 @@ public class KillTests(KillTests.Wires wires) : IClassFixture<KillTests.Wires>, 
 
     [LabTheory]
     [MemberData(nameof(Join))]
-    public async Task Killed_while_an_endpoint_joins(string point)
+    public async Task Node_recovers_from_a_crash_during_a_join(string point)
     {
         await _host.Daemon.Start(point);
         await _host.Ctl.Must(CreateWords);
@@ -83,7 +83,7 @@ public class KillTests(KillTests.Wires wires) : IClassFixture<KillTests.Wires>, 
         await DiesOf(join);
 
         await ComesBack();
-        // asked again with the same name and namespace it changes nothing, or finishes
+        // A retry with the same name and namespace either completes the join or has no effect.
         await Repeat(join, unless: false);
         await container.Addresses("192.168.110.10/24", "2001:db8:abc6::10/64");
         await LeavesNothingBehind();
@@ -91,7 +91,7 @@ public class KillTests(KillTests.Wires wires) : IClassFixture<KillTests.Wires>, 
 
     [LabTheory]
     [MemberData(nameof(Leave))]
-    public async Task Killed_while_an_endpoint_leaves(string point)
+    public async Task Node_recovers_from_a_crash_during_a_leave(string point)
     {
         await _host.Daemon.Start(point);
         await _host.Ctl.Must(CreateWords);
@@ -108,17 +108,16 @@ public class KillTests(KillTests.Wires wires) : IClassFixture<KillTests.Wires>, 
 
     [LabTheory]
     [MemberData(nameof(Remove))]
-    public async Task Killed_while_it_removes_a_network(string point)
+    public async Task Node_recovers_from_a_crash_during_network_removal(string point)
     {
         await _host.Daemon.Start(point);
         await _host.Ctl.Must(CreateWords);
-        var container = await _host.Run("net"); // so that this host owns blocks, which it has to surrender
+        var container = await _host.Run("net"); // Makes the host claim blocks that it must later release.
         await _host.Ctl.Must($"endpoint rm {container.Name}");
         await DiesOf("network rm net");
 
         await ComesBack();
-        // that the registry has removed it comes to this host a little after its APIs open, so "there is none" is as
-        // good an answer
+        // The host learns of the removal shortly after its APIs open, so "network-unknown" is also valid.
         var again = await _host.Ctl.Type("network rm net");
         Assert.True(
             again.Code == 0 || again.ToString().Contains("network-unknown", StringComparison.Ordinal),
@@ -130,9 +129,8 @@ public class KillTests(KillTests.Wires wires) : IClassFixture<KillTests.Wires>, 
         await LeavesNothingBehind();
     }
 
-    /// <summary>Nothing is under way, and still it must come back to the same.</summary>
     [LabFact]
-    public async Task Killed_at_rest_its_containers_never_notice()
+    public async Task Killing_an_idle_node_does_not_affect_its_containers()
     {
         await _host.Daemon.Start();
         await _host.Ctl.Must(CreateWords);
@@ -184,7 +182,7 @@ public class KillTests(KillTests.Wires wires) : IClassFixture<KillTests.Wires>, 
         Assert.Empty(JournalCheck.Run(_host.Daemon.Journal).Checks.SelectMany(c => c.Problems));
     }
 
-    /// <summary>One host's namespace for all; the daemon and its data are each test's own.</summary>
+    /// <summary>The host namespace shared by all tests. Each test has its own daemon and data directory.</summary>
     public sealed class Wires : IAsyncLifetime
     {
         private Underlay? _underlay;

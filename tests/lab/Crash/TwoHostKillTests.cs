@@ -5,10 +5,9 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Crash;
 
 /// <summary>
-/// <c>kill -9</c> at each named point that takes two hosts to reach: one of them lends, gives back, leaves, is
-/// forgotten, or returns. After the restart it comes out as it would have without; asked again it is done; and nobody
-/// gives out what another has. The same two hosts for all, which is also a test: each begins with what the one before
-/// has left.
+/// Kills a daemon at each crash point that involves two hosts: lending, releasing, leaving, being forgotten and
+/// returning. After the restart, a retry must succeed with the same result as without the crash, and no address may be
+/// allocated twice. The tests deliberately share two hosts, so each starts from the state the previous one left.
 /// </summary>
 public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
     : IClassFixture<TwoHostKillTests.Quick>,
@@ -31,7 +30,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
 
     private LabHost H2 => pair.H2;
 
-    /// <summary>A container on each, so that each has a block.</summary>
+    /// <summary>Joins a container on each host, so that both own a block.</summary>
     public async Task InitializeAsync()
     {
         if (Machine.Missing is not null)
@@ -61,7 +60,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
     [LabTheory]
     [Trait("run", "first")]
     [MemberData(nameof(Lend))]
-    public async Task Killed_while_an_address_is_lent(string point)
+    public async Task Cluster_recovers_from_a_crash_while_lending_an_address(string point)
     {
         var victim = point == "loan.lent-out" ? H2 : H1;
         var address = await FreeIn(H2, 13);
@@ -78,7 +77,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
 
     [LabTheory]
     [MemberData(nameof(GiveBack))]
-    public async Task Killed_while_an_address_goes_back(string point)
+    public async Task Cluster_recovers_from_a_crash_while_returning_an_address(string point)
     {
         var victim = point == "block-release.surrendered" ? H2 : H1;
         var address = await FreeIn(H1, 12);
@@ -99,7 +98,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
 
     [LabTheory]
     [MemberData(nameof(Forget))]
-    public async Task Killed_while_it_forgets_a_host(string point)
+    public async Task Registry_recovers_from_a_crash_while_forgetting_a_host(string point)
     {
         await Dies(H2);
         await Kill(H1, point, H1, "cluster forget h2");
@@ -109,7 +108,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
         await Eventually.Holds(
             async () =>
             {
-                var said = await H1.Ctl.Type("cluster forget h2"); // by itself the registry may have done it already
+                var said = await H1.Ctl.Type("cluster forget h2"); // The registry may have finished already.
                 Assert.True(
                     said.Code == Support.Ctl.Done || said.Err.Contains("h2 not found", StringComparison.Ordinal),
                     said.ToString()
@@ -127,7 +126,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
 
     [LabTheory]
     [MemberData(nameof(Fence))]
-    public async Task Killed_while_it_learns_that_it_was_forgotten(string point)
+    public async Task Forgotten_host_finishes_fencing_its_endpoints_after_a_crash(string point)
     {
         await Dies(H2);
         await Eventual(H1, "cluster forget h2");
@@ -152,7 +151,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
 
     [LabTheory]
     [MemberData(nameof(LeaveCluster))]
-    public async Task Killed_while_it_leaves(string point)
+    public async Task Host_recovers_from_a_crash_while_leaving_the_cluster(string point)
     {
         foreach (var container in H2.Containers.ToArray())
             await H2.Stop(container);
@@ -168,7 +167,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
         await Agree();
     }
 
-    /// <summary>Its containers go on.</summary>
+    /// <summary>Kills the daemon and waits until its peer marks it unreachable. Its containers keep running.</summary>
     private async Task Dies(LabHost host)
     {
         await host.Daemon.Kill();
@@ -182,8 +181,8 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
     }
 
     /// <summary>
-    /// By a command that leads to the point. Asked again, since it may be refused while the other host is on its way
-    /// back.
+    /// Arms a crash point and runs a command that reaches it. Retries, because the command may be rejected while the
+    /// other host is rejoining.
     /// </summary>
     private async Task Kill(LabHost victim, string point, LabHost asked, string line)
     {
@@ -217,7 +216,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
     }
 
     /// <summary>
-    /// An address of a block of this host's. The test before may have lent it, and it is not yet given back.
+    /// Returns an address in one of the host's blocks, waiting until any loan from the previous test has ended.
     /// </summary>
     private async Task<string> FreeIn(LabHost host, uint number)
     {
@@ -239,7 +238,9 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
         return address;
     }
 
-    /// <summary>What is refused because the other host is on its way back is asked again.</summary>
+    /// <summary>
+    /// Retries a command until it succeeds, since it may be rejected while the other host is rejoining.
+    /// </summary>
     private async Task<string> Eventual(LabHost host, string line)
     {
         var said = new Said("", Support.Ctl.Unreachable, "", "");
@@ -277,7 +278,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
         Assert.Equal(all.Sum(a => a.Length), all.SelectMany(a => a).Distinct().Count());
     }
 
-    /// <summary>What was given back rests for a moment only.</summary>
+    /// <summary>A host pair with a short cooldown for released addresses and blocks.</summary>
     public sealed class Quick : Pair
     {
         protected override string More => "addresses { rest = 1s, block-rest = 1s }";

@@ -4,11 +4,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Docker;
 
-/// <summary>The manual's example of Compose on two hosts, as it is written there.</summary>
+/// <summary>Runs the manual's two-host Compose example verbatim.</summary>
 public sealed partial class ComposeTests() : OnTwoDockers(autoCreate: true)
 {
     [DockerFact]
-    public async Task Services_of_two_hosts_reach_each_other_and_those_of_one_by_name()
+    public async Task Compose_services_are_reachable_by_name_from_both_hosts()
     {
         var manual = await File.ReadAllTextAsync("host/manual/docker.md");
         await BecomeOneCluster();

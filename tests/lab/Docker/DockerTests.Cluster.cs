@@ -3,11 +3,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Docker;
 
-/// <summary>Networks of the cluster in Docker, and containers in several of them.</summary>
+/// <summary>Tests cluster networks in Docker, and containers connected to several networks.</summary>
 public partial class DockerTests
 {
     [DockerFact]
-    public async Task A_network_of_the_cluster_comes_to_Docker_by_itself_and_goes_with_it()
+    public async Task Cluster_network_is_created_and_removed_in_Docker_automatically()
     {
         await Host.Create("--subnet=10.5.0.0/16 --subnet=2001:db8:5::/64 -o parent=eth0 -o ipvlan_mode=l3 blue");
         await Eventually.Holds(async () => Assert.Equal(["blue"], await Docker.Networks(OneDocker.Driver)), 20, Host);
@@ -32,7 +32,7 @@ public partial class DockerTests
     }
 
     [DockerFact]
-    public async Task Of_several_networks_one_brings_the_default_route_and_no_link_stays_behind()
+    public async Task Container_in_several_networks_has_one_default_route_and_leaks_no_links()
     {
         await Docker.Must(
             "network create -d ipvland --ipam-driver ipvland --subnet=10.1.0.0/24 -o parent=eth0.31 -o "
@@ -52,7 +52,7 @@ public partial class DockerTests
         var view = await Docker.Look("web");
         Assert.Equal(["eth0", "eth1", "eth2", "lo"], view.Links.Select(l => l.Name).Order());
         var own = await Docker.Get("/networks/two");
-        // Docker's command line shuffles them
+        // The Docker CLI does not preserve the order of subnets.
         var second = own!["IPAM"]!["Config"]!.AsArray().Select(c => c!["Subnet"]!.GetValue<string>()).Last();
         Lines.Same(
             [
@@ -76,7 +76,7 @@ public partial class DockerTests
     }
 
     [DockerFact]
-    public async Task A_gateway_outside_the_subnet_is_reached_straight_by_the_link()
+    public async Task Gateway_outside_the_subnet_gets_an_on_link_route()
     {
         await Host.Create("--subnet=10.5.0.0/24 --gateway=192.168.1.1 -o gateway=onlink -o parent=eth0 far");
         await Docker.Must(

@@ -4,14 +4,14 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>
-/// A real dockerd with our driver, on one machine. In this file: the document's commands as a Docker user types them,
-/// but for the driver's name and the terminal; one of each kind. The rest of them, and the tests of Docker's own
-/// driver, run by name.
+/// Tests our driver with a real dockerd on one host. This file runs one example of each kind from Docker's ipvlan
+/// documentation, changing only the driver name and terminal flags. The remaining examples and the tests ported from
+/// Docker's driver run only when selected by name.
 /// </summary>
 public partial class DockerTests(OneDocker fixture) : OnOneDocker(fixture)
 {
     [DockerFact]
-    public async Task L2_on_the_host_s_own_link_with_names()
+    public async Task L2_containers_on_the_host_link_reach_each_other_by_name()
     {
         await Docker.Must(
             "network create -d ipvland --subnet=192.168.1.0/24 --gateway=192.168.1.1 -o ipvlan_mode=l2 -o "
@@ -27,7 +27,7 @@ public partial class DockerTests(OneDocker fixture) : OnOneDocker(fixture)
         );
         await Docker.Must("exec ipv2 ping -c 1 -W 5 ipv1"); // by name
         Assert.True(await Docker.Pings("ipv2", "192.168.1.1"));
-        Assert.False(await Docker.Pings("ipv2", "192.168.1.250", seconds: 0)); // the host itself never answers
+        Assert.False(await Docker.Pings("ipv2", "192.168.1.250", seconds: 0)); // The host itself is unreachable.
         await Refuses("run --net=db_net --ip=192.168.1.2 -id alpine /bin/sh", "Address already in use");
         await Refuses("network rm db_net", "has active endpoints");
         await Docker.Must("rm -f ipv1 ipv2");
@@ -36,7 +36,7 @@ public partial class DockerTests(OneDocker fixture) : OnOneDocker(fixture)
     }
 
     [DockerFact]
-    public async Task A_VLAN_s_sub_interface_comes_and_goes_with_its_network()
+    public async Task VLAN_sub_interface_is_created_and_deleted_with_its_network()
     {
         await Docker.Must(
             "network create -d ipvland --ipam-driver ipvland --subnet=192.168.20.0/24 --gateway=192.168.20.1 -o "
@@ -61,7 +61,7 @@ public partial class DockerTests(OneDocker fixture) : OnOneDocker(fixture)
     }
 
     [DockerFact]
-    public async Task L3_routes_between_its_subnets_and_IPv6_addresses_are_to_be_had_again()
+    public async Task L3_routes_between_subnets_and_keeps_addresses_across_a_container_restart()
     {
         await Docker.Must(
             "network create -d ipvland --ipv6 --subnet=192.168.110.0/24 --subnet=192.168.112.0/24 "
@@ -88,7 +88,8 @@ public partial class DockerTests(OneDocker fixture) : OnOneDocker(fixture)
         Assert.True(await Docker.Pings("one", "192.168.112.50"));
         Assert.True(await Docker.Pings("two", "2001:db8:abc6::10"));
 
-        // the document: "may be a bug"; a restart gives the endpoint up and makes a new one with the same addresses
+        // A restart re-creates the endpoint with the same addresses. Docker's documentation notes a possible bug in
+        // reusing IPv6 addresses.
         await Docker.Must("restart -t 0 two");
         Assert.Equal(["192.168.112.50/24", "2001:db8:abc6::50/64"], (await Docker.Look("two")).Link("eth0").Global);
     }
@@ -103,14 +104,14 @@ public partial class DockerTests(OneDocker fixture) : OnOneDocker(fixture)
 
         var dummies = (await Host.Space.Look()).Links.Where(l => l.Kind == "dummy").Select(l => l.Name).ToList();
         Assert.Equal(3, dummies.Count);
-        // as Docker's own driver calls it
+        // The name matches the one Docker's built-in driver uses.
         Assert.Contains("di-" + (await Docker.Get("/networks/isolated1"))!["Id"]!.GetValue<string>()[..12], dummies);
         await Shows("cid1", ["192.168.10.2/24"], ["192.168.10.0/24 dev eth0 proto kernel scope link src 192.168.10.2"]);
         await Docker.Must("network rm isolated2 isolated3");
     }
 
     [DockerFact]
-    public async Task What_cannot_be_is_refused_in_our_words_and_changes_nothing()
+    public async Task Invalid_network_is_rejected_with_the_driver_error_and_changes_nothing()
     {
         await Refuses(
             "network create -d ipvland --subnet=192.168.113.0/24 -o parent=eth0 -o ipvlan_mode=bogus e1",

@@ -5,7 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>
-/// Docker and ipvland stop and die, one after the other and in the middle: nothing leaks, and all goes on.
+/// Verifies that stopping or killing dockerd or ipvland, even mid-operation, is recoverable and leaks nothing.
 /// </summary>
 public partial class DockerTests
 {
@@ -15,20 +15,20 @@ public partial class DockerTests
         "network create -d ipvland --ipam-driver ipvland --subnet=10.6.0.0/24 -o parent=eth0.40 -o ipvlan_mode=l3 net";
 
     [DockerFact]
-    public async Task Either_may_die_at_any_time()
+    public async Task Nothing_leaks_when_ipvland_or_dockerd_is_killed()
     {
         await Docker.Must(Create);
         await Docker.Must("run --net=net --name=web -id alpine /bin/sh");
         var process = await Docker.Process("web");
 
-        // ipvland dies under a running container, which notices nothing, and dockerd goes on with the next
+        // Kill ipvland while a container runs. The container is unaffected, and dockerd uses the new process.
         await Host.Daemon.Kill();
         await Host.Daemon.Start();
         Assert.Equal(["10.6.0.2/24"], (await Netns.LookAt(process)).Link("eth0").Global);
         Assert.Single(await Host.Ctl.Endpoints());
 
-        // ipvland dies in the middle of a run: dockerd cannot repeat what it has said already, takes all back, and
-        // starts it when asked again
+        // Crash ipvland during "docker run". dockerd cannot resend the request, so it rolls back. Starting the
+        // container again succeeds.
         await Host.Daemon.Stop();
         await Host.Daemon.Start("endpoint-handover.journaled");
         var running = Docker.Type("run --net=net --name=second -id alpine /bin/sh");
@@ -39,7 +39,7 @@ public partial class DockerTests
         await Docker.Must("start second");
         Assert.Matches("^10.6.0.[0-9]+/24$", Assert.Single((await Docker.Look("second")).Link("eth0").Global));
 
-        // an endpoint of which dockerd never says that it is gone, as when its calls come while ipvland is down
+        // Create an endpoint that dockerd will never delete, as happens when its calls arrive while ipvland is down.
         await Dockerd.Speak(
             "NetworkDriver.CreateEndpoint",
             $$"""{"NetworkID":"{{await Id("net")}}","EndpointID":"{{Lost}}","Interface":{"Address":"10.6.0.77/24"} }"""
@@ -50,7 +50,7 @@ public partial class DockerTests
         );
         Assert.Equal(3, (await Host.Ctl.Endpoints()).Count);
         Assert.Single((await Host.Space.Look()).Links, l => l.Kind == "ipvlan");
-        await Host.Daemon.Stop(); // it looks when it starts
+        await Host.Daemon.Stop(); // The daemon checks for orphaned endpoints at startup.
         await Host.Daemon.Start();
         await Eventually.Holds(async () => Assert.Equal(2, (await Host.Ctl.Endpoints()).Count), 20, Host);
         Assert.DoesNotContain((await Host.Space.Look()).Links, l => l.Kind == "ipvlan");

@@ -7,8 +7,8 @@ using IpvlanActors.Tests.Lab.Support;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>
-/// A real dockerd in a host's namespace, with a containerd of its own that outlives it, and one image, <c>alpine</c>,
-/// which is busybox. Its data is in memory. Several may run side by side: what they share is the folder of plugins.
+/// A real dockerd in a host's namespace, with a dedicated containerd that survives dockerd restarts. Data is on tmpfs,
+/// and the only image, <c>alpine</c>, is actually busybox. Concurrent instances share only the plugin directory.
 /// </summary>
 public sealed class Dockerd(Netns host) : IAsyncDisposable
 {
@@ -58,21 +58,23 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             await Must($"import {_folder}/alpine.tar alpine");
     }
 
-    /// <summary>As systemd stops it: containers end with it, unless it restores them.</summary>
+    /// <summary>
+    /// Stops dockerd with SIGTERM, as systemd does. Containers stop too unless live restore is enabled.
+    /// </summary>
     public async Task Stop()
     {
         await Shell.Run("kill", [$"{_process!.Id}"]);
         await _process.WaitForExitAsync().WaitAsync(Machine.Patience(30));
     }
 
-    /// <summary>kill -9; containers run on.</summary>
+    /// <summary>Kills dockerd with SIGKILL. Containers keep running.</summary>
     public async Task Kill()
     {
         _process!.Kill();
         await _process.WaitForExitAsync().WaitAsync(Machine.Patience(5));
     }
 
-    /// <summary><c>docker</c> with these words.</summary>
+    /// <summary>Runs <c>docker</c> with the given arguments.</summary>
     public Task<Said> Type(string line) =>
         Shell.Run(
             Client,
@@ -80,7 +82,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             seconds: 40
         );
 
-    /// <summary><c>docker</c> with these words, which it must do; what it prints.</summary>
+    /// <summary>Runs <c>docker</c> and returns its output. Throws if it fails.</summary>
     public async Task<string> Must(string line)
     {
         var said = await Type(line);
@@ -90,12 +92,12 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
     /// <summary>A container's namespace as <c>ip</c> shows it.</summary>
     public async Task<View> Look(string container) => await Netns.LookAt(await Process(container));
 
-    /// <summary>The container's first process; 0: it does not run.</summary>
+    /// <summary>Returns the PID of the container's init process, or 0 if it is not running.</summary>
     public async Task<int> Process(string container) =>
         (await Get($"/containers/{container}/json"))?["State"]!["Pid"]!.GetValue<int>()
         ?? throw new LabException($"There is no container {container}.\n{LogTail()}");
 
-    /// <summary>One packet from within a container, tried again until <paramref name="seconds"/> have passed.</summary>
+    /// <summary>Pings an address from a container, retrying for up to <paramref name="seconds"/> seconds.</summary>
     public async Task<bool> Pings(string container, string address, double seconds = 5)
     {
         var process = $"{await Process(container)}";
@@ -114,14 +116,14 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
         return false;
     }
 
-    /// <summary>What dockerd answers; null: no such thing.</summary>
+    /// <summary>Sends a GET request to dockerd and returns the JSON response, or null on an error status.</summary>
     public async Task<JsonNode?> Get(string path)
     {
         using var response = await _api!.GetAsync(path);
         return response.IsSuccessStatusCode ? JsonNode.Parse(await response.Content.ReadAsStringAsync()) : null;
     }
 
-    /// <summary>Says something to the plugin as dockerd would, and must be granted it.</summary>
+    /// <summary>Calls a plugin method as dockerd would, and throws if it returns an error.</summary>
     public static async Task Speak(string method, string body)
     {
         using var plugin = Over("/run/docker/plugins/ipvland.sock");
@@ -131,7 +133,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             throw new LabException($"{method}: {said}");
     }
 
-    /// <summary>Names of networks of a driver.</summary>
+    /// <summary>Returns the names of the networks that use a driver.</summary>
     public async Task<IReadOnlyList<string>> Networks(string driver) =>
         [
             .. (await Get("/networks"))!
@@ -151,7 +153,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
         if (containers.Count > 0)
             await Must($"rm -f {string.Join(' ', containers)}");
         if (await Networks(driver) is { Count: > 0 } networks)
-            // what ipvland made by itself, it removes by itself as well
+            // Ignore failures, because ipvland also removes the networks that it auto-created.
             await Type($"network rm {string.Join(' ', networks)}");
     }
 
@@ -192,7 +194,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             tar cf $0/alpine.tar -C $0/root .
             mkdir $0/bin && printf '%s' "$1" > $0/bin/iptables && chmod +x $0/bin/iptables
             """;
-        // The name server of a container listens at any port, and dockerd asks for NAT from port 53 to it.
+        // A container's embedded DNS server listens on a random port, and dockerd uses NAT to redirect port 53 to it.
         const string Iptables = """
             #!/bin/sh
             case "$*" in
@@ -258,7 +260,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             RedirectStandardError = true,
             RedirectStandardOutput = true,
         };
-        // the lab's kernel has no NAT
+        // Use the iptables shim, because the lab kernel has no NAT.
         start.Environment["PATH"] = $"{_folder}/bin:{Environment.GetEnvironmentVariable("PATH")}";
         var process = new Process { StartInfo = start };
         process.ErrorDataReceived += (_, line) => Log(line.Data);

@@ -4,10 +4,12 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>
-/// Two hosts, one cluster, a dockerd on each. The second one's driver has another name, since both see one folder of
-/// plugins.
+/// A two-host cluster with a dockerd on each host. The drivers have different names because both hosts share one plugin
+/// directory.
 /// </summary>
-/// <param name="autoCreate">Whether the first Docker gets the cluster's networks by itself, as the second does.</param>
+/// <param name="autoCreate">
+/// Whether the first host auto-creates cluster networks in Docker. The second always does.
+/// </param>
 public abstract class OnTwoDockers(bool autoCreate) : IAsyncLifetime
 {
     private protected static readonly string[] Drivers = ["ipvland", "ipvland2"];

@@ -4,7 +4,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>
-/// The document's machine with a dockerd on it, and a router that is the gateway of the examples' VLANs.
+/// The example host from Docker's ipvlan documentation, with a dockerd and a router that serves the example VLANs.
 /// </summary>
 public sealed class OneDocker : IAsyncLifetime
 {
@@ -74,7 +74,7 @@ public abstract class OnOneDocker(OneDocker fixture) : IClassFixture<OneDocker>,
         await Host.BecomesAsBefore();
     }
 
-    /// <summary>Nothing is left in any of the three.</summary>
+    /// <summary>Asserts that Docker has no ipvland networks and the node has no networks or endpoints.</summary>
     protected async Task IsEmpty()
     {
         Assert.Empty(await Docker.Networks(OneDocker.Driver));
@@ -82,7 +82,9 @@ public abstract class OnOneDocker(OneDocker fixture) : IClassFixture<OneDocker>,
         Assert.Empty(await Host.Ctl.Networks());
     }
 
-    /// <summary>What <c>ip</c> shows in a container of one network: its addresses and routes, whole.</summary>
+    /// <summary>
+    /// Asserts the link settings and the exact addresses and routes of a container in a single network.
+    /// </summary>
     protected async Task Shows(
         string container,
         string[] addresses,
@@ -101,7 +103,7 @@ public abstract class OnOneDocker(OneDocker fixture) : IClassFixture<OneDocker>,
         Assert.Equal(["eth0", "lo"], view.Links.Select(l => l.Name).Order());
     }
 
-    /// <summary>Docker refuses, in words of ours.</summary>
+    /// <summary>Asserts that a Docker command fails with an error containing all the given strings.</summary>
     protected async Task Refuses(string line, params string[] words)
     {
         var said = await Docker.Type(line);

@@ -3,11 +3,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Docker;
 
-/// <summary>Containers of one network on two hosts, of which the second gets the network by itself.</summary>
+/// <summary>Tests a network that spans two Docker hosts and is auto-created on the second.</summary>
 public sealed class TwoDockersTests() : OnTwoDockers(autoCreate: false)
 {
     [DockerFact]
-    public async Task A_network_made_once_serves_containers_of_both_hosts()
+    public async Task Cluster_network_connects_Docker_containers_on_both_hosts()
     {
         await BecomeOneCluster();
         await Hosts[0].Ctl.Must("network create --subnet=10.7.0.0/24 -o parent=eth0 -o ipvlan_mode=l3 blue");
@@ -29,7 +29,7 @@ public sealed class TwoDockersTests() : OnTwoDockers(autoCreate: false)
         Assert.True(await Dockers[0].Pings("aa", b.Split('/')[0], seconds: 20));
         Assert.True(await Dockers[1].Pings("bb", a.Split('/')[0], seconds: 20));
 
-        // an address that one host holds is not to be had on the other, and one that is free there is lent
+        // An address in use on the other host is rejected, but a free address in its block can be borrowed.
         var said = await Dockers[1].Type($"run --net=blue --name=cc --ip={a.Split('/')[0]} -id alpine /bin/sh");
         Assert.Contains("Address already in use", said.Err, StringComparison.Ordinal);
         await Dockers[1].Must("rm -f cc");
@@ -43,8 +43,8 @@ public sealed class TwoDockersTests() : OnTwoDockers(autoCreate: false)
     }
 
     /// <summary>
-    /// Docker's own IPAM knows one host, so two of them choose the same; the second is told who has it, and how to
-    /// avoid it.
+    /// Docker's built-in IPAM is per host, so both hosts pick the same address. The error on the second host names the
+    /// owner and the fix.
     /// </summary>
     private async Task Addresses_that_Docker_chose_collide_and_are_refused()
     {

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Document;
 
-/// <summary>"Dual Stack IPv4 IPv6 Ipvlan L2 Mode" and "... L3 Mode".</summary>
+/// <summary>Tests "Dual Stack IPv4 IPv6 Ipvlan L2 Mode" and "... L3 Mode" from Docker's ipvlan documentation.</summary>
 public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
 {
     private const string V6Only =
@@ -40,7 +40,7 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task An_IPv6_network_without_IPv4_has_IPv6_alone()
+    public async Task IPv6_network_with_IPv4_disabled_assigns_only_IPv6()
     {
         await Host.Create($"--ipv4=false {V6Only}");
         var one = await Host.Run("v6ipvlan139");
@@ -56,7 +56,7 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task An_IPv6_network_without_a_gateway_takes_its_first_address_for_one()
+    public async Task IPv6_gateway_defaults_to_the_first_address()
     {
         await Host.Create("--ipv4=false --subnet=2001:db8:abc2::/64 -o parent=eth0.139 v6ipvlan139");
         var one = await Host.Run("v6ipvlan139");
@@ -72,7 +72,7 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task A_given_IPv6_address_is_usable_again_as_soon_as_its_endpoint_is_gone()
+    public async Task Static_IPv6_address_is_reusable_immediately_after_its_endpoint_is_removed()
     {
         await Host.Create(V6Only);
         for (var round = 0; round < 3; round++)
@@ -84,7 +84,7 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task Two_IPv4_subnets_and_an_IPv6_one_on_a_VLAN()
+    public async Task VLAN_network_supports_two_IPv4_subnets_and_one_IPv6_subnet()
     {
         await Host.Create(DualL2);
         var first = await Host.Run("ipvlan140");
@@ -109,7 +109,7 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task In_l3_the_default_route_of_both_families_is_the_device()
+    public async Task L3_container_gets_a_default_device_route_for_each_family()
     {
         await Host.Create(DualL3);
         var first = await Host.Run("ipnet110");
@@ -128,7 +128,7 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task In_l3_addresses_are_given_by_ip_by_ip6_or_by_both()
+    public async Task L3_addresses_can_be_requested_with_ip_ip6_or_both()
     {
         await Host.Create(DualL3);
         var first = await Host.Run("ipnet110");
@@ -139,7 +139,7 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
         await second.Addresses("192.168.110.3/24", "2001:db8:abc6::10/64");
         await third.Addresses("192.168.112.50/24", "2001:db8:abc6::3/64");
 
-        // the document gives the fourth container the third one's address: one of the two has to go first
+        // Docker's example gives the fourth container the address of the third, so the third must be removed first.
         var refused = await Host.Ctl.Type(
             LabHost.JoinLine(taken, "ipnet110 --ip6=2001:db8:abc6::50 --ip=192.168.112.50")
         );

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Document;
 
-/// <summary>Beyond the document, where a host never reaches its containers: option host_access.</summary>
+/// <summary>Tests the host_access option. With Docker's driver, a host can never reach its own containers.</summary>
 public class HostAccessTests(OneHost fixture) : OnOneHost(fixture)
 {
     [LabTheory]
@@ -20,7 +20,7 @@ public class HostAccessTests(OneHost fixture) : OnOneHost(fixture)
         var own = (await Host.Space.Look()).Links.Single(l => l.Name.StartsWith("ih-", StringComparison.Ordinal));
         await container.Pings(Of(own));
 
-        var second = await Host.Run("open"); // a route more, without a look round
+        var second = await Host.Run("open"); // Adds a route incrementally, without a full kernel scan.
         Assert.True(await Host.Space.Reaches(Of((await second.Look()).Link("eth0"))));
         Assert.True(await Host.Space.Reaches("192.168.1.1"), "what is outside is reached as ever");
         Assert.True(await Router.Reaches("192.168.1.250"), "and the host from there");

@@ -3,9 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Document;
 
-/// <summary>
-/// Networks without a parent, or with <c>--internal</c>: a dummy is made and isolates them completely.
-/// </summary>
+/// <summary>Tests networks with no parent or with <c>--internal</c>, which are isolated on a dummy link.</summary>
 public class IsolatedTests(OneHost fixture) : OnOneHost(fixture)
 {
     [LabTheory]
@@ -33,7 +31,7 @@ public class IsolatedTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task Without_a_subnet_the_default_one_is_172_18()
+    public async Task Network_without_a_subnet_gets_the_first_default_subnet()
     {
         await IsDummyOf(await Host.Create("isolated3"));
         var cid3 = await Host.Run("isolated3");
@@ -69,7 +67,7 @@ public class IsolatedTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task The_dummy_goes_with_its_network()
+    public async Task Dummy_link_is_deleted_with_its_network()
     {
         var id = await Host.Create("--subnet=192.168.10.0/24 isolated1");
         await IsDummyOf(id);

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Document;
 
-/// <summary>"Ipvlan L2 Mode Example Usage", on the plain parent eth0.</summary>
+/// <summary>Tests "Ipvlan L2 Mode Example Usage" from Docker's ipvlan documentation, with eth0 as the parent.</summary>
 public class L2Tests(OneHost fixture) : OnOneHost(fixture)
 {
     [LabFact]
@@ -34,7 +34,7 @@ public class L2Tests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task Without_a_mode_and_a_gateway_it_is_l2_and_the_first_usable_address_is_the_gateway()
+    public async Task Mode_defaults_to_L2_and_gateway_to_the_first_usable_address()
     {
         await Host.Create("--subnet=192.168.1.0/24 -o parent=eth0 db_net_ipv");
         var ipv1 = await Host.Run("db_net_ipv");
@@ -55,7 +55,7 @@ public class L2Tests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task A_broadcast_address_is_set_and_an_endpoint_without_IPv6_has_it_switched_off()
+    public async Task IPv4_only_endpoint_has_a_broadcast_address_and_IPv6_disabled()
     {
         await Host.Create("--subnet=192.168.1.0/24 -o parent=eth0 db_net");
         var container = await Host.Run("db_net");
@@ -66,7 +66,7 @@ public class L2Tests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task A_gateway_of_none_gives_the_first_address_away_and_no_default_route()
+    public async Task Gateway_none_allocates_the_first_address_and_adds_no_default_route()
     {
         await Host.Create("--subnet=192.168.1.0/24 -o gateway=none -o parent=eth0 db_net");
         var container = await Host.Run("db_net");
@@ -78,7 +78,7 @@ public class L2Tests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task A_network_with_an_mtu_gives_it_to_its_containers()
+    public async Task Containers_inherit_the_network_MTU()
     {
         await Host.Create("--subnet=192.168.1.0/24 -o mtu=1400 -o parent=eth0 db_net");
         var container = await Host.Run("db_net");
@@ -95,7 +95,7 @@ public class L2Tests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task The_interface_may_have_another_name_in_the_container()
+    public async Task Ifname_option_sets_the_interface_name_in_the_container()
     {
         await Host.Create("--subnet=192.168.1.0/24 -o parent=eth0 db_net");
         var container = await Host.Run("db_net --ifname net7");

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Document;
 
-/// <summary>"IPVlan L3 Mode Example": no parent, two subnets that reach each other.</summary>
+/// <summary>
+/// Tests "IPVlan L3 Mode Example" from Docker's ipvlan documentation: two connected subnets with no parent.
+/// </summary>
 public class L3Tests(OneHost fixture) : OnOneHost(fixture)
 {
     private const string Ipnet210 = "--subnet=192.168.214.0/24 --subnet=10.1.214.0/24 -o ipvlan_mode=l3 ipnet210";
@@ -23,11 +25,9 @@ public class L3Tests(OneHost fixture) : OnOneHost(fixture)
         await otherNine.Pings("192.168.214.10");
     }
 
-    /// <summary>
-    /// Isolated means isolated in l3 too; whatever routes make the subnets reach each other lead nowhere else.
-    /// </summary>
+    /// <summary>The routes between the subnets of an isolated L3 network must not provide external access.</summary>
     [LabFact]
-    public async Task Without_a_parent_nothing_outside_is_reached()
+    public async Task Network_without_a_parent_has_no_external_connectivity()
     {
         await Host.Create(Ipnet210);
         var container = await Host.Run("ipnet210 --ip=192.168.214.10");
@@ -38,7 +38,7 @@ public class L3Tests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task The_default_route_is_the_device_and_the_first_address_is_reserved()
+    public async Task L3_uses_a_default_device_route_and_reserves_the_first_address()
     {
         await Host.Create("--subnet=192.168.120.0/24 -o parent=eth0 -o ipvlan_mode=l3 ipnet120");
         var container = await Host.Run("ipnet120");
@@ -84,7 +84,9 @@ public class L3Tests(OneHost fixture) : OnOneHost(fixture)
         await one.Pings("192.168.122.2");
     }
 
-    /// <summary>The other way needs a route on the remote host: the document's "more on this as we evolve".</summary>
+    /// <summary>
+    /// Inbound traffic needs a route on the remote machine, a topic that Docker's documentation leaves open.
+    /// </summary>
     [LabFact]
     public async Task A_machine_outside_with_a_route_to_the_host_reaches_a_container()
     {

@@ -4,14 +4,15 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Document;
 
 /// <summary>
-/// "Manually Creating 802.1q Links": whatever exists may be a parent, and is never modified or deleted.
+/// Tests "Manually Creating 802.1q Links" from Docker's ipvlan documentation. Any existing link can be a parent, and
+/// the daemon never modifies or deletes it.
 /// </summary>
 public class ManualLinkTests(OneHost fixture) : OnOneHost(fixture)
 {
     [LabTheory]
     [InlineData("eth0.40", "--subnet=192.168.40.0/24 --gateway=192.168.40.1 -o parent=eth0.40 ipvlan40")]
     [InlineData("foo", "--subnet=192.168.40.0/24 --gateway=192.168.40.1 -o parent=foo ipvlan40")]
-    public async Task A_link_made_by_hand_serves_and_stays(string link, string words)
+    public async Task Manually_created_parent_is_used_and_left_unchanged(string link, string words)
     {
         await Host.Space.Ip($"link add link eth0 name {link} type vlan id 40", $"link set {link} up");
         try
@@ -48,7 +49,7 @@ public class ManualLinkTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task A_network_whose_link_goes_and_comes_back_is_degraded_in_between_and_forgets_nothing()
+    public async Task Network_is_degraded_while_its_parent_is_missing_and_then_recovers()
     {
         await Host.Space.Ip("link add link eth0 name foo type vlan id 40", "link set foo up");
         var there = true;

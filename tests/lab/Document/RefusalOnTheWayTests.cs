@@ -2,11 +2,11 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Document;
 
-/// <summary>As <see cref="RefusalTests"/>, where the state of the machine is the reason.</summary>
+/// <summary>Like <see cref="RefusalTests"/>, but for commands rejected because of the host's current state.</summary>
 public class RefusalOnTheWayTests(OneHost fixture) : OnOneHost(fixture)
 {
     [LabFact]
-    public async Task A_full_subnet_says_so()
+    public async Task Join_is_rejected_when_the_subnet_is_full()
     {
         await Host.Create("--subnet=192.168.113.0/30 -o parent=eth0 small");
         await Host.Run("small");
@@ -14,7 +14,9 @@ public class RefusalOnTheWayTests(OneHost fixture) : OnOneHost(fixture)
         await Refuses(LabHost.JoinLine(container, "small"), "192.168.113.0/30", "free|full|no address|available");
     }
 
-    /// <summary>A sub-interface under another name has this VLAN already; the kernel would refuse half-way.</summary>
+    /// <summary>
+    /// Another sub-interface already uses the VLAN ID, so the kernel would fail partway through the creation.
+    /// </summary>
     [LabFact]
     public async Task A_VLAN_that_exists_under_another_name_is_refused_and_leaves_no_link()
     {
@@ -29,9 +31,9 @@ public class RefusalOnTheWayTests(OneHost fixture) : OnOneHost(fixture)
         }
     }
 
-    /// <summary>Where Docker leaves the VLAN link behind, and then takes it for the user's.</summary>
+    /// <summary>In this case Docker leaks the VLAN link and later treats it as user-created.</summary>
     [LabFact]
-    public async Task A_sub_interface_of_a_link_that_is_down_leaves_no_link_when_refused()
+    public async Task VLAN_on_a_down_link_is_rejected_and_leaks_no_link()
     {
         await Host.Space.Ip("link add dark type veth peer name dark1");
         try

@@ -4,13 +4,13 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Document;
 
 /// <summary>
-/// What is refused: exit code 1, a text that names the input and the rule, and neither the journal nor the kernel
-/// changed.
+/// Verifies that a rejected command exits with code 1, names the input and the violated rule, and changes neither the
+/// journal nor the kernel.
 /// </summary>
 public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests.There>
 {
     /// <summary>
-    /// Words of <c>network create</c>, the input that must be named, and the rule as a regular expression.
+    /// Arguments for <c>network create</c>, the input that the error must name, and a regex for the rule.
     /// </summary>
     public static TheoryData<string, string, string> BadNetworks =>
         new()
@@ -30,7 +30,7 @@ public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests
             { "--subnet=192.168.113.0/24 -o parent=eth0.4095 bad", "4095", "1.*4094" },
             { "--subnet=192.168.113.0/24 -o parent=eth0.abc bad", "abc", "VLAN|vlan|exist|not found|no link" },
             { "--subnet=192.168.113.0/24 -o parent=averylongname0.10 bad", "averylongname0.10", "15" },
-            // subnets and what belongs to them
+            // subnets, gateways, ranges and auxiliary addresses
             { "--subnet=192.168.113.0/33 -o parent=eth0 bad", "192.168.113.0/33", "subnet|prefix" },
             { "--subnet=nonsense -o parent=eth0 bad", "nonsense", "subnet" },
             {
@@ -69,14 +69,17 @@ public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests
             { "--subnet=192.168.113.0/24 --aux-address=r1=nonsense -o parent=eth0 bad", "nonsense", "address" },
             { "--ipv4=false -o parent=eth0 bad", "ipv4", "IPv6|address|subnet" },
             { "--ipv4=false --subnet=192.168.113.0/24 -o parent=eth0 bad", "192.168.113.0/24", "ipv4|IPv4" },
-            // what no single network knows; "there" exists already
+            // conflicts with the existing network "there"
             { "--subnet=192.168.113.0/24 -o parent=eth0 there", "there", "exists|taken|in use" },
             { "--subnet=192.168.60.128/25 -o parent=eth0 bad", "192.168.60.128/25", "overlap" },
             { "--subnet=192.168.113.0/24 -o parent=eth0.60 -o ipvlan_mode=l3 bad", "eth0.60", "mode" },
             { "--subnet=192.168.113.0/24 -o parent=eth0.60 -o ipvlan_flag=private bad", "eth0.60", "flag" },
         };
 
-    /// <summary>Words of <c>endpoint join</c> but for the namespace, the input, the rule.</summary>
+    /// <summary>
+    /// Arguments for <c>endpoint join</c> without the namespace, the input that the error must name, and a regex for
+    /// the rule.
+    /// </summary>
     public static TheoryData<string, string, string> BadJoins =>
         new()
         {
@@ -109,7 +112,7 @@ public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests
     }
 
     [LabFact]
-    public Task A_namespace_that_is_not_there_is_refused() =>
+    public Task Join_to_a_missing_namespace_is_rejected() =>
         Refuses("endpoint join there --netns /run/netns/nosuch", "/run/netns/nosuch", "namespace|exist|not found");
 
     [LabFact]
@@ -119,10 +122,10 @@ public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests
     [InlineData("network rm nosuch", "network")]
     [InlineData("endpoint rm nosuch", "endpoint")]
     [InlineData("endpoint leave nosuch", "endpoint")]
-    public Task What_is_not_there_cannot_be_removed(string line, string rule) => Refuses(line, "nosuch", rule);
+    public Task Removing_an_unknown_object_is_rejected(string line, string rule) => Refuses(line, "nosuch", rule);
 
     [LabFact]
-    public Task All_reasons_are_told_at_once() =>
+    public Task All_validation_errors_are_reported_together() =>
         Refuses(
             "network create --subnet=nonsense -o ipvlan_mode=bogus -o parent=eth0.4095 bad",
             "nonsense",
@@ -130,7 +133,7 @@ public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests
         );
 
     [LabFact]
-    public async Task Wrong_usage_is_another_exit_code()
+    public async Task Usage_error_exits_with_code_2()
     {
         Assert.Equal(2, (await there.Host.Ctl.Type("network create --nosuchoption bad")).Code);
         Assert.Equal(2, (await there.Host.Ctl.Type("nosuchcommand")).Code);
@@ -140,8 +143,8 @@ public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests
         there.Host.Refuses(line, input, rule, there.Kernel, there.Events);
 
     /// <summary>
-    /// The network "there" with one endpoint, and a container that is in none. A refusal changes nothing, so what was
-    /// so at the beginning must be so after each: nothing is cleared in between.
+    /// Provides a network named "there" with one endpoint, and an unconnected container. Rejected commands must change
+    /// nothing, so the state is not reset between tests.
     /// </summary>
     public sealed class There : IAsyncLifetime
     {

@@ -4,12 +4,12 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Document;
 
 /// <summary>
-/// Packets to addresses of an L3 network that nobody has do not wander to the host's default gateway.
+/// Verifies that packets to unallocated addresses of an L3 network are not sent to the host's default gateway.
 /// </summary>
 public class UnownedAddressTests(OneHost fixture) : OnOneHost(fixture)
 {
     [LabFact]
-    public async Task IPv4_is_asked_for_on_the_parent_s_own_segment_and_IPv6_goes_nowhere()
+    public async Task Unallocated_address_triggers_neighbour_lookup_on_the_parent_only_for_IPv4()
     {
         await Host.Create("--subnet=10.9.0.0/24 --subnet=2001:db8:9::/64 -o parent=eth0 -o ipvlan_mode=l3 routed");
         var container = await Host.Run("routed");

@@ -3,7 +3,10 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Document;
 
-/// <summary>"Ipvlan 802.1q Trunk L2 Mode Example Usage": sub-interfaces made on the fly.</summary>
+/// <summary>
+/// Tests "Ipvlan 802.1q Trunk L2 Mode Example Usage" from Docker's ipvlan documentation, where sub-interfaces are
+/// created on demand.
+/// </summary>
 public class VlanTests(OneHost fixture) : OnOneHost(fixture)
 {
     private const string Vlan20 = "--subnet=192.168.20.0/24 --gateway=192.168.20.1 -o parent=eth0.20 ipvlan20";
@@ -11,7 +14,7 @@ public class VlanTests(OneHost fixture) : OnOneHost(fixture)
         "--subnet=192.168.30.0/24 --gateway=192.168.30.1 -o parent=eth0.30 -o ipvlan_mode=l2 ipvlan30";
 
     [LabFact]
-    public async Task The_sub_interface_is_made_and_up_and_deleted_with_its_network()
+    public async Task Sub_interface_is_created_brought_up_and_deleted_with_its_network()
     {
         var id = await Host.Create(Vlan20);
         var link = (await Host.Space.Look()).Link("eth0.20");
@@ -66,7 +69,7 @@ public class VlanTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task Two_networks_share_a_sub_interface_which_goes_with_the_last_of_them()
+    public async Task Shared_sub_interface_is_deleted_with_its_last_network()
     {
         await Host.Create(Vlan20);
         await Host.Create("--subnet=192.168.21.0/24 -o parent=eth0.20 ipvlan21");
@@ -113,9 +116,8 @@ public class VlanTests(OneHost fixture) : OnOneHost(fixture)
         await other.CannotPing("192.168.114.10");
     }
 
-    /// <summary>The gateway lies elsewhere, so the lowest address is free for the first container.</summary>
     [LabFact]
-    public async Task With_a_gateway_elsewhere_the_first_container_gets_the_first_address()
+    public async Task First_address_is_allocated_when_it_is_not_the_gateway()
     {
         await Host.Create("--subnet=192.168.114.0/24 --gateway=192.168.114.254 -o parent=eth0.114 ipvlan114");
         var container = await Host.Run("ipvlan114");
@@ -142,7 +144,7 @@ public class VlanTests(OneHost fixture) : OnOneHost(fixture)
         "10.1.0.0/16",
         "10.1.100.1"
     )]
-    public async Task What_NetOps_hand_over_is_plugged_in_as_it_is(
+    public async Task Documented_VLAN_to_subnet_mappings_work_unmodified(
         string words,
         string address,
         string subnet,

@@ -7,14 +7,14 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Kernel;
 
-/// <summary>Limits of what a container receives and sends, measured by a TCP connection.</summary>
+/// <summary>Tests container ingress and egress rate limits by measuring TCP throughput.</summary>
 [Collection("kernel")]
 public sealed class BandwidthTests : IDisposable
 {
     private const int Port = 5001;
     private const long Mega = 1_000_000;
 
-    /// <summary>In a second that lets 250,000 bytes pass; without a limit it is a hundred times as much.</summary>
+    /// <summary>Allows 250,000 bytes in the first second. Unlimited throughput is about 100 times higher.</summary>
     private static readonly RateLimit Slow = new(Mega, Mega);
     private static readonly Bandwidth Both = new(Slow, Slow);
     private static readonly TimeSpan Time = TimeSpan.FromSeconds(1);
@@ -26,7 +26,7 @@ public sealed class BandwidthTests : IDisposable
     [InlineData(IpvlanMode.L2)]
     [InlineData(IpvlanMode.L3)]
     [InlineData(IpvlanMode.L3S)]
-    public void Limits_hold_between_containers_of_one_host(IpvlanMode mode)
+    public void Limits_apply_between_containers_on_the_same_host(IpvlanMode mode)
     {
         var (web, db) = (Plug('b', "10.1.0.2/16", mode, Both), Plug('c', "10.1.0.3/16", mode, null));
         var third = Plug('d', "10.1.0.4/16", mode, null);
@@ -38,7 +38,7 @@ public sealed class BandwidthTests : IDisposable
     [KernelTheory(Needs.Ipvlan)]
     [InlineData(IpvlanMode.L2)]
     [InlineData(IpvlanMode.L3)]
-    public void Limits_hold_towards_other_machines(IpvlanMode mode)
+    public void Limits_apply_to_external_traffic(IpvlanMode mode)
     {
         var (web, db) = (Plug('b', "10.1.0.2/16", mode, Both), Plug('c', "10.1.0.3/16", mode, null));
         var machine = _host.AddSandbox("machine");
@@ -58,7 +58,7 @@ public sealed class BandwidthTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Limits_are_seen_and_restored_and_what_others_added_stays()
+    public void Repair_restores_limits_and_keeps_foreign_filters()
     {
         var web = _host.AddSandbox("web");
         var limits = new Bandwidth(new(100 * Mega, 10 * Mega), new(40_000 * Mega, 4000 * Mega));
@@ -100,7 +100,7 @@ public sealed class BandwidthTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Where_no_limit_is_wanted_those_of_others_are_neither_seen_nor_touched()
+    public void Foreign_limits_are_ignored_when_no_limit_is_configured()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16");
@@ -129,7 +129,7 @@ public sealed class BandwidthTests : IDisposable
     private static void AssertSlow(long limited, long unlimited) =>
         Assert.True(limited > 0 && limited * 10 < unlimited, $"{limited} bytes came with a limit, {unlimited} without");
 
-    /// <summary>How much a connection brings in <see cref="Time"/>.</summary>
+    /// <summary>Returns the number of bytes a TCP connection transfers in <see cref="Time"/>.</summary>
     private static long Bytes(Sandbox from, Sandbox to, string address)
     {
         var end = new IPEndPoint(IPAddress.Parse(address), Port);
@@ -153,7 +153,7 @@ public sealed class BandwidthTests : IDisposable
         var (buffer, count, clock) = (new byte[1 << 20], 0L, Stopwatch.StartNew());
         while (clock.Elapsed < Time)
             count += receiver.Receive(buffer);
-        receiver.Close(0); // which ends the other side with a reset
+        receiver.Close(0); // Resets the connection, which stops the sender.
         sender.Close(0);
         sending.Join();
         return count;
@@ -169,7 +169,7 @@ public sealed class BandwidthTests : IDisposable
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // the time is over
+            // The measurement has ended and the sockets are closed.
         }
     }
 

@@ -7,7 +7,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Kernel;
 
 /// <summary>
-/// The kernel that the unit tests trust in, side by side with the real one: same operations, same answers, same state.
+/// Applies the same operations to the unit tests' fake kernel and the real kernel, and compares results and state.
 /// </summary>
 [Collection("kernel")]
 public sealed class FakeKernelTests : IDisposable
@@ -26,7 +26,7 @@ public sealed class FakeKernelTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan | Needs.Vlan | Needs.Dummy)]
-    public void The_fake_kernel_answers_as_the_real_one_does()
+    public void Fake_kernel_matches_the_real_kernel()
     {
         _fake.AddLink("eth0", "10.0.0.1/24", "2001:db8::1/64");
         _fake.AddLink("peer0");
@@ -37,7 +37,7 @@ public sealed class FakeKernelTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan | Needs.Vlan | Needs.Dummy)]
-    public void The_fake_kernel_answers_as_the_real_one_does_when_the_link_is_down()
+    public void Fake_kernel_matches_the_real_kernel_when_the_link_is_down()
     {
         _fake.AddLink("eth0", "10.0.0.1/24", "2001:db8::1/64");
         _fake.AddLink("peer0");
@@ -134,7 +134,9 @@ public sealed class FakeKernelTests : IDisposable
         ];
     }
 
-    /// <summary>Words may differ in what the kernel adds to them; what was asked and the errno may not.</summary>
+    /// <summary>
+    /// Returns a fault's operation and errno, without the kernel's extended message, which may differ.
+    /// </summary>
     private static string Comparable(KernelFault? fault) =>
         fault is null ? "" : string.Join(": ", fault.Text.Split(": ")[..2]);
 

@@ -15,7 +15,7 @@ public sealed class HostLinkTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact(Needs.Dummy)]
-    public void A_dummy_is_made_marked_and_up()
+    public void Dummy_is_created_with_its_alias_and_brought_up()
     {
         _host.Do(new CreateDummy(Dummy, Alias));
         var link = _host.Link(Dummy.Value);
@@ -26,7 +26,7 @@ public sealed class HostLinkTests : IDisposable
     }
 
     [KernelFact(Needs.Dummy)]
-    public void A_name_that_is_taken_is_refused_and_its_link_not_touched()
+    public void Creating_a_dummy_with_a_name_in_use_fails_and_keeps_the_existing_link()
     {
         _host.Ip($"link add {Dummy} type veth peer name other");
         var before = _host.Ip($"-d link show {Dummy}");
@@ -37,7 +37,7 @@ public sealed class HostLinkTests : IDisposable
     }
 
     [KernelFact(Needs.Vlan)]
-    public void A_sub_interface_is_made_marked_and_up()
+    public void VLAN_is_created_with_its_alias_and_brought_up()
     {
         _host.Do(new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Alias));
         var link = _host.Link("eth0.10");
@@ -54,7 +54,7 @@ public sealed class HostLinkTests : IDisposable
     }
 
     [KernelFact(Needs.Vlan)]
-    public void An_id_that_the_base_has_already_is_refused_in_the_kernels_words()
+    public void Duplicate_VLAN_ID_fails_with_the_kernel_error_message()
     {
         _host.Ip("link add link eth0 name foo type vlan id 10");
         var fault = _host.Apply(new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Alias));
@@ -68,7 +68,7 @@ public sealed class HostLinkTests : IDisposable
     }
 
     [KernelFact(Needs.Vlan)]
-    public void A_taken_name_keeps_its_alias_and_stays_down()
+    public void Creating_a_VLAN_with_a_name_in_use_fails_and_keeps_the_existing_link()
     {
         _host.Ip("link add link eth0 name eth0.10 type vlan id 11");
         var before = _host.Ip("-d link show eth0.10");
@@ -80,7 +80,7 @@ public sealed class HostLinkTests : IDisposable
     }
 
     [KernelFact(Needs.Vlan)]
-    public void On_a_base_that_is_down_nothing_remains()
+    public void Creating_a_VLAN_on_a_down_link_fails_and_leaks_no_link()
     {
         _host.Ip("link set eth0 down");
         var fault = _host.Apply(new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Alias));
@@ -89,7 +89,7 @@ public sealed class HostLinkTests : IDisposable
     }
 
     [KernelFact(Needs.Vlan)]
-    public void A_base_that_is_missing_or_cannot_is_refused()
+    public void Creating_a_VLAN_on_a_missing_or_unsupported_link_fails()
     {
         var missing = _host.Apply(new CreateVlan(Sub, LinkName.Parse("nope"), KernelHost.Vlan(10), Alias));
         Assert.Equal(FaultClass.NotFound, missing!.Class);
@@ -124,7 +124,7 @@ public sealed class HostLinkTests : IDisposable
     }
 
     [KernelFact]
-    public void Links_deleted_together_are_all_gone_and_no_other()
+    public void Batch_delete_removes_only_links_with_a_matching_alias()
     {
         for (var i = 0; i < 8; i++)
         {

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Kernel;
 
-/// <summary>Links that a container runtime moves: they keep their mark wherever they go.</summary>
+/// <summary>
+/// Verifies that links keep their ownership alias when a container runtime moves them between namespaces.
+/// </summary>
 [Collection("kernel")]
 public sealed class LooseLinkTests : IDisposable
 {
@@ -14,7 +16,7 @@ public sealed class LooseLinkTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact(Needs.Ipvlan)]
-    public void It_is_made_down_and_marked_and_keeps_the_mark_when_it_is_moved()
+    public void Runtime_link_is_created_down_and_keeps_its_alias_when_moved()
     {
         var slave = new RuntimeLink(
             KernelHost.Network,
@@ -25,7 +27,7 @@ public sealed class LooseLinkTests : IDisposable
             1400
         );
         _host.Do(new CreateRuntimeLink(slave));
-        Assert.Null(_host.Apply(new CreateRuntimeLink(slave))?.Text); // there already
+        Assert.Null(_host.Apply(new CreateRuntimeLink(slave))?.Text); // Creation is idempotent.
         var made = Assert.Single(_host.Kernel.Observe([]).Links, l => l.Kind == "ipvlan");
         Assert.Equal(
             (slave.Name, slave.Alias, 1400, false, IpvlanMode.L3),
@@ -42,7 +44,7 @@ public sealed class LooseLinkTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void What_cannot_be_made_leaves_nothing()
+    public void Failed_runtime_link_creation_leaks_no_link()
     {
         var slave = new RuntimeLink(
             KernelHost.Network,
@@ -57,6 +59,6 @@ public sealed class LooseLinkTests : IDisposable
             FaultClass.Invalid,
             _host.Apply(new CreateRuntimeLink(slave with { Parent = LinkName.Parse("lo") }))!.Class
         );
-        Assert.Equal(["eth0", "peer0"], _host.LinksOf()); // as before
+        Assert.Equal(["eth0", "peer0"], _host.LinksOf());
     }
 }

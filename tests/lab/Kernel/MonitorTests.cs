@@ -20,7 +20,7 @@ public sealed class MonitorTests : IDisposable
     }
 
     [KernelFact]
-    public void Changes_by_others_are_heard_for_what_they_are()
+    public void Monitor_reports_the_kind_of_each_external_change()
     {
         using var watch = _host.Kernel.Watch(_heard.Add);
         _host.Ip("link set eth0 alias hello");
@@ -34,7 +34,7 @@ public sealed class MonitorTests : IDisposable
     }
 
     [KernelFact]
-    public void Routes_of_others_are_not_heard()
+    public void Monitor_ignores_foreign_routes()
     {
         using var watch = _host.Kernel.Watch(_heard.Add);
         _host.Ip("route add 10.2.0.0/26 via 10.0.0.2 proto 77");
@@ -43,7 +43,7 @@ public sealed class MonitorTests : IDisposable
     }
 
     [KernelFact]
-    public void Of_a_slave_in_another_namespace_its_parent_tells()
+    public void Monitor_detects_slave_changes_in_other_namespaces_through_the_parent()
     {
         var web = _host.AddSandbox("web");
         using var watch = _host.Kernel.Watch(_heard.Add);
@@ -57,7 +57,7 @@ public sealed class MonitorTests : IDisposable
     }
 
     [KernelFact]
-    public void A_crowd_of_changes_is_told_a_few_times_only()
+    public void Monitor_coalesces_a_burst_of_changes()
     {
         using var watch = _host.Kernel.Watch(_heard.Add);
         AddRoutes(1000);
@@ -69,7 +69,7 @@ public sealed class MonitorTests : IDisposable
     }
 
     [KernelFact]
-    public void After_an_overrun_anything_may_have_changed()
+    public void Monitor_reports_all_change_kinds_after_a_buffer_overrun()
     {
         using var gate = new ManualResetEventSlim();
         using var watch = _host.Kernel.Watch(
@@ -87,11 +87,11 @@ public sealed class MonitorTests : IDisposable
         Assert.Equal(KernelChanges.All, Next());
         _host.Ip("link set eth0 alias still-listening");
         while (!Next().HasFlag(KernelChanges.Links))
-            ; // of those before there may be more
+            ; // Skip any earlier notifications.
     }
 
     [KernelFact]
-    public void After_disposal_nothing_is_heard()
+    public void Monitor_reports_nothing_after_disposal()
     {
         var watch = _host.Kernel.Watch(_heard.Add);
         watch.Dispose();

@@ -14,7 +14,7 @@ public sealed class NamespaceTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact]
-    public void A_path_is_identified_by_what_it_leads_to()
+    public void Namespace_is_identified_by_inode_and_boot_ID()
     {
         var web = _host.AddSandbox("web");
         Assert.Equal(File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim(), web.BootId);
@@ -24,7 +24,7 @@ public sealed class NamespaceTests : IDisposable
     }
 
     [KernelFact]
-    public void A_path_that_leads_to_no_network_namespace_is_refused()
+    public void Path_that_is_not_a_network_namespace_is_rejected()
     {
         Assert.Equal(FaultClass.NotFound, _host.Kernel.Identify("/run/netns/no-such").Fault!.Class);
         Assert.Equal(FaultClass.Invalid, _host.Kernel.Identify("/etc/hostname").Fault!.Class);
@@ -32,7 +32,7 @@ public sealed class NamespaceTests : IDisposable
     }
 
     [KernelFact]
-    public void The_caller_and_the_kernel_stay_where_they_are()
+    public void Observing_a_sandbox_does_not_change_the_current_namespace()
     {
         var web = _host.AddSandbox("web");
         var before = Inode("/proc/thread-self/ns/net");
@@ -42,7 +42,7 @@ public sealed class NamespaceTests : IDisposable
     }
 
     [KernelFact]
-    public void The_visiting_thread_survives_work_that_throws()
+    public void Namespace_thread_survives_an_exception()
     {
         var web = _host.AddSandbox("web");
         using var home = NetworkNamespace.Open(_host.Path);
@@ -56,7 +56,7 @@ public sealed class NamespaceTests : IDisposable
     }
 
     [KernelFact]
-    public void A_thread_that_cannot_come_home_does_no_more_work()
+    public void Namespace_thread_rejects_work_after_failing_to_restore_its_namespace()
     {
         var web = _host.AddSandbox("web");
         using var there = NetworkNamespace.Open(web.Path);
@@ -73,10 +73,10 @@ public sealed class NamespaceTests : IDisposable
     }
 
     [KernelFact]
-    public void A_path_that_leads_to_another_namespace_by_now_is_not_touched()
+    public void Namespace_re_created_at_the_same_path_is_not_modified()
     {
         var old = _host.AddSandbox("web");
-        // held open, or the kernel might give the same inode again
+        // Keep the namespace open so that the kernel cannot reuse its inode.
         using var held = NetworkNamespace.Open(old.Path);
         _host.RemoveSandbox(old);
         var now = _host.AddSandbox("web");
@@ -93,7 +93,7 @@ public sealed class NamespaceTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_namespace_is_found_by_a_process_in_it()
+    public void Namespace_can_be_addressed_by_a_proc_path()
     {
         var web = _host.AddSandbox("web");
         using var process = Process.Start("ip", ["netns", "exec", KernelText.NameOf(web), "sleep", "60"]);

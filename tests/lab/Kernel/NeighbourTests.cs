@@ -13,7 +13,7 @@ public sealed class NeighbourTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact]
-    public void What_the_kernel_takes_for_known_it_is_made_to_ask()
+    public void Querying_a_reachable_neighbour_triggers_a_new_probe()
     {
         foreach (var address in new[] { "10.0.0.2", "fe80::2" })
         {
@@ -21,14 +21,14 @@ public sealed class NeighbourTests : IDisposable
             Assert.Equal(NeighbourState.Reachable, Look(address));
             var shown = _host.Ip($"neigh show {address}");
             Assert.Matches("PROBE|FAILED", shown);
-            // nobody is there
+            // No host has this address, so the probe fails.
             Assert.Contains(Look(address), new[] { NeighbourState.Asked, NeighbourState.Failed });
             Assert.True(SpinWait.SpinUntil(() => Look(address) == NeighbourState.Failed, TimeSpan.FromSeconds(60)));
         }
     }
 
     [KernelFact]
-    public void What_others_have_set_and_what_nobody_knows_stays_as_it_is()
+    public void Querying_a_permanent_or_unknown_neighbour_changes_nothing()
     {
         _host.Ip($"neigh add 10.0.0.2 lladdr {Mac} dev eth0 nud permanent");
         Assert.Equal(NeighbourState.Fixed, Look("10.0.0.2"));

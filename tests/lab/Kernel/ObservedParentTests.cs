@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Kernel;
 
-/// <summary>What the kernel tells of links and addresses as people have them, on which parents are chosen.</summary>
+/// <summary>Tests the observed link and address attributes that are used to select a parent.</summary>
 [Collection("kernel")]
 public sealed class ObservedParentTests : IDisposable
 {
@@ -16,7 +16,7 @@ public sealed class ObservedParentTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact(Needs.Vlan)]
-    public void A_port_tells_of_its_bridge_and_a_link_of_its_other_names()
+    public void Observed_link_includes_its_bridge_and_alternative_names()
     {
         _host.Ip("link add br7 type bridge");
         _host.Ip("link set eth0 master br7");
@@ -28,7 +28,7 @@ public sealed class ObservedParentTests : IDisposable
     }
 
     [KernelFact]
-    public void A_further_address_of_a_subnet_is_secondary()
+    public void Additional_IPv4_and_deprecated_IPv6_addresses_are_secondary()
     {
         _host.Ip("addr add 10.77.0.1/24 dev eth0");
         _host.Ip("addr add 10.77.0.100/24 dev eth0");
@@ -43,7 +43,7 @@ public sealed class ObservedParentTests : IDisposable
     }
 
     [KernelFact(Needs.Vlan)]
-    public void A_vlan_gets_its_mtu_back_by_name()
+    public void SetLinkMtu_restores_a_VLAN_MTU_up_to_that_of_its_parent()
     {
         _host.Do(new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Ownership.VlanAlias));
         var mtu = Observed.Link(Sub)!.Mtu;

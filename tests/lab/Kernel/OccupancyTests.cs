@@ -7,15 +7,15 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Kernel;
 
-/// <summary>Two hosts on one segment: one asks which addresses the other's containers have.</summary>
+/// <summary>Tests probing for addresses used by the containers of another host on the same segment.</summary>
 [Collection("kernel")]
 public sealed class OccupancyTests
 {
     [KernelFact(Needs.Ipvlan)]
-    public Task In_l2_by_arp_and_neighbour_discovery() => Answer(IpvlanMode.L2);
+    public Task L2_probe_finds_containers_by_ARP_and_NDP() => Answer(IpvlanMode.L2);
 
     [KernelFact(Needs.Ipvlan)]
-    public Task In_l3_by_an_echo_though_nobody_resolves_the_address() => Answer(IpvlanMode.L3);
+    public Task L3_probe_finds_containers_by_ICMP_echo() => Answer(IpvlanMode.L3);
 
     [KernelFact(Needs.Ipvlan)]
     public Task L3_probe_finds_containers_when_the_parents_have_only_link_local_addresses() =>
@@ -48,7 +48,7 @@ public sealed class OccupancyTests
         foreach (var subnet in new[] { "10.1.0.0", "2001:db8::" })
         {
             var addresses = Enumerable.Range(1, 9).Select(n => Ip.Parse(subnet).Offset((ulong)n)).ToArray();
-            // a busy machine may answer later than the probe waits
+            // Retry, because on a busy machine the reply may arrive after the probe times out.
             await Eventually.Holds(
                 () =>
                 {

@@ -10,7 +10,7 @@ public sealed class ProbeTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact]
-    public void What_is_missing_is_said_with_the_way_out()
+    public void Probe_suggests_modprobe_for_each_missing_module()
     {
         var abilities = _host.Kernel.Probe();
         bool[] each = [abilities.Ipvlan, abilities.Vlan, abilities.Dummy];
@@ -19,7 +19,7 @@ public sealed class ProbeTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan | Needs.Vlan | Needs.Dummy)]
-    public void A_kernel_with_everything_has_no_problems() => Assert.Empty(_host.Kernel.Probe().Problems);
+    public void Probe_passes_when_all_modules_exist() => Assert.Empty(_host.Kernel.Probe().Problems);
 
     [KernelFact]
     public void A_probe_leaves_nothing_behind()

@@ -13,7 +13,7 @@ public sealed class RepairTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_half_made_slave_is_completed_by_its_temporary_name()
+    public void Repair_completes_a_partially_created_slave_with_a_temporary_name()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64") with { Mtu = 1400 };
@@ -27,7 +27,7 @@ public sealed class RepairTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_half_made_slave_announces_its_addresses_like_any_other()
+    public void Repair_enables_address_announcements_on_a_partially_created_slave()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64") with { Mode = IpvlanMode.L2 };
@@ -39,7 +39,7 @@ public sealed class RepairTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_whole_slave_is_left_alone_and_what_others_added_stays()
+    public void Repair_of_an_intact_slave_keeps_foreign_addresses_and_routes()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16");
@@ -52,7 +52,7 @@ public sealed class RepairTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void What_was_taken_away_comes_back()
+    public void Repair_restores_addresses_routes_and_link_state()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64");
@@ -79,7 +79,7 @@ public sealed class RepairTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_name_taken_by_another_is_told_and_the_slave_stays_up()
+    public void Repair_reports_a_name_conflict_and_leaves_the_slave_up()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16");
@@ -90,7 +90,7 @@ public sealed class RepairTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_slave_that_is_not_there_is_not_found()
+    public void Repair_of_a_missing_slave_returns_NotFound()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16");

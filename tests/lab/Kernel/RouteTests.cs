@@ -49,7 +49,7 @@ public sealed class RouteTests : IDisposable
     }
 
     [KernelFact]
-    public void Routes_of_others_are_neither_seen_nor_deleted_nor_overwritten()
+    public void Foreign_routes_are_not_observed_deleted_or_overwritten()
     {
         _host.Ip("route add 10.2.0.0/26 via 10.0.0.9 proto 77 metric 4213");
         _host.Ip("-6 route add 2001:db8:2::/64 via 2001:db8::9 proto 77 metric 4213");
@@ -61,9 +61,11 @@ public sealed class RouteTests : IDisposable
         Assert.Equal(before, (_host.Ip("route show"), _host.Ip("-6 route show")));
     }
 
-    /// <summary>Blocks of another host and of this one; the lower metric wins, whoever made the route.</summary>
+    /// <summary>
+    /// Covers remote and local blocks. The lower metric wins, regardless of which program added the route.
+    /// </summary>
     [KernelFact]
-    public void What_the_kernel_prefers_to_our_routes_is_told()
+    public void Foreign_routes_that_shadow_ours_are_reported()
     {
         Route[] ours =
         [
@@ -90,7 +92,7 @@ public sealed class RouteTests : IDisposable
     }
 
     [KernelFact]
-    public void A_route_is_deleted_only_by_its_metric_and_kind()
+    public void Route_is_deleted_only_if_its_metric_and_kind_match()
     {
         var guard = Route.Unreachable(Prefix.Parse("10.1.0.0/26"), Ownership.BlockUnreachableMetric);
         _host.Do(new AddRoute(guard));
@@ -100,7 +102,7 @@ public sealed class RouteTests : IDisposable
     }
 
     [KernelFact]
-    public void What_cannot_be_reached_is_refused_in_the_kernels_words()
+    public void Unreachable_next_hop_fails_with_the_kernel_error_message()
     {
         Assert.Equal(
             "ip route add 10.2.0.0/26 via 192.0.2.1 dev eth0 proto 213 metric 4213: ENETUNREACH Network is "
@@ -116,8 +118,7 @@ public sealed class RouteTests : IDisposable
             (missing!.Class, missing.Text.Contains("there is no link nope", StringComparison.Ordinal))
         );
         _host.Ip("link set eth0 down");
-        // the connected route is gone, so the gateway is not on-link: only what has no gateway hears that the link is
-        // down
+        // Without the connected route the gateway is not on-link, so only routes with no gateway fail with ENETDOWN.
         Assert.Equal(Errno.ENETUNREACH, _host.Apply(new AddRoute(Peer("10.2.0.0/26", "10.0.0.2")))!.Errno);
         Assert.Equal(
             Errno.ENETDOWN,
@@ -126,7 +127,7 @@ public sealed class RouteTests : IDisposable
     }
 
     [KernelFact]
-    public void A_thousand_routes_go_in_and_each_that_was_there_is_told()
+    public void Batch_of_1000_routes_reports_each_route_that_already_exists()
     {
         var routes = Enumerable
             .Range(0, 1000)
@@ -148,7 +149,7 @@ public sealed class RouteTests : IDisposable
     }
 
     [KernelFact]
-    public void An_ipv6_metric_of_nothing_is_1024()
+    public void IPv6_metric_0_is_installed_as_1024()
     {
         var route = Peer("2001:db8:2::/64", "2001:db8::2") with { Metric = 0 };
         _host.Do(new AddRoute(route));
@@ -157,7 +158,7 @@ public sealed class RouteTests : IDisposable
     }
 
     [KernelFact]
-    public void What_the_host_holds_is_seen()
+    public void Observe_returns_the_links_and_addresses_of_the_host()
     {
         var seen = _host.Kernel.Observe([]);
         var eth0 = seen.Link(KernelHost.Eth0)!;

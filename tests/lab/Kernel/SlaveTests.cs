@@ -15,7 +15,7 @@ public sealed class SlaveTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_slave_is_born_whole_in_its_sandbox()
+    public void Slave_is_created_fully_configured_in_its_sandbox()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, V4, V6) with { Mtu = 1400 };
@@ -43,7 +43,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_slave_is_seen_as_it_was_asked_for()
+    public void Observed_slave_matches_the_requested_configuration()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, V4, V6) with { Mode = IpvlanMode.L3S, Flag = IpvlanFlag.Private };
@@ -60,7 +60,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan | Needs.Dummy)]
-    public void A_slave_of_a_link_of_its_own_sandbox_is_made_there_and_that_link_stays()
+    public void Slave_can_use_a_parent_in_its_sandbox_and_unplugging_keeps_the_parent()
     {
         var web = _host.AddSandbox("web");
         _host.Ip("link add vif type dummy", web);
@@ -81,7 +81,7 @@ public sealed class SlaveTests : IDisposable
         Assert.Equal(["vif"], seen.Others.Select(l => l.Name.Value));
         Assert.Equal((slave.Parent, slave.Alias), (seen.DefaultLink, Assert.Single(seen.Slaves).Link.Alias));
 
-        // a link of the host's of that name is none of the sandbox's
+        // A host link with the same name must not be used as the parent.
         var fault = _host.Apply(
             new PlugSlave(
                 slave with
@@ -109,7 +109,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void An_L2_slave_goes_by_its_gateway_and_narrow_prefixes_have_no_broadcast()
+    public void L2_slave_routes_via_its_gateway_and_a_31_prefix_has_no_broadcast()
     {
         var (web, one) = (_host.AddSandbox("web"), _host.AddSandbox("one"));
         var slave = KernelHost.Slave('b', web, V4) with
@@ -126,7 +126,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_gateway_outside_the_subnets_is_taken_and_told_of_as_it_was_asked_for()
+    public void Onlink_gateways_and_route_attributes_are_installed_and_observed()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "192.0.2.8/32", "2001:db8::2/64") with
@@ -164,9 +164,9 @@ public sealed class SlaveTests : IDisposable
         Assert.Contains("via 198.51.100.1 dev eth0 onlink", _host.Ip("route show", web), StringComparison.Ordinal);
     }
 
-    /// <summary>Whoever had its addresses before had them at another MAC address.</summary>
+    /// <summary>Neighbours may still have the MAC address of the previous holder of the slave's addresses.</summary>
     [KernelFact(Needs.Ipvlan)]
-    public void Neighbours_hear_of_an_L2_slave_when_it_comes_up()
+    public void L2_slave_announces_its_addresses_when_it_comes_up()
     {
         const string Old = "02:00:00:00:00:99";
         var (web, lan) = (_host.AddSandbox("web"), _host.AddSandbox("lan"));
@@ -193,7 +193,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_name_that_the_sandbox_has_is_told_and_nothing_is_left()
+    public void Plug_fails_and_rolls_back_when_the_name_exists_in_the_sandbox()
     {
         var web = _host.AddSandbox("web");
         _host.Ip("link add eth0 type veth peer name other", web);
@@ -207,7 +207,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void An_address_of_a_sibling_is_refused_and_nothing_is_left()
+    public void Plug_fails_and_rolls_back_when_another_slave_has_the_address()
     {
         var (web, two) = (_host.AddSandbox("web"), _host.AddSandbox("two"));
         _host.Do(new PlugSlave(KernelHost.Slave('b', web, V4, V6)));
@@ -221,7 +221,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Whatever_fails_on_the_way_nothing_is_left()
+    public void Plug_rolls_back_when_any_step_fails()
     {
         var web = _host.AddSandbox("web");
         var whole = KernelHost.Slave('b', web, V4);
@@ -247,7 +247,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_parent_that_a_macvlan_uses_is_busy()
+    public void Plug_fails_with_EBUSY_when_a_macvlan_uses_the_parent()
     {
         _host.Ip("link add link eth0 name mv0 type macvlan");
         var web = _host.AddSandbox("web");
@@ -256,14 +256,14 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Names_that_the_host_has_as_well_do_not_matter_but_for_the_temporary_one()
+    public void Plug_does_not_modify_a_host_link_that_has_the_temporary_name()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, V4);
         _host.Ip($"link add {slave.TemporaryName} type veth peer name other");
         var before = _host.Ip($"-d link show {slave.TemporaryName}");
         var fault = _host.Apply(new PlugSlave(slave));
-        // kernels from 6.15 on look the name up in the sandbox, and do it
+        // Linux 6.15 and later check the name only in the sandbox, so the operation succeeds there.
         if (fault is not null)
         {
             Assert.Equal(FaultClass.Exists, fault.Class);
@@ -275,7 +275,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Of_many_slaves_those_that_can_are_made()
+    public void Batch_plug_continues_after_individual_failures()
     {
         var sandboxes = Enumerable.Range(0, 6).Select(i => _host.AddSandbox($"s{i}")).ToArray();
         var slaves = sandboxes

@@ -6,7 +6,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Kernel;
 
-/// <summary>A node that knows of no container finds those that have a link of its own.</summary>
+/// <summary>
+/// Verifies that a node can discover the containers that have its links without any prior knowledge of them.
+/// </summary>
 [Collection("kernel")]
 public sealed class SurveyTests : IDisposable
 {
@@ -20,7 +22,7 @@ public sealed class SurveyTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Slaves_are_found_in_all_namespaces_and_told_from_those_of_another_host()
+    public void Survey_finds_slaves_in_all_namespaces_and_excludes_those_of_other_hosts()
     {
         var (web, db, others) = (_host.AddSandbox("web"), _host.AddSandbox("db"), _other.AddSandbox("web"));
         _host.AddSandbox("empty");
@@ -43,7 +45,7 @@ public sealed class SurveyTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_namespace_that_only_a_process_holds_is_found_too()
+    public void Survey_finds_a_namespace_held_only_by_a_process()
     {
         var web = _host.AddSandbox("web");
         _host.Do(new PlugSlave(KernelHost.Slave('b', web, "10.1.0.2/16")));

@@ -15,7 +15,7 @@ public sealed class TunnelTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact(Needs.Tunnels)]
-    public void Tunnels_are_seen_as_they_were_made_and_nothing_of_them_stays()
+    public void Tunnels_are_observed_as_configured_and_removed_completely()
     {
         var before = Everything();
         var two = Tunnels("10.2.0.3", "10.3.0.4");
@@ -37,7 +37,7 @@ public sealed class TunnelTests : IDisposable
     }
 
     [KernelFact(Needs.Tunnels)]
-    public void They_may_run_over_IPv6()
+    public void Tunnels_support_an_IPv6_underlay()
     {
         var self = new TunnelEnd(Ip.Parse("2001:db8::1"), 4055);
         var tunnels = HostTunnels.Of(self, Routes("2001:db8:7::1"), [(Subnet4, KernelHost.Eth0)])!;
@@ -47,7 +47,7 @@ public sealed class TunnelTests : IDisposable
     }
 
     [KernelFact(Needs.Tunnels)]
-    public void What_others_have_on_the_parent_stays()
+    public void Removing_tunnels_keeps_foreign_qdiscs_and_filters_on_the_parent()
     {
         _host.Tc("qdisc add dev eth0 clsact");
         var bare = Everything();
@@ -74,7 +74,7 @@ public sealed class TunnelTests : IDisposable
     [InlineData("tc", "filter del dev ipvland-tunnel ingress pref 1")]
     [InlineData("tc", "filter del dev ipvland-tunnel ingress pref 1 chain 1")]
     [InlineData("tc", "filter del dev ipvland-tunnel ingress pref 9")]
-    public void What_is_missing_is_noticed_and_made_again(string program, string loss)
+    public void Damaged_tunnel_state_is_detected_and_repaired(string program, string loss)
     {
         var right = Tunnels("10.2.0.3");
         _host.Do(new SetTunnels(right));
@@ -92,7 +92,7 @@ public sealed class TunnelTests : IDisposable
     [KernelTheory(Needs.Tunnels)]
     [InlineData("ipvland-tunnel")]
     [InlineData("ipvland-bridge")]
-    public void A_link_of_others_with_such_a_name_stays_as_it_is(string name)
+    public void Foreign_link_with_a_tunnel_link_name_is_not_modified(string name)
     {
         _host.Ip($"link add {name} type dummy");
         var before = Everything();

@@ -4,9 +4,11 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 
 public class AnyPortTests
 {
-    /// <summary>It has another address each time, which must not keep it from its own cluster.</summary>
+    /// <summary>
+    /// The cluster address changes on every start, which must not prevent the host from re-forming its cluster.
+    /// </summary>
     [LabFact]
-    public async Task A_host_that_takes_any_port_for_the_cluster_makes_networks_and_does_after_a_restart()
+    public async Task Host_with_an_ephemeral_cluster_port_creates_networks_before_and_after_a_restart()
     {
         await using var underlay = await Underlay.Make(("host", ["192.168.1.250/24"]));
         await using var host = LabHost.On(underlay.Hosts[0], new("h1", "port = 0"));

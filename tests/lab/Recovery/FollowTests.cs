@@ -8,12 +8,12 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Recovery;
 
 /// <summary>
-/// <c>ipvlanctl events --follow</c>: nothing is missed and nothing comes twice, whatever becomes of the node meanwhile.
+/// Verifies that <c>ipvlanctl events --follow</c> prints every event exactly once across node restarts.
 /// </summary>
 public class FollowTests(OneHost fixture) : OnOneHost(fixture)
 {
     [LabFact]
-    public async Task Who_follows_misses_nothing_while_the_node_is_killed_and_stopped()
+    public async Task Follower_receives_each_event_once_across_a_kill_and_a_restart()
     {
         using var follower = Follow();
         await Host.Create("--subnet=192.168.110.0/24 -o parent=eth0 -o ipvlan_mode=l3 ipnet110");

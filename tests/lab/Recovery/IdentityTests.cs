@@ -4,8 +4,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Recovery;
 
 /// <summary>
-/// Two hosts, the registry on the first, and journals that are not what they were: switched off, restored, copied. A
-/// third machine is there for the copy.
+/// Tests power loss, restored journals and cloned journals in a two-host cluster with the registry on the first host. A
+/// third machine runs the clone.
 /// </summary>
 public sealed class IdentityTests : IAsyncLifetime
 {
@@ -50,7 +50,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [LabFact]
-    public async Task A_host_alone_after_a_power_cut_serves_and_allocates_what_it_had()
+    public async Task Host_restarted_without_the_registry_keeps_its_endpoints_and_can_allocate()
     {
         var before = await H2.Run("wide");
         await H1.Daemon.Kill();
@@ -65,7 +65,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [LabFact]
-    public async Task A_data_directory_restored_from_a_copy_gives_out_nothing_until_the_registry_has_confirmed_it()
+    public async Task Restored_host_is_fenced_until_the_registry_confirms_it()
     {
         await H2.Run("wide");
         await H2.Daemon.Stop();
@@ -88,10 +88,10 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [LabFact]
-    public async Task A_copied_data_directory_is_fenced_and_the_host_that_it_was_copied_from_goes_on()
+    public async Task Cloned_host_is_fenced_and_the_original_keeps_working()
     {
         await H2.Run("wide");
-        await H2.Daemon.Frozen(() => Shell.Run("cp", ["-a", H2.Daemon.Data, H3.Daemon.Data])); // a copy of one moment
+        await H2.Daemon.Frozen(() => Shell.Run("cp", ["-a", H2.Daemon.Data, H3.Daemon.Data])); // consistent snapshot
         await H3.Daemon.Start();
 
         await Eventually.Holds(
@@ -111,7 +111,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [LabFact]
-    public async Task A_registry_restored_from_a_backup_learns_from_its_hosts_what_it_has_lost()
+    public async Task Restored_registry_recovers_newer_networks_and_blocks_from_its_hosts()
     {
         var backup = H1.Daemon.Data + ".backup";
         Assert.Equal(Support.Ctl.Done, (await H1.Ctl.Journal($"backup {backup}")).Code);

@@ -4,17 +4,19 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Recovery;
 
-/// <summary>A host loses its data directory while its containers run on, and an operator forgets what it was.</summary>
+/// <summary>
+/// A host loses its data directory while its containers keep running, and an operator forgets its old host ID.
+/// </summary>
 public sealed class LostDirectoryTests : Pair
 {
     /// <summary>
-    /// Blocks of four addresses that rest for a second: soon the other host has claimed all that are to be had.
+    /// A one-second block cooldown. With four-address blocks, the other host soon claims every available block.
     /// </summary>
     protected override string More => "addresses { rest = 0s, block-rest = 1s }";
 
     [LabFact]
     [Trait("run", "first")]
-    public async Task No_other_host_gets_the_address_of_a_container_that_runs()
+    public async Task Address_of_a_running_container_is_not_reallocated_to_another_host()
     {
         await H1.Create("--subnet=10.77.0.0/27 -o parent=eth0 -o ipvlan_mode=l3 -o block_size=30 small");
         await Eventually.Holds(() => H2.Ctl.ReadyNetwork("small"), seconds: 20, H1, H2);
@@ -26,7 +28,7 @@ public sealed class LostDirectoryTests : Pair
         await H2.Daemon.Start();
         await Met(40);
 
-        await H1.Ctl.Type($"cluster forget {old}"); // which the registry may have done by itself
+        await H1.Ctl.Type($"cluster forget {old}"); // The registry may already have done this automatically.
 
         await Eventually.Holds(
             async () => Assert.Equal([address], (await H2.Ctl.Endpoint(container.Id)).Addresses),
@@ -34,7 +36,7 @@ public sealed class LostDirectoryTests : Pair
             H1,
             H2
         );
-        await Task.Delay(TimeSpan.FromSeconds(35)); // so long rests a block that was taken by force
+        await Task.Delay(TimeSpan.FromSeconds(35)); // Wait out the cooldown of a forcibly reclaimed block.
         for (var n = 0; n < 16; n++)
             Assert.NotEqual(address, Assert.Single((await (await H1.Run("small")).Look()).Link("eth0").Global));
         await container.Pings((await H1.Containers[0].Look()).Link("eth0").Global[0].Split('/')[0]);

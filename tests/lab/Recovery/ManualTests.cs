@@ -6,16 +6,15 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Recovery;
 
 /// <summary>
-/// The procedures of the manual, with the commands that stand in its pages: four machines with files of their own, and
-/// containers on two of them that ping each other all the while. Of the text between the commands, the test does what a
-/// person would: it writes configurations.
+/// Runs the manual's procedures verbatim on four machines with separate file systems, while containers on two of them
+/// ping continuously. Where the manual asks the reader to edit the configuration, the test writes the file.
 /// </summary>
 public sealed partial class ManualTests : IAsyncLifetime
 {
     private const string Cluster = "cluster.md";
     private const string Recovery = "recovery.md";
 
-    /// <summary>Whom a machine asks to start ipvland, and how a file gets to another one.</summary>
+    /// <summary>Stand-ins for the systemctl and scp commands used in the manual.</summary>
     private static readonly Dictionary<string, string> Tools = new()
     {
         ["systemctl"] = """
@@ -100,12 +99,12 @@ public sealed partial class ManualTests : IAsyncLifetime
     }
 
     [ManualFact]
-    public async Task Every_procedure_works_as_it_is_printed_and_containers_notice_none()
+    public async Task Manual_procedures_work_verbatim_without_packet_loss()
     {
         var all = _machines[..3];
         var (h1, h2, h3, h4) = (_machines[0], _machines[1], _machines[2], _machines[3]);
 
-        // several hosts
+        // Set up a multi-host cluster.
         var several = Blocks(Cluster, "Several hosts");
         await Follow(several[0], all);
         foreach (var host in all)
@@ -130,7 +129,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         await AreUp(_machines);
         await Follow(Blocks(Cluster, "Upgrade")[0], all);
 
-        // a backup is restored, and a machine is gone
+        // Restore a backup, then replace a machine.
         await Follow(Blocks(Recovery, "Backup and restore")[0], all);
         await Follow(Blocks(Recovery, "Backup and restore")[1], all);
         await Type(h4, "systemctl stop ipvland; rm -r /var/lib/ipvland/*");
@@ -141,10 +140,10 @@ public sealed partial class ManualTests : IAsyncLifetime
         await Soon(h4, "ipvlanctl cluster leave");
         await Type(h4, "systemctl stop ipvland");
 
-        // nobody took a restart of another host for something wrong
+        // Restarting a peer must not cause its routes to be rejected.
         await HaveNotLogged("route rejected");
 
-        // to PostgreSQL and back
+        // Migrate the registry to PostgreSQL and back.
         var moves = Blocks(Cluster, "Changing the profile");
         await Follow(moves[0], all);
         _postgres = new(_rack!.DatabaseSpace, Rack.DatabaseAddress);
@@ -161,7 +160,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         await MayCreate(h2, "in_sqlite");
         await Type(h2, "ipvlanctl network inspect in_postgres");
 
-        // the registry's host is lost
+        // Recover from the loss of the registry host.
         await Type(h1, "systemctl stop ipvland");
         await Follow(Blocks(Recovery, "The registry's host is lost for good")[0], all);
         await MayCreate(h3, "afterwards");
@@ -173,13 +172,13 @@ public sealed partial class ManualTests : IAsyncLifetime
         var pings = (await Type(h3, "kill -INT $(cat /run/ipvland/ping); sleep 1; tail -n 3 /run/ipvland/pings")).Out;
         Assert.Contains(" 0% packet loss", pings, StringComparison.Ordinal);
         await HaveNotLogged("malicious");
-        await HaveNotLogged("[Thread "); // Akka's own words on standard output, when a connection ends
+        await HaveNotLogged("[Thread "); // Akka's stdout logger can print this when a connection closes.
         Assert.Equal(Blocks(Cluster).Concat(Blocks(Recovery)).Order(), _typed.Distinct().Order());
     }
 
     /// <summary>
-    /// Types a block of the manual, each part of it on the machines that a comment names. What is said there to be
-    /// expected may fail, and what is to be done later is tried until it succeeds.
+    /// Runs a code block from the manual, each part on the machines named in its "# on" comment. Parts marked
+    /// "expected" may fail, and parts marked "later" are retried until they succeed.
     /// </summary>
     private async Task Follow(string block, IReadOnlyList<LabMachine> all)
     {
@@ -233,7 +232,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         (await machine.Run("tail", "-n", "40", "/run/ipvland/log")).Out;
 
     /// <summary>
-    /// Each of them sees all of them, and no other: one that was just stopped may still seem to be there.
+    /// Waits until each host lists exactly these hosts as up. A host that just stopped may still be listed for a while.
     /// </summary>
     private async Task AreUp(IReadOnlyCollection<LabMachine> hosts)
     {
@@ -263,7 +262,7 @@ public sealed partial class ManualTests : IAsyncLifetime
                 + network
         );
 
-    /// <param name="registry">The host that has it, whom the others look for first.</param>
+    /// <param name="registry">The registry host, which is listed as the first seed.</param>
     private Task Configure(LabMachine machine, LabMachine registry, string more = "")
     {
         var seeds = string.Join(
@@ -294,7 +293,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         );
     }
 
-    /// <param name="heading">None: all of the page.</param>
+    /// <param name="heading">The section to read, or null for the whole page.</param>
     private static List<string> Blocks(string page, string? heading = null)
     {
         var text = File.ReadAllText(Path.Combine(Machine.Repository, "host", "manual", page));

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Recovery;
 
-/// <summary>The kernel lost everything and the data directory is there: a new boot.</summary>
+/// <summary>Simulates a reboot: kernel state is lost, but the data directory is intact.</summary>
 public class NewBootTests(OneHost fixture) : OnOneHost(fixture)
 {
     private const string Vlan = "--subnet=192.168.20.0/24 -o parent=eth0.20 ipvlan20";
@@ -12,7 +12,7 @@ public class NewBootTests(OneHost fixture) : OnOneHost(fixture)
         "--subnet=192.168.110.0/24 --subnet=2001:db8:abc6::/64 -o parent=eth0 -o ipvlan_mode=l3 ipnet110";
 
     [LabFact]
-    public async Task Parents_VLANs_dummies_and_guards_come_back()
+    public async Task Parent_links_and_guard_routes_are_restored_after_a_reboot()
     {
         await Host.Create(Vlan);
         await Host.Create(Isolated);
@@ -59,7 +59,7 @@ public class NewBootTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task A_link_taken_from_a_running_daemon_comes_back_too()
+    public async Task Running_daemon_restores_a_deleted_link()
     {
         await Host.Create(Isolated);
         var dummy = (await Host.Space.Look()).Links.Single(l => l.IsOurs).Name;
@@ -70,7 +70,7 @@ public class NewBootTests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task A_route_taken_from_a_running_daemon_comes_back_too()
+    public async Task Running_daemon_restores_deleted_routes()
     {
         await Host.Create(Routed);
         await Host.Run("ipnet110");

@@ -7,7 +7,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Recovery;
 
 /// <summary>
-/// Profile cluster-sql as shipped: real processes, one PostgreSQL, and a registry that loses its host. Needs no ipvlan.
+/// Tests registry failover in the cluster-sql profile, with real daemons and one PostgreSQL server. Does not need
+/// ipvlan.
 /// </summary>
 public sealed class RegistryMoveTests : IAsyncLifetime
 {
@@ -45,7 +46,7 @@ public sealed class RegistryMoveTests : IAsyncLifetime
     }
 
     [PostgresKernelFact]
-    public async Task A_registry_whose_process_is_killed_grants_again_on_another_host_and_one_with_another_database_is_told_apart()
+    public async Task Registry_fails_over_and_a_host_with_a_different_database_is_rejected()
     {
         Assert.Equal("10.0.0.1", (await _hosts[1].Ctl.Cluster()).Registry.Split('@')[^1].Split(':')[0]);
         await Eventually.Holds(async () => await _hosts[1].Ctl.Must(Words(1)), seconds: 40, [.. _hosts.Take(3)]);
@@ -81,7 +82,7 @@ public sealed class RegistryMoveTests : IAsyncLifetime
         Assert.Equal(Support.Ctl.Refused, (await stranger.Ctl.Type(Words(4))).Code);
         await Eventually.Holds(() => IsUp(_hosts[1], 3), seconds: 40, [.. _hosts]);
         Assert.Empty(await stranger.Ctl.Networks());
-        // nor has the registry heard of it
+        // The rejected host must not be registered either.
         Assert.DoesNotContain((await _hosts[1].Ctl.Cluster()).Members, m => m.Host == "h4");
     }
 
@@ -98,7 +99,7 @@ public sealed class RegistryMoveTests : IAsyncLifetime
     }
 }
 
-/// <summary>Skipped, with the reason, without root or PostgreSQL.</summary>
+/// <summary>A test that is skipped unless it runs as root and PostgreSQL is installed.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PostgresKernelFactAttribute : FactAttribute
 {

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Recovery;
 
-/// <summary>An old backup is restored as the manual says, while containers that joined since run on.</summary>
+/// <summary>
+/// Restores an old backup as the manual describes, while containers that joined after the backup keep running.
+/// </summary>
 public sealed class RestoredBackupTests : IAsyncLifetime
 {
     private const string Words =
@@ -31,7 +33,7 @@ public sealed class RestoredBackupTests : IAsyncLifetime
     }
 
     [LabFact]
-    public async Task Containers_that_joined_since_are_endpoints_again_and_nobody_gets_their_addresses()
+    public async Task Containers_newer_than_the_backup_are_adopted_and_keep_their_addresses()
     {
         var host = _host!;
         await host.Run("net");

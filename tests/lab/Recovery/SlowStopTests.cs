@@ -6,12 +6,12 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Recovery;
 
 /// <summary>
-/// Whoever has asked is answered before the node ends, which may take it seconds, as beside a dockerd that hangs.
+/// The node drains in-flight requests before it exits. This can take seconds, for example when dockerd hangs.
 /// </summary>
 public class SlowStopTests(OneHost fixture) : OnOneHost(fixture)
 {
     [LabFact]
-    public async Task A_stop_that_waits_for_a_request_is_one_as_told()
+    public async Task Shutdown_waits_for_an_in_flight_request_and_exits_with_code_0()
     {
         using var caller = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await caller.ConnectAsync(new UnixDomainSocketEndPoint(Host.Daemon.Socket));
@@ -22,7 +22,7 @@ public class SlowStopTests(OneHost fixture) : OnOneHost(fixture)
         var code = await Host.Daemon.Stop();
 
         Assert.True(stopping.Elapsed > TimeSpan.FromSeconds(2), $"it waited for {stopping.Elapsed.TotalSeconds:0.0} s");
-        Assert.Equal(0, code); // System.CommandLine would end a program with 143 after two seconds
+        Assert.Equal(0, code); // By default, System.CommandLine exits with 143 after two seconds.
         await Host.Daemon.Start();
     }
 }

@@ -4,9 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Recovery;
 
-/// <summary>
-/// The daemon as a service. Its unit takes away what it does not need, which is tried with what it does.
-/// </summary>
+/// <summary>Runs the daemon under systemd to verify that the unit's sandboxing permits everything it needs.</summary>
 public sealed class SystemdTests : IDisposable
 {
     private const string Trial = """
@@ -83,7 +81,7 @@ public sealed class SystemdTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [SystemdFact]
-    public async Task Its_unit_leaves_the_daemon_what_it_needs()
+    public async Task Daemon_works_under_its_hardened_systemd_unit()
     {
         var script = Path.Combine(_folder, "trial");
         await File.WriteAllTextAsync(script, Trial);

@@ -4,7 +4,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Recovery;
 
 /// <summary>
-/// <c>ipvlanctl uninstall</c>: what bears our mark goes, in the host and in its containers, and nothing else.
+/// Verifies that <c>ipvlanctl uninstall</c> removes exactly the kernel state that ipvland owns, on the host and in its
+/// containers.
 /// </summary>
 public class UninstallTests(OneHost fixture) : OnOneHost(fixture)
 {

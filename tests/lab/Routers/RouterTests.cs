@@ -5,8 +5,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Routers;
 
 /// <summary>
-/// A client behind a router reaches containers, since the router learns their routes: by the configurations that
-/// <c>ipvlanctl bgp config</c> prints.
+/// Verifies that a client behind a BGP router can reach containers, using the configurations printed by <c>ipvlanctl
+/// bgp config</c>.
 /// </summary>
 public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
 {
@@ -24,7 +24,7 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         if (Machine.Missing is not null)
             return;
         if (_router is { } router)
-            await router.Ip("link del eth0"); // its last connections may keep it, and its address, for a while
+            await router.Ip("link del eth0"); // Lingering connections can keep the namespace and address alive.
         foreach (var made in Enumerable.Reverse(_made))
             await made.DisposeAsync();
         foreach (var host in new[] { pair.H1, pair.H2 })
@@ -33,7 +33,7 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     }
 
     [RouterFact]
-    public async Task A_router_with_FRR_learns_them_from_BIRD_and_follows_what_happens()
+    public async Task FRR_router_learns_routes_from_BIRD_and_tracks_withdrawals()
     {
         var (router, client) = await Outside();
         await pair.H1.Create(Words);
@@ -48,7 +48,7 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         Assert.Matches(@"10\.0\.0\.254\s+BIRD\s+Established\s+1 of 1", status);
         Assert.Matches(@"fd00::fe\s+BIRD\s+Established\s+1 of 1", status);
 
-        await pair.H1.Daemon.Kill(); // containers run without it, and so does their route
+        await pair.H1.Daemon.Kill(); // Containers and their routes must outlive the daemon.
         await Reach(client, one);
         await pair.H1.Daemon.Start();
         await Reach(client, one);
@@ -58,7 +58,7 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         await pair.Plug(2, inOrOut: true);
         await Reach(client, two);
 
-        await pair.Met(); // no network is removed while one of its hosts is missing
+        await pair.Met(); // A network cannot be removed while one of its hosts is unreachable.
         await pair.H1.Stop(one);
         await pair.H2.Stop(two);
         await pair.H1.Remove("web");
@@ -66,7 +66,7 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     }
 
     [RouterFact]
-    public async Task A_router_with_BIRD_learns_them_from_FRR()
+    public async Task BIRD_router_learns_routes_from_FRR()
     {
         var (router, client) = await Outside();
         await pair.H1.Create(Words);
@@ -80,9 +80,11 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         Assert.Matches(@"fd00::fe\s+FRR\s+Established\s+1 of 1", status);
     }
 
-    /// <summary>Packets for containers must come in by their parent, whatever link the router is asked by.</summary>
+    /// <summary>
+    /// Container traffic must arrive on the parent link, regardless of which link carries the BGP session.
+    /// </summary>
     [RouterFact]
-    public async Task Of_containers_on_another_link_the_router_is_told_that_links_address()
+    public async Task Advertised_next_hop_is_the_address_of_the_parent_link()
     {
         var (router, client) = await Outside();
         await pair.H1.Create("--subnet=10.62.0.0/16 -o parent=eth0.20 -o ipvlan_mode=l3 tagged");
@@ -93,7 +95,7 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
             "addr add 10.20.0.254/24 dev eth0.20"
         );
         var one = await pair.H1.Run("tagged");
-        await Eventually.Holds( // the node sees a new address within a second
+        await Eventually.Holds( // The node detects a new address within a second.
             async () => Assert.Contains("10.20.0.1 ", await InSpace(pair.H1, "bgp status"), StringComparison.Ordinal),
             seconds: 10,
             pair.H1
@@ -137,14 +139,14 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         return string.Join('\n', said);
     }
 
-    /// <summary>The blocks that the router has by BGP over IPv4.</summary>
+    /// <summary>Counts the IPv4 blocks that the router has learned through BGP.</summary>
     private static async Task<int> Learnt(Netns router) =>
         (await router.Run("ip", "route", "show", "proto", "bgp"))
             .Must()
             .Out.Split('\n')
             .Count(l => l.StartsWith("10.61."));
 
-    /// <summary>A router on the hosts' segment, and a client behind it.</summary>
+    /// <summary>Creates a router on the hosts' segment and a client behind it.</summary>
     private async Task<(Netns Router, Netns Client)> Outside()
     {
         var router = await pair.AddRouter("10.0.0.254/24", "fd00::fe/64");
@@ -182,7 +184,7 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
 
     private Task<RoutingDaemons> Speak(LabHost host, string daemon) => Speak(host.Space, daemon, host);
 
-    /// <summary>The router's side is printed by a host, too.</summary>
+    /// <summary>Starts a routing daemon on the router. Its configuration is also generated by a cluster host.</summary>
     private Task<RoutingDaemons> Speak(Netns router, string daemon, bool forRouter) =>
         Speak(router, $"{daemon}{(forRouter ? " --for router" : "")}", pair.H1);
 

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Routers;
 
-/// <summary>A test with real BIRD and FRR; skipped, with the reason, where they are not installed.</summary>
+/// <summary>A test that is skipped unless BIRD and FRR are installed.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class RouterFactAttribute : FactAttribute
 {
@@ -17,7 +17,7 @@ public sealed class RouterFactAttribute : FactAttribute
             );
 }
 
-/// <summary>BIRD or FRR in a namespace, with sockets of their own.</summary>
+/// <summary>Runs BIRD or FRR in a namespace, with private control sockets.</summary>
 internal sealed class RoutingDaemons : IAsyncDisposable
 {
     public const string Bird = "/usr/sbin/bird";
@@ -28,10 +28,10 @@ internal sealed class RoutingDaemons : IAsyncDisposable
 
     private RoutingDaemons(bool isBird) => Control = isBird ? Path.Combine(_folder, "bird.ctl") : _folder;
 
-    /// <summary>What <c>ipvlanctl bgp status --control</c> takes.</summary>
+    /// <summary>The argument for <c>ipvlanctl bgp status --control</c>.</summary>
     public string Control { get; }
 
-    /// <param name="configuration">As <c>ipvlanctl bgp config</c> prints it.</param>
+    /// <param name="configuration">The output of <c>ipvlanctl bgp config</c>.</param>
     public static async Task<RoutingDaemons> Start(Netns space, string configuration, bool isBird)
     {
         var daemons = new RoutingDaemons(isBird);
@@ -44,7 +44,7 @@ internal sealed class RoutingDaemons : IAsyncDisposable
             return daemons;
         }
 
-        // each reads its own file, and refuses what is another's
+        // Each FRR daemon needs its own file, because it rejects the settings of the others.
         foreach (var name in new[] { "zebra", "bfdd", "bgpd" })
         {
             var own = $"{file}.{name}";
@@ -72,7 +72,7 @@ internal sealed class RoutingDaemons : IAsyncDisposable
         return daemons;
     }
 
-    /// <summary>What it says of its neighbours, for whoever looks for a route in vain.</summary>
+    /// <summary>Returns the daemon's neighbour status, for diagnosing missing routes.</summary>
     public async Task<string> Neighbours()
     {
         var said =
@@ -98,7 +98,7 @@ internal sealed class RoutingDaemons : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>nsenter becomes the program, so its id is the program's.</summary>
+    /// <summary>Starts a program in the namespace. nsenter execs it, so the tracked PID is the program's.</summary>
     private void Run(Netns space, IReadOnlyList<string> command) =>
         _running.Add(Process.Start(new ProcessStartInfo("nsenter", [$"--net={space.Path}", .. command]))!);
 }

@@ -5,8 +5,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>
-/// That the journal (as the node tells it) and the kernel (as <c>ip</c> shows it) say the same: everything that should
-/// be there is, nothing of ours is there without a reason, and nothing of others has been touched.
+/// Asserts that the journal state reported by the node matches the kernel state shown by <c>ip</c>: nothing is missing,
+/// nothing is orphaned, and foreign state is unchanged.
 /// </summary>
 internal static class Agreement
 {
@@ -45,7 +45,7 @@ internal static class Agreement
     }
 
     /// <summary>
-    /// In both directions: each joined endpoint's link with exactly its addresses, each of our links an endpoint.
+    /// Asserts that each joined endpoint has a link with exactly its addresses, and that each link has an endpoint.
     /// </summary>
     private static async Task EndpointsAreThere(LabHost host)
     {
@@ -74,7 +74,7 @@ internal static class Agreement
     }
 
     /// <summary>
-    /// A route of ours is another host's, which the node knows of, or guards a block or a subnet of a network here.
+    /// Asserts that each of our routes is either a known peer route or a guard route for a block or subnet.
     /// </summary>
     private static void RoutesHaveAReason(View view, List<NetworkDetail> networks, IReadOnlyList<RouteDetail> routes)
     {
@@ -98,7 +98,7 @@ internal static class Agreement
             Assert.Contains(view.OurRoutes, r => r.Metric == PeerMetric && Prefix(r) == prefix);
     }
 
-    /// <summary>ip leaves out the length of a host's route.</summary>
+    /// <summary>Returns the destination with a prefix length, which <c>ip</c> omits for host routes.</summary>
     private static string Prefix(Route route) =>
         route.Destination.Contains('/', StringComparison.Ordinal) ? route.Destination
         : route.Destination.Contains(':', StringComparison.Ordinal) ? $"{route.Destination}/128"

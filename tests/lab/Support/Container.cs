@@ -2,20 +2,20 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Support;
 
-/// <summary>A namespace that stands for a container, and the endpoint that joined it.</summary>
+/// <summary>A network namespace that represents a container, and its endpoint.</summary>
 public sealed class Container(Netns space, string name)
 {
     public Netns Space => space;
 
-    /// <summary>Of the endpoint; the same in every network that it is in.</summary>
+    /// <summary>The endpoint name, which is the same in every network the container joins.</summary>
     public string Name => name;
 
-    /// <summary>What <c>endpoint join</c> printed.</summary>
+    /// <summary>The endpoint ID printed by <c>endpoint join</c>.</summary>
     public string Id { get; init; } = "";
 
     public Task<View> Look() => space.Look();
 
-    /// <summary>Asserts the container's view in iproute2's words, whole: nothing missing and nothing more.</summary>
+    /// <summary>Asserts the container's link settings and its exact addresses and routes, in iproute2 syntax.</summary>
     public async Task Shows(string[] addresses, string[] routes, string mode = "l2", int mtu = 1500)
     {
         var view = await Look();

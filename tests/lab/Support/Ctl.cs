@@ -7,8 +7,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>
-/// <c>ipvlanctl</c> of one daemon. Commands are written as a person types them. What tests look at again and again,
-/// until it is so, they ask the node itself: in the lab kernel a program's start takes as long as a join.
+/// Runs <c>ipvlanctl</c> command lines against one daemon. Queries that tests poll call the API directly, because
+/// starting a process in the lab kernel takes as long as a join.
 /// </summary>
 public sealed class Ctl(DaemonProcess daemon)
 {
@@ -18,10 +18,10 @@ public sealed class Ctl(DaemonProcess daemon)
 
     private static readonly string Program = Path.Combine(Machine.Programs, "ipvlanctl");
 
-    /// <summary>Runs one command line, split at blanks.</summary>
+    /// <summary>Runs a command line, splitting it at spaces.</summary>
     public Task<Said> Type(string line) => Shell.Run(Program, ["--socket", daemon.Socket, .. Words(line)], seconds: 30);
 
-    /// <summary>Runs a command line that must succeed, and gives its stdout.</summary>
+    /// <summary>Runs a command line and returns its stdout. Throws if it fails.</summary>
     public async Task<string> Must(string line)
     {
         var said = await Type(line);
@@ -36,7 +36,10 @@ public sealed class Ctl(DaemonProcess daemon)
 
     public Task<NetworkDetail> Network(string name) => Read<NetworkDetail>($"v1/networks/{name}");
 
-    /// <summary>A host knows a network of others before it can be joined there: it attaches it first.</summary>
+    /// <summary>
+    /// Gets a network and asserts that it is ready. A network created elsewhere is visible before this host has
+    /// attached it and can accept joins.
+    /// </summary>
     public async Task<NetworkDetail> ReadyNetwork(string name)
     {
         var network = await Network(name);
@@ -57,7 +60,7 @@ public sealed class Ctl(DaemonProcess daemon)
     private static string[] Words(string line) =>
         line.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
-    /// <summary>By a connection of its own: the next question may be for the next instance of the daemon.</summary>
+    /// <summary>Sends a GET request on a new connection, since the daemon may restart between requests.</summary>
     private async Task<T> Read<T>(string path)
     {
         using var node = new NodeClient(daemon.Socket, Machine.Patience(10));

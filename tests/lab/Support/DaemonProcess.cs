@@ -6,21 +6,20 @@ using System.Threading.Channels;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <param name="Cluster">
-/// Lines of the configuration's cluster block; empty: one host that seeds itself on loopback.
+/// The body of the cluster block, or empty for a single host that seeds itself on loopback.
 /// </param>
-/// <param name="Security">Of a host of a cluster: lines of the configuration's security block.</param>
+/// <param name="Security">The body of the security block. Used only for clustered hosts.</param>
 public sealed record DaemonConfig(string Host, string Cluster = "", string Security = "insecure-remoting = true")
 {
     /// <summary>
-    /// Lines of the configuration's docker block. Docker's plugin stays off unless a test opens it: its folder is one
-    /// for all namespaces.
+    /// The body of the docker block. The plugin is disabled by default because all namespaces share its directory.
     /// </summary>
     public string Docker { get; init; } = "enabled = off";
 
-    /// <summary>More lines of the configuration.</summary>
+    /// <summary>Additional configuration lines.</summary>
     public string More { get; init; } = "";
 
-    /// <summary>A host of a cluster whose hosts list each other as seeds; the first of them has the registry.</summary>
+    /// <summary>Creates the configuration of a cluster member. The first seed runs the registry.</summary>
     public static DaemonConfig InCluster(string host, string address, params string[] seeds) =>
         new(
             host,
@@ -35,7 +34,7 @@ public sealed record DaemonConfig(string Host, string Cluster = "", string Secur
     private static string Seed(string address) =>
         address.Contains(':', StringComparison.Ordinal) ? $"\"[{address}]:4053\"" : $"\"{address}:4053\"";
 
-    /// <summary>As a host that has the registry as well, which in a cluster with SQLite is one too many.</summary>
+    /// <summary>Enables the registry on this host too. A SQLite cluster allows only one registry host.</summary>
     public DaemonConfig WithRegistry() =>
         this with
         {
@@ -75,25 +74,23 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
 
     private string ClockFile => Path.Combine(_folder, "clock");
 
-    /// <summary>Read at the next start.</summary>
+    /// <summary>The configuration. Changes take effect at the next start.</summary>
     public DaemonConfig Config { get; set; } = config;
 
-    /// <summary>
-    /// What it is to do wrong, so that a test can see that this is noticed; see the daemon's Composition.
-    /// </summary>
+    /// <summary>The deliberate bugs to enable through IPVLAND_BREAK. See tests/faults/FaultInjection.cs.</summary>
     public string? Break { get; set; }
 
     /// <summary>
-    /// The machine's boot, if it is to have one of its own: all hosts of the lab share one kernel, and one /run/netns,
-    /// so a daemon on another's data directory would take that one's containers for its own. None: the kernel's.
+    /// A simulated boot ID, or null to use the kernel's. All lab hosts share one kernel and /run/netns, so without
+    /// distinct boot IDs a daemon on a cloned data directory would treat the original's containers as its own.
     /// </summary>
     public Guid? Boot { get; set; }
 
-    /// <summary>How to get to where it runs, if that is more than a network namespace: options of nsenter.</summary>
+    /// <summary>Supplies the nsenter options when the daemon needs more than a network namespace.</summary>
     public Func<IEnumerable<string>>? Place { get; set; }
 
     /// <summary>
-    /// How far its clock is ahead of the lab's, once this has been set for the first time before its start.
+    /// The daemon's clock skew. It can be changed at run time only if it was set before the daemon started.
     /// </summary>
     public TimeSpan? Ahead
     {
@@ -116,7 +113,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
 
     public string Socket => Path.Combine(_folder, "api.sock");
 
-    /// <summary>All that it has said so far.</summary>
+    /// <summary>The daemon's output so far.</summary>
     public string Log
     {
         get
@@ -133,8 +130,8 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     /// <summary>The line that it printed when it was ready.</summary>
     public string ReadyLine { get; private set; } = "";
 
-    /// <summary>Starts it and waits until it is ready.</summary>
-    /// <param name="crashAt">The named point at which it is to kill itself.</param>
+    /// <summary>Starts the daemon and waits until it is ready.</summary>
+    /// <param name="crashAt">The crash point at which the daemon kills itself.</param>
     public async Task Start(string? crashAt = null)
     {
         if (Running)
@@ -148,8 +145,8 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         }
         catch (ChannelClosedException)
         {
-            await _process!.WaitForExitAsync(patience.Token); // and all that it said has been read
-            // it may come there before it is ready
+            await _process!.WaitForExitAsync(patience.Token); // Also drains the remaining output.
+            // The daemon may reach the crash point before it is ready.
             if (crashAt is null || !SinceStart.Contains($"crash point {crashAt}", StringComparison.Ordinal))
                 throw new LabException($"The daemon ended before it was ready.\n{LogTail()}");
         }
@@ -161,10 +158,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         }
     }
 
-    /// <summary>
-    /// From now on it kills itself when it comes to this point, once: its next start knows nothing of it. None:
-    /// nowhere.
-    /// </summary>
+    /// <summary>Arms a crash point until the next start. Null disarms it.</summary>
     public void DieAt(string? point)
     {
         if (point is null)
@@ -177,8 +171,8 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         File.Move(CrashFile + ".new", CrashFile, overwrite: true);
     }
 
-    /// <summary>As systemd stops it.</summary>
-    /// <returns>Its exit code; 0 where none ran.</returns>
+    /// <summary>Stops the daemon with SIGTERM, as systemd does.</summary>
+    /// <returns>The exit code, or 0 if it was not running.</returns>
     public async Task<int> Stop()
     {
         if (!Running)
@@ -187,7 +181,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         return await Ended(20);
     }
 
-    /// <summary>kill -9.</summary>
+    /// <summary>Kills the daemon with SIGKILL.</summary>
     public async Task Kill()
     {
         if (!Running)
@@ -196,7 +190,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         await Ended(5);
     }
 
-    /// <summary>Does something while the process stands still in the middle of whatever it does.</summary>
+    /// <summary>Runs an action while the daemon is suspended with SIGSTOP.</summary>
     public async Task Frozen(Func<Task> action)
     {
         await Shell.Run("kill", ["-STOP", $"{_process!.Id}"]);
@@ -210,7 +204,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         }
     }
 
-    /// <summary>Gives the data directory a file system of its own, which can be full.</summary>
+    /// <summary>Mounts a size-limited tmpfs on the data directory, so that a test can fill it.</summary>
     public async Task OwnDisk(string size)
     {
         Directory.CreateDirectory(Data);
@@ -218,7 +212,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         _mounted = true;
     }
 
-    /// <summary>Waits until it has ended by itself, and says with which code (137: SIGKILL).</summary>
+    /// <summary>Waits for the daemon to exit and returns its exit code (137 for SIGKILL).</summary>
     public async Task<int> Ended(double seconds)
     {
         try
@@ -255,7 +249,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     }
 
     /// <summary>
-    /// Starts the process. Its ready line comes out of the channel, which closes when the process ends.
+    /// Starts the process and returns a channel that yields its ready line and completes when it exits.
     /// </summary>
     private ChannelReader<string> Launch(string? crashAt)
     {
@@ -295,13 +289,13 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         process.Start();
         process.BeginErrorReadLine();
         process.BeginOutputReadLine();
-        _process = process; // somebody else may ask meanwhile whether it runs
+        _process = process; // Assign only after the start, because other tasks may read Running concurrently.
         return ready.Reader;
     }
 
     /// <summary>
-    /// In a mount namespace of its own, which still sees containers come and go, with another file in the place of the
-    /// kernel's.
+    /// Returns a command prefix that overrides boot_id in a private mount namespace. Slave propagation keeps changes to
+    /// the container namespaces visible.
     /// </summary>
     private string[] Booted()
     {

@@ -6,7 +6,7 @@ namespace IpvlanActors.Tests.Lab.Support;
 internal static class Eventually
 {
     /// <summary>
-    /// Repeats assertions until they hold. When they never do: the last failure, with what the hosts' daemons logged.
+    /// Retries assertions until they pass. On timeout, throws the last failure together with the hosts' daemon logs.
     /// </summary>
     public static async Task Holds(Func<Task> assertions, double seconds, params LabHost[] hosts)
     {

@@ -3,26 +3,26 @@ using System.Diagnostics;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>
-/// An <c>ip</c> that stays in its namespace and takes line after line, since in the lab kernel its start takes hundreds
-/// of times longer than what it is asked. It ends at the first line that fails, and another one takes its place. It is
-/// not for changes of links by their names: it remembers which index each had, and another may bear the name by then.
+/// A long-running <c>ip -batch</c> process. In the lab kernel, starting <c>ip</c> takes hundreds of times longer than
+/// running a command. The process exits on the first error and is restarted on next use. Do not use it to modify links
+/// by name: it caches interface indexes, which go stale when a name is reused.
 /// </summary>
-/// <param name="space">None: where the tests run.</param>
+/// <param name="space">The namespace name, or null for the namespace of the test process.</param>
 internal sealed class IpProcess(string? space) : IAsyncDisposable
 {
-    /// <summary>Its answer, one line, tells that all before it is done.</summary>
+    /// <summary>A sentinel command whose one-line output shows that all earlier commands have completed.</summary>
     private const string Done = "link show dev lo";
 
     private readonly SemaphoreSlim _turn = new(1);
     private Process? _process;
 
-    /// <summary>Lines that change something.</summary>
+    /// <summary>Runs commands that change state and print nothing.</summary>
     public Task Do(params string[] lines) => Ask([.. lines, Done], answers: 1);
 
-    /// <summary>Each line's answer, in JSON.</summary>
+    /// <summary>Runs queries and returns the JSON output of each.</summary>
     public Task<IReadOnlyList<string>> Show(params string[] lines) => Ask(lines, lines.Length);
 
-    /// <summary>It must be gone before its namespace can.</summary>
+    /// <summary>Stops the process, which would otherwise keep its namespace alive.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_process is not null)

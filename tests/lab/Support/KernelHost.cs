@@ -11,8 +11,8 @@ using static Tmds.Linux.LibC;
 namespace IpvlanActors.Tests.Lab.Kernel;
 
 /// <summary>
-/// A host of its own for one test: a fresh network namespace with an <c>eth0</c> (10.0.0.1/24, 2001:db8::1/64, one end
-/// of a veth pair), a <see cref="LinuxKernel"/> that takes it for the host's, and sandboxes that go with it.
+/// An isolated host for one test: a new network namespace with a veth <c>eth0</c> (10.0.0.1/24, 2001:db8::1/64) and a
+/// <see cref="LinuxKernel"/> bound to it. Disposing it also deletes its sandboxes.
 /// </summary>
 internal sealed class KernelHost : IDisposable
 {
@@ -28,7 +28,7 @@ internal sealed class KernelHost : IDisposable
     {
         AddNamespace(_name);
         Ip("link add eth0 type veth peer name peer0");
-        // the kernel's own address is news a second later, when nobody else has it
+        // An automatic link-local address would cause a netlink notification a second later, when DAD completes.
         foreach (var link in (string[])["eth0", "peer0"])
             Ip($"link set {link} addrgenmode none");
         Ip("link set peer0 up");
@@ -66,7 +66,7 @@ internal sealed class KernelHost : IDisposable
         _namespaces.Remove(KernelText.NameOf(sandbox));
     }
 
-    /// <summary>Runs <c>ip</c> in this host, or in a sandbox, and gives what it prints.</summary>
+    /// <summary>Runs <c>ip</c> in this host or in a sandbox and returns its output.</summary>
     public string Ip(string arguments, Sandbox? sandbox = null) =>
         Run($"-n {(sandbox is null ? _name : KernelText.NameOf(sandbox))} {arguments}");
 
@@ -77,12 +77,12 @@ internal sealed class KernelHost : IDisposable
         return output;
     }
 
-    /// <param name="output">What it printed; of a failure, why.</param>
+    /// <param name="output">The combined stdout and stderr.</param>
     public bool TryTc(string arguments, out string output)
     {
         using var process = Start($"netns exec {_name} tc {arguments}");
         output = process.StandardOutput.ReadToEnd();
-        output += process.StandardError.ReadToEnd(); // never more than fits a pipe
+        output += process.StandardError.ReadToEnd(); // Cannot deadlock: stderr fits in the pipe buffer.
         process.WaitForExit();
         return process.ExitCode == 0;
     }
@@ -95,7 +95,7 @@ internal sealed class KernelHost : IDisposable
         return [.. json.RootElement.EnumerateArray().Where(e => e.EnumerateObject().Any()).Select(e => e.Clone())];
     }
 
-    /// <summary>The links of a sandbox, without lo; what is to be empty when something was undone.</summary>
+    /// <summary>Returns the names of the links in a sandbox or the host, excluding lo.</summary>
     public string[] LinksOf(Sandbox? sandbox = null) =>
         [
             .. IpJson("link show", sandbox)
@@ -127,7 +127,7 @@ internal sealed class KernelHost : IDisposable
     public static VlanId Vlan(int id) =>
         VlanId.TryCreate(id, out var vlan) ? vlan : throw new ArgumentOutOfRangeException(nameof(id));
 
-    /// <summary>Runs work on a thread that lives, and dies, in a namespace.</summary>
+    /// <summary>Runs work on a temporary thread inside a network namespace.</summary>
     public static T In<T>(string path, Func<T> work)
     {
         T? result = default;
@@ -169,7 +169,7 @@ internal sealed class KernelHost : IDisposable
     {
         using var process = Start(arguments);
         var output = process.StandardOutput.ReadToEnd();
-        var error = process.StandardError.ReadToEnd(); // never more than fits a pipe
+        var error = process.StandardError.ReadToEnd(); // Cannot deadlock: stderr fits in the pipe buffer.
         process.WaitForExit();
         return process.ExitCode == 0 ? output : throw new InvalidOperationException($"ip {arguments}: {error}");
     }

@@ -5,32 +5,28 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Support;
 
-/// <summary>
-/// A test that needs root and a kernel with ipvlan, 802.1q and dummy; skipped, with the reason, where there is none.
-/// </summary>
+/// <summary>A test that is skipped unless it runs as root on a kernel with ipvlan, 802.1q and dummy links.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class LabFactAttribute : FactAttribute
 {
     public LabFactAttribute() => Skip = Machine.Missing;
 }
 
-/// <summary>As <see cref="LabFactAttribute"/>, with cases.</summary>
+/// <summary>The theory variant of <see cref="LabFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class LabTheoryAttribute : TheoryAttribute
 {
     public LabTheoryAttribute() => Skip = Machine.Missing;
 }
 
-/// <summary>
-/// As <see cref="LabFactAttribute"/>, with a real dockerd; skipped, with the reason, where there is none.
-/// </summary>
+/// <summary>Like <see cref="LabFactAttribute"/>, but also requires Docker.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class DockerFactAttribute : FactAttribute
 {
     public DockerFactAttribute() => Skip = Machine.MissingForDocker;
 }
 
-/// <summary>As <see cref="DockerFactAttribute"/>, with cases.</summary>
+/// <summary>The theory variant of <see cref="DockerFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class DockerTheoryAttribute : TheoryAttribute
 {
@@ -44,10 +40,10 @@ internal static class Machine
 
     private static readonly Lazy<string?> Reason = new(Probe);
 
-    /// <summary>Why no lab test can run here; null if they can.</summary>
+    /// <summary>The reason to skip lab tests, or null if they can run.</summary>
     public static string? Missing => Reason.Value;
 
-    /// <summary>Why no test with a dockerd can run here; null if they can.</summary>
+    /// <summary>The reason to skip Docker tests, or null if they can run.</summary>
     public static string? MissingForDocker =>
         Missing
         ?? (
@@ -57,17 +53,18 @@ internal static class Machine
         );
 
     /// <summary>
-    /// How long to wait for what takes <paramref name="seconds"/> at worst on a busy ordinary machine.
+    /// Returns a timeout scaled for this machine. <paramref name="seconds"/> is the worst case on a busy normal
+    /// machine.
     /// </summary>
     public static TimeSpan Patience(double seconds) => TimeSpan.FromSeconds(IsSlow ? 4 * seconds : seconds);
 
-    /// <summary>Logs are left here when the run asks for them.</summary>
+    /// <summary>The directory for logs, or null if they are not kept.</summary>
     public static string? Results => Environment.GetEnvironmentVariable("IPVLAND_LAB_RESULTS");
 
-    /// <summary>The folder of the source.</summary>
+    /// <summary>The repository root.</summary>
     public static string Repository { get; } = Root();
 
-    /// <summary>Where host/build puts the programs.</summary>
+    /// <summary>The output directory of host/build.</summary>
     public static string Programs { get; } =
         Environment.GetEnvironmentVariable("IPVLAND_BIN") ?? Path.Combine(Repository, "out", "bin");
 

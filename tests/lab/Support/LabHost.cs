@@ -3,7 +3,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>
-/// A host: its namespace, its daemon, the tool, and what a test has made there, so that it can be cleared away.
+/// A lab host with its namespace, daemon and CLI. Tracks the networks and containers a test creates, for cleanup.
 /// </summary>
 public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
 {
@@ -19,14 +19,16 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
 
     public IReadOnlyList<Container> Containers => _containers;
 
-    /// <summary>The kernel as it was before the daemon did anything, or as <see cref="Remember"/> found it.</summary>
+    /// <summary>
+    /// The baseline kernel state, captured by <see cref="Remember"/>, usually before the daemon starts.
+    /// </summary>
     public View Before { get; private set; } = new([], []);
 
     public static LabHost On(Netns space, DaemonConfig config) => new(space, config);
 
     public async Task Remember() => Before = await space.Look();
 
-    /// <summary><c>network create</c> with these words; the name comes last. Gives the id.</summary>
+    /// <summary>Runs <c>network create</c> and returns the network ID. The name must be the last argument.</summary>
     public async Task<string> Create(string words)
     {
         var name = words.Split(' ')[^1];
@@ -36,7 +38,7 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
         return id;
     }
 
-    /// <summary><c>network rm</c>, which must succeed.</summary>
+    /// <summary>Runs <c>network rm</c> and throws if it fails.</summary>
     public async Task Remove(string network)
     {
         await Ctl.Must($"network rm {network}");
@@ -44,7 +46,7 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
     }
 
     /// <summary>
-    /// What <c>docker run --net</c> does: a new container in a network. Words: its name, then options.
+    /// Creates a container in a network, like <c>docker run --net</c>. Takes the network name followed by join options.
     /// </summary>
     public async Task<Container> Run(string words)
     {
@@ -52,7 +54,7 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
         return await Join(container, words);
     }
 
-    /// <summary>A container without a network yet.</summary>
+    /// <summary>Creates a container that is not in any network.</summary>
     public async Task<Container> NewContainer()
     {
         var space = (await Netns.Make($"c{++_named}"))[0];
@@ -65,7 +67,7 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
     public async Task<Container> Join(Container container, string words) =>
         Joined(container, await Ctl.Must(JoinLine(container, words)));
 
-    /// <summary>Takes down that the container's endpoint has this id.</summary>
+    /// <summary>Records the container's endpoint ID.</summary>
     public Container Joined(Container container, string id)
     {
         Assert.Matches("^[0-9a-f]{32}$", id);
@@ -81,14 +83,14 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
             + $"{parts.ElementAtOrDefault(1)}";
     }
 
-    /// <summary>What <c>docker rm -f</c> does: the endpoint leaves and is removed, the namespace goes.</summary>
+    /// <summary>Removes the endpoint and deletes the namespace, like <c>docker rm -f</c>.</summary>
     public async Task Stop(Container container)
     {
         await Ctl.Must($"endpoint rm {container.Name}");
         await Forget(container);
     }
 
-    /// <summary>The namespace goes without a word to the daemon.</summary>
+    /// <summary>Deletes the container's namespace without notifying the daemon.</summary>
     public async Task Forget(Container container)
     {
         _containers.Remove(container);
@@ -96,7 +98,7 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
     }
 
     /// <summary>
-    /// How many events the journal has, once a new host has written the last one that it writes by itself.
+    /// Waits until a new host has written its last startup event, then returns the journal's event count.
     /// </summary>
     public async Task<long> EventsOnceSettled()
     {
@@ -109,9 +111,11 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
     }
 
     /// <summary>
-    /// Asserts that a command is refused, that the text names the input and the rule, and that nothing has changed.
+    /// Asserts that a command is rejected, that the error names the input and the rule, and that nothing changed.
     /// </summary>
-    /// <param name="events">None: the registry was asked already, and has taken it back in its journal.</param>
+    /// <param name="events">
+    /// The expected event count, or null if the command reaches the registry, which journals a rollback.
+    /// </param>
     public async Task Refuses(string line, string input, string rule, View kernel, long? events)
     {
         var said = await Ctl.Type(line);
@@ -125,8 +129,8 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
     }
 
     /// <summary>
-    /// Removes whatever a test left on these hosts (all endpoints before any network, since a network is one for all of
-    /// them), and asserts that their kernels are as they were.
+    /// Cleans up after a test and asserts that the kernels are back at their baselines. Networks are cluster-wide, so
+    /// the endpoints on all hosts are removed first.
     /// </summary>
     public static async Task Clear(params LabHost[] hosts)
     {
@@ -139,11 +143,11 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until the kernel is as it was before the daemon did anything: removing is answered before it is done.
+    /// Waits until the kernel is back at its baseline. Removal commands return before the kernel is updated.
     /// </summary>
     public Task BecomesAsBefore() => Eventually.Holds(IsAsBefore, 5, this);
 
-    /// <summary>Asserts that it is so already.</summary>
+    /// <summary>Asserts that the kernel is at its baseline, without waiting.</summary>
     public async Task IsAsBefore() => Lines.Same(Before.Everything, (await space.Look()).Everything);
 
     public async ValueTask DisposeAsync()
@@ -164,7 +168,8 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
     }
 
     /// <summary>
-    /// A host whose daemon has just been started may not have met the others yet, which must hear that a network goes.
+    /// Removes the test's networks. Retries because removal involves the other hosts, and a restarted daemon may not
+    /// have rejoined them yet.
     /// </summary>
     private async Task ClearNetworks()
     {

@@ -5,7 +5,7 @@ namespace IpvlanActors.Tests.Lab.Support;
 internal static class Lines
 {
     /// <summary>
-    /// The same lines, in whatever order; a failure shows those that are missing and those that are too many.
+    /// Asserts that the lines are equal, ignoring order. A failure lists the missing and extra lines.
     /// </summary>
     public static void Same(IEnumerable<string> expected, IEnumerable<string> actual)
     {

@@ -14,7 +14,7 @@ public sealed class Netns : IAsyncDisposable
 
     public string Path => $"/run/netns/{Name}";
 
-    /// <summary>Namespaces whose names tell their purpose and this run.</summary>
+    /// <summary>Creates namespaces whose names include their purpose and the PID of this test run.</summary>
     public static async Task<Netns[]> Make(params string[] purposes)
     {
         var made = purposes
@@ -24,18 +24,18 @@ public sealed class Netns : IAsyncDisposable
         return made;
     }
 
-    /// <summary>Runs lines of <c>ip</c> in this namespace by one exec.</summary>
+    /// <summary>Runs a batch of <c>ip</c> commands in this namespace.</summary>
     public async Task Ip(params string[] lines) =>
         (await Shell.Run("ip", ["-n", Name, "-batch", "-"], string.Join('\n', lines) + "\n")).Must();
 
-    /// <summary>Runs lines of <c>tc</c> in this namespace by one exec.</summary>
+    /// <summary>Runs a batch of <c>tc</c> commands in this namespace.</summary>
     public async Task Tc(params string[] lines) =>
         (await Shell.Run("tc", ["-n", Name, "-batch", "-"], string.Join('\n', lines) + "\n")).Must();
 
-    /// <summary>Runs lines of <c>ip</c> outside of any namespace of the lab.</summary>
+    /// <summary>Runs <c>ip</c> commands in the namespace of the test process.</summary>
     public static Task Batch(params string[] lines) => Outside.Do(lines);
 
-    /// <summary>The namespace of a process.</summary>
+    /// <summary>Takes a snapshot of a process's network namespace.</summary>
     public static async Task<View> LookAt(int process)
     {
         var said = await Shell.Run(
@@ -56,7 +56,7 @@ public sealed class Netns : IAsyncDisposable
     public async Task SetSysctl(string file, string value) =>
         (await Run("sh", "-c", $"echo {value} > /proc/sys/net/{file}")).Must();
 
-    /// <summary>One packet, tried again until <paramref name="seconds"/> have passed.</summary>
+    /// <summary>Pings an address, retrying for up to <paramref name="seconds"/> seconds.</summary>
     public async Task<bool> Reaches(string address, double seconds = 5)
     {
         var until = DateTime.UtcNow + Machine.Patience(seconds);
@@ -70,7 +70,7 @@ public sealed class Netns : IAsyncDisposable
         return true;
     }
 
-    /// <summary>One packet, tried once: for what must not answer.</summary>
+    /// <summary>Sends a single ping without retrying. Use it to check that an address is unreachable.</summary>
     public async Task<bool> Answers(string address) =>
         (await Run("ping", "-n", "-q", "-c", "1", "-W", "1", address)).Code == 0;
 

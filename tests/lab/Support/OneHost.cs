@@ -3,8 +3,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>
-/// The document's machine: eth0 with 192.168.1.250/24, on a trunk with a router that is the gateway of every example's
-/// subnet on its VLAN. One daemon for a class of tests.
+/// The example host from Docker's ipvlan documentation: eth0 has 192.168.1.250/24 and is on a trunk to a router that is
+/// the gateway for every example VLAN. All tests in a class share one daemon.
 /// </summary>
 public sealed class OneHost : IAsyncLifetime
 {
@@ -18,7 +18,7 @@ public sealed class OneHost : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        // xunit makes the fixture of a class even if all of its tests skip
+        // xUnit creates a class fixture even if all tests in the class are skipped.
         if (Machine.Missing is not null)
             return;
         _underlay = await Underlay.Make(("host", ["192.168.1.250/24"]));

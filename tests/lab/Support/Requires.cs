@@ -7,26 +7,24 @@ namespace IpvlanActors.Tests.Lab.Kernel;
 [Flags]
 public enum Needs
 {
-    /// <summary>CAP_SYS_ADMIN, and iproute2 to look at things from outside.</summary>
+    /// <summary>CAP_SYS_ADMIN, and iproute2 for independent verification.</summary>
     Root = 0,
     Ipvlan = 1,
     Vlan = 2,
     Dummy = 4,
 
-    /// <summary>Filters that put packets into a tunnel.</summary>
+    /// <summary>The tc filters and actions that redirect packets into a tunnel.</summary>
     Tunnels = 8,
 }
 
-/// <summary>
-/// A test for a real kernel, which says what it needs of it and is skipped, with the reason, where that is missing.
-/// </summary>
+/// <summary>A test against the real kernel, skipped if a required feature is missing.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class KernelFactAttribute : FactAttribute
 {
     public KernelFactAttribute(Needs needs = Needs.Root) => Skip = Requires.Missing(needs);
 }
 
-/// <summary><see cref="KernelFactAttribute"/> with data.</summary>
+/// <summary>The theory variant of <see cref="KernelFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class KernelTheoryAttribute : TheoryAttribute
 {
@@ -39,7 +37,7 @@ public static class Requires
 
     private static readonly Lazy<KernelAbilities> Abilities = new(KernelProbe.Run);
 
-    /// <summary>Why a test with these needs cannot run here; null if it can.</summary>
+    /// <summary>Returns the reason to skip a test with these requirements, or null if it can run.</summary>
     public static string? Missing(Needs needs)
     {
         if (Environment.UserName != "root")

@@ -2,17 +2,17 @@ using System.Diagnostics;
 
 namespace IpvlanActors.Tests.Lab.Support;
 
-/// <summary>What a command answered.</summary>
+/// <summary>The exit code and output of a command.</summary>
 public sealed record Said(string Command, int Code, string Out, string Err)
 {
-    /// <summary>This, if the command succeeded.</summary>
+    /// <summary>Returns this result, or throws if the command failed.</summary>
     public Said Must() => Code == 0 ? this : throw new LabException(ToString());
 
     public override string ToString() =>
         $"'{Command}' ended with {Code}: {Err.Trim()}{(Out.Length == 0 ? "" : $"\n{Out.Trim()}")}";
 }
 
-/// <summary>The lab itself, or the thing under test, did not do what a test takes for granted.</summary>
+/// <summary>Thrown when a step that a test relies on fails, either in the lab or in the product.</summary>
 public sealed class LabException : Exception
 {
     public LabException(string message)
@@ -24,7 +24,9 @@ public sealed class LabException : Exception
 
 internal static class Shell
 {
-    /// <summary>Runs a program to its end. Each costs 30-200 ms in the lab kernel: ask for much at once.</summary>
+    /// <summary>
+    /// Runs a program to completion. Each process costs 30-200 ms in the lab kernel, so batch commands where possible.
+    /// </summary>
     public static async Task<Said> Run(
         string program,
         IReadOnlyList<string> args,

@@ -2,9 +2,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Support;
 
-/// <summary>
-/// The lab itself, without the daemon: if one of these fails, look here before looking anywhere else.
-/// </summary>
+/// <summary>Tests the lab infrastructure itself. Investigate failures here before any other lab failure.</summary>
 public class SupportTests
 {
     [LabFact]
@@ -34,7 +32,7 @@ public class SupportTests
     }
 
     [LabFact]
-    public async Task A_look_shows_links_addresses_and_routes_in_the_words_of_iproute2()
+    public async Task View_reports_links_addresses_and_routes_in_iproute2_syntax()
     {
         await using var underlay = await Underlay.Make(("h1", ["10.0.0.1/24", "fd00::1/64"]));
         var h1 = underlay.Hosts[0];
@@ -81,7 +79,7 @@ public class SupportTests
     }
 
     [LabFact]
-    public async Task Containers_of_two_hosts_ping_each_other_through_l3_slaves_and_routes_made_by_hand()
+    public async Task Manually_configured_L3_containers_reach_each_other_across_hosts()
     {
         await using var underlay = await Underlay.Make(
             ("h1", ["10.0.0.1/24", "fd00::1/64"]),
@@ -93,7 +91,7 @@ public class SupportTests
             await underlay
                 .Hosts[i - 1]
                 .Ip(
-                    // EEXIST on 6.1 if it were eth0 at once
+                    // Creating the link directly as eth0 fails with EEXIST on Linux 6.1.
                     $"link add slave link eth0 netns {containers[i - 1].Name} type ipvlan mode l3",
                     $"route add 10.{3 - i}.0.0/24 via 10.0.0.{3 - i} proto 213 metric 4213",
                     $"route add 2001:db8:{3 - i}::/64 via fd00::{3 - i} proto 213 metric 4213"

@@ -1,7 +1,7 @@
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>
-/// The physical network: hosts whose eth0 are ports of one switch that carries every VLAN, and a router if asked for.
+/// The simulated physical network: one switch that trunks all VLANs to each host's eth0, and optional routers.
 /// </summary>
 public sealed class Underlay : IAsyncDisposable
 {
@@ -23,7 +23,7 @@ public sealed class Underlay : IAsyncDisposable
 
     public static Task<Underlay> Make(params (string Name, string[] Addresses)[] hosts) => Make(0, hosts);
 
-    /// <param name="number">Of several that are connected: no two links have the same address.</param>
+    /// <param name="number">A segment number that keeps MAC addresses unique across connected underlays.</param>
     public static async Task<Underlay> Make(int number, params (string Name, string[] Addresses)[] hosts)
     {
         var underlay = new Underlay(await Netns.Make(["sw", .. hosts.Select(h => h.Name)]), number);
@@ -39,12 +39,14 @@ public sealed class Underlay : IAsyncDisposable
         }
     }
 
-    /// <summary>A router with an address on each VLAN (null: untagged). It forwards only when told to.</summary>
+    /// <summary>
+    /// Adds a router with the given address on each VLAN (null for untagged). Forwarding is initially off.
+    /// </summary>
     public async Task<Netns> AddRouter(params (int? Vlan, string Address)[] addresses)
     {
         var router = (await Netns.Make("router"))[0];
         _all.Add(router);
-        var port = $"router{_all.Count}"; // that of one which has just gone may still be there
+        var port = $"router{_all.Count}"; // Unique, because a deleted router's port may still exist.
         await Netns.Batch($"link add eth0 netns {router.Name} type veth peer name {port} netns {_switch.Name}");
         await _switch.Ip($"link set {port} master br0 up");
         var vlans = addresses.Select(a => a.Vlan).OfType<int>().Distinct();
@@ -63,21 +65,18 @@ public sealed class Underlay : IAsyncDisposable
     public Task Plug(int host, bool inOrOut) => _switch.Ip($"link set p{host} {(inOrOut ? "up" : "down")}");
 
     /// <summary>
-    /// What the switch carries to and from a host, whatever the host itself sends: what is larger it drops, and tells
-    /// nobody.
+    /// Sets the MTU of a host's switch port. Larger packets are silently dropped, regardless of the host's own MTU.
     /// </summary>
     public Task Carry(int host, int mtu) => _switch.Ip($"link set p{host} mtu {mtu}");
 
-    /// <summary>
-    /// A host's eth0 is gone, with all that hung on it: its addresses, the routes over it, slaves and sub-interfaces.
-    /// </summary>
+    /// <summary>Deletes a host's eth0, along with its addresses, routes, slaves and sub-interfaces.</summary>
     public Task Unwire(int host)
     {
         _unwired.Add(host);
         return _switch.Ip($"link del p{host}");
     }
 
-    /// <summary>It is back under the same name and MAC, with these addresses; whatever else there was is not.</summary>
+    /// <summary>Re-creates a host's eth0 with the same MAC and the given addresses. Nothing else is restored.</summary>
     public async Task Rewire(int host, params string[] addresses)
     {
         await Netns.Batch(Cable(host));
@@ -94,8 +93,8 @@ public sealed class Underlay : IAsyncDisposable
     }
 
     /// <summary>
-    /// From now on exactly these are cut, one way: of what one host sends, nothing reaches the other; or, of agents,
-    /// only what belongs to the TCP port does not.
+    /// Replaces the active one-way partitions. Each drops traffic from one host to another: all of it, or only that of
+    /// a given TCP port.
     /// </summary>
     public async Task Cut(params (int From, int To, int? Port)[] cuts)
     {
@@ -135,8 +134,8 @@ public sealed class Underlay : IAsyncDisposable
         $"link add eth0 netns {Hosts[host].Name} type veth peer name p{host} netns {_switch.Name}";
 
     /// <summary>
-    /// Known beforehand, since a filter on the switch can tell by nothing else where a frame comes from: slaves share
-    /// it.
+    /// Returns a host's fixed MAC address. Its slaves share it, so it is the only way for a switch filter to identify
+    /// the sending host.
     /// </summary>
     private string Mac(int host) => $"02:00:00:00:{_number:x2}:{host + 1:x2}";
 
@@ -153,7 +152,9 @@ public sealed class Underlay : IAsyncDisposable
         ];
     }
 
-    /// <summary>IPv6 without duplicate detection, which would take a second; nobody else is here.</summary>
+    /// <summary>
+    /// Builds an "addr add" command. Skips IPv6 DAD, which takes a second and is unnecessary in the lab.
+    /// </summary>
     private static string GiveAddress(string address, string device) =>
         $"addr add {address} dev {device}{(address.Contains(':', StringComparison.Ordinal) ? " nodad" : "")}";
 }

@@ -2,9 +2,9 @@ using System.Text.Json;
 
 namespace IpvlanActors.Tests.Lab.Support;
 
-/// <param name="Kind">Of <c>ip -d link</c>: dummy, vlan, ipvlan, veth, bridge; empty for lo.</param>
-/// <param name="Mode">Of an ipvlan link: l2, l3 or l3s.</param>
-/// <param name="Isolation">Of an ipvlan link: bridge, private or vepa.</param>
+/// <param name="Kind">The kind shown by <c>ip -d link</c>: dummy, vlan, ipvlan, veth or bridge. Empty for lo.</param>
+/// <param name="Mode">The ipvlan mode: l2, l3 or l3s.</param>
+/// <param name="Isolation">The ipvlan flag: bridge, private or vepa.</param>
 public sealed record Link(
     int Index,
     string Name,
@@ -20,13 +20,13 @@ public sealed record Link(
 {
     public bool IsUp => Flags.Contains("UP");
 
-    /// <summary>By its marks: see Ownership in the domain.</summary>
+    /// <summary>Whether the alias or name marks the link as owned by ipvland. See Ownership in the domain.</summary>
     public bool IsOurs =>
         Alias.StartsWith("ipvland:", StringComparison.Ordinal)
         || Name.StartsWith("di-", StringComparison.Ordinal)
         || Name.StartsWith("iv-", StringComparison.Ordinal);
 
-    /// <summary>Addresses that a person gave it, with prefix length: IPv4 first, no link-local ones.</summary>
+    /// <summary>The global-scope addresses with their prefix lengths, IPv4 first.</summary>
     public IReadOnlyList<string> Global => [.. Addresses.Where(a => a.Scope == "global").Select(a => a.Text)];
 
     public override string ToString() =>
@@ -36,21 +36,19 @@ public sealed record Link(
 
 public sealed record Address(string Text, string Scope, string Broadcast, bool NoDad);
 
-/// <param name="Text">In iproute2's words, as <c>ip route</c> prints it.</param>
+/// <param name="Text">The route as printed by <c>ip route</c>.</param>
 public sealed record Route(string Text, string Destination, string Device, string Protocol, uint Metric, string Type)
 {
-    /// <summary>RTPROT of every route that we put into a host.</summary>
+    /// <summary>Whether the route has the protocol number that ipvland uses for all routes on a host.</summary>
     public bool IsOurs => Protocol == "213";
 
     public override string ToString() => Text;
 }
 
-/// <summary>
-/// What one look with <c>ip</c> shows of a namespace: its links with their addresses, and its main routing table.
-/// </summary>
+/// <summary>A snapshot of a namespace's links, addresses and main routing table, taken with <c>ip</c>.</summary>
 public sealed record View(IReadOnlyList<Link> Links, IReadOnlyList<Route> Routes)
 {
-    /// <summary>To <c>ip</c>: all that a test wants to see.</summary>
+    /// <summary>The <c>ip</c> commands that produce a snapshot.</summary>
     internal static readonly string[] Questions = ["addr show", "route show table all"];
 
     public Link Link(string name) =>
@@ -60,7 +58,7 @@ public sealed record View(IReadOnlyList<Link> Links, IReadOnlyList<Route> Routes
 
     public IEnumerable<Route> OurRoutes => Routes.Where(r => r.IsOurs);
 
-    /// <summary>Routes without link-local ones, in order.</summary>
+    /// <summary>The sorted routes, excluding link-local destinations.</summary>
     public IReadOnlyList<string> RouteTexts =>
         [
             .. Routes
@@ -69,12 +67,12 @@ public sealed record View(IReadOnlyList<Link> Links, IReadOnlyList<Route> Routes
                 .Order(StringComparer.Ordinal),
         ];
 
-    /// <summary>Everything, one line each, to compare before with after.</summary>
+    /// <summary>All links, addresses and routes, one per line, for comparing snapshots.</summary>
     public IReadOnlyList<string> Everything => Describe(_ => true, _ => true);
 
     /// <summary>
-    /// Everything that bears none of our marks. Must be the same before and after, whatever we did. Links are listed
-    /// before routes: whose the route of a link is that came in between, only the next look can tell.
+    /// The state that ipvland does not own and must never change. Links are read before routes, so routes on a link
+    /// created in between are omitted: their owner is unknown until the next snapshot.
     /// </summary>
     public IReadOnlyList<string> OfOthers
     {
@@ -95,7 +93,7 @@ public sealed record View(IReadOnlyList<Link> Links, IReadOnlyList<Route> Routes
             .. Routes.Where(routes).Select(r => $"{r} [{r.Protocol} {r.Metric}]").Order(StringComparer.Ordinal),
         ];
 
-    /// <summary>Reads the JSON arrays in which <c>ip -j -d</c> answers the <see cref="Questions"/>.</summary>
+    /// <summary>Parses the JSON arrays that <c>ip -j -d</c> prints for <see cref="Questions"/>.</summary>
     public static View Parse(IReadOnlyList<string> arrays)
     {
         using var links = JsonDocument.Parse(arrays[0]);

@@ -4,8 +4,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.TwoHosts;
 
 /// <summary>
-/// An address that goes on at another host is found there at once: its neighbours are told, and need not wait until
-/// they doubt what they know.
+/// Verifies that an address that moves to another host is announced, so neighbours reach it immediately instead of
+/// waiting for their cache entries to expire.
 /// </summary>
 public class AnnouncementTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
 {
@@ -16,7 +16,7 @@ public class AnnouncementTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     public Task DisposeAsync() => LabHost.Clear(pair.H1, pair.H2);
 
     [LabFact]
-    public async Task Neighbours_follow_an_address_that_moves()
+    public async Task Neighbour_caches_are_updated_when_an_address_moves_to_another_host()
     {
         await pair.H1.Create("--subnet=10.78.0.0/16 --subnet=2001:db8:78::/64 -o parent=eth0 lan");
         await Eventually.Holds(() => pair.H2.Ctl.ReadyNetwork("lan"), seconds: 10, pair.H1, pair.H2);
@@ -32,7 +32,9 @@ public class AnnouncementTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
             Assert.True(await neighbour.Space.Answers(address), $"the first ping to {address} is lost");
     }
 
-    /// <summary>Looks, and sends nothing that would make the kernel look for itself.</summary>
+    /// <summary>
+    /// Asserts the cached MAC address without sending traffic that would trigger neighbour discovery.
+    /// </summary>
     private static async Task Knows(Container neighbour, string mac)
     {
         foreach (var address in Addresses)

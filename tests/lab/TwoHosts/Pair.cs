@@ -13,20 +13,22 @@ public class Pair : IAsyncLifetime
 
     public LabHost H2 => _hosts[1];
 
-    /// <summary>More lines of both hosts' configuration.</summary>
+    /// <summary>Additional configuration lines for both hosts.</summary>
     protected virtual string More => "";
 
-    /// <summary>Waits until each is a member in the other's eyes, and registered: only then it has a name.</summary>
+    /// <summary>
+    /// Waits until each host sees the other as a registered member. A member has a name only after registering.
+    /// </summary>
     public Task Met(double seconds = 20) => Eventually.Holds(SeeEachOther, seconds, H1, H2);
 
-    /// <summary>Pulls the cable of one of them (1 or 2), or plugs it in again.</summary>
+    /// <summary>Disconnects or reconnects the cable of host 1 or 2.</summary>
     public Task Plug(int host, bool inOrOut) => _underlay!.Plug(host - 1, inOrOut);
 
-    /// <summary>A machine on the hosts' segment that is none of the cluster.</summary>
+    /// <summary>Adds a router to the hosts' segment. It is not a cluster member.</summary>
     public Task<Netns> AddRouter(params string[] addresses) =>
         _underlay!.AddRouter([.. addresses.Select(a => ((int?)null, a))]);
 
-    /// <summary>How large a packet to and from one of them (1 or 2) may be.</summary>
+    /// <summary>Sets the MTU of the switch port of host 1 or 2.</summary>
     public Task Carry(int host, int mtu) => _underlay!.Carry(host - 1, mtu);
 
     public async Task InitializeAsync()

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.TwoHosts;
 
-/// <summary>What becomes of the routes to a host that falls silent: it depends on which part of it does.</summary>
+/// <summary>
+/// Tests routes to an unresponsive peer, which are handled differently for a host failure and a daemon failure.
+/// </summary>
 public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
 {
     private const string Words =
@@ -22,7 +24,7 @@ public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
 
     [LabFact]
     [Trait("run", "first")]
-    public async Task A_host_that_is_cut_off_has_its_routes_withdrawn_and_back_when_it_returns()
+    public async Task Routes_to_a_disconnected_host_are_withdrawn_and_restored_when_it_reconnects()
     {
         var (one, there) = await Joined();
 
@@ -49,12 +51,12 @@ public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     }
 
     [LabFact]
-    public async Task A_daemon_that_is_gone_for_long_withdraws_nothing()
+    public async Task Routes_stay_installed_while_only_the_peer_daemon_is_down()
     {
         var (one, there) = await Joined();
 
         await pair.H2.Daemon.Kill();
-        await AreShown("suspect", seconds: 30); // by now every echo has been lost for seconds
+        await AreShown("suspect", seconds: 30); // By now, echo probes have been failing for seconds.
         await Task.Delay(TimeSpan.FromSeconds(3));
         Assert.All(await RoutesOfH2(), r => Assert.Equal(("suspect", "installed"), (r.State, r.Kernel)));
         await one.Pings(there);
@@ -66,7 +68,7 @@ public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     }
 
     [LabFact]
-    public async Task A_host_that_was_told_dead_while_it_was_cut_off_joins_again_by_itself_as_one_that_has_lost_its_blocks()
+    public async Task Host_forgotten_while_disconnected_rejoins_automatically_with_its_endpoints_fenced()
     {
         await Joined();
         await pair.Plug(2, inOrOut: false);
@@ -94,7 +96,7 @@ public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     }
 
     [LabFact]
-    public async Task A_switch_that_carries_less_than_the_hosts_send_is_found_by_the_doctor_of_each()
+    public async Task Doctor_detects_a_low_switch_MTU_on_both_hosts()
     {
         await Joined(); // next hops of both families
 
@@ -108,7 +110,8 @@ public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     }
 
     /// <summary>
-    /// Its doctor waits for a ping no longer than a person would, which may be too short for a slow lab.
+    /// Retries <c>doctor</c> until it reports a finding. Its ping timeout suits interactive use and may be too short
+    /// here.
     /// </summary>
     private static Task Says(LabHost host, string finding) =>
         Eventually.Holds(

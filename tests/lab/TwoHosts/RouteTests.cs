@@ -29,7 +29,10 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         await Agreement.MustHold(pair.H2);
     }
 
-    /// <summary>A VLAN that is made for its network has no address: the link-local one carries both families.</summary>
+    /// <summary>
+    /// An auto-created VLAN link has no global address, so its IPv6 link-local address is the next hop for both
+    /// families.
+    /// </summary>
     [LabFact]
     public async Task Containers_reach_each_other_over_a_VLAN_on_which_no_host_has_an_address()
     {
@@ -48,7 +51,7 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     }
 
     [LabFact]
-    public async Task No_address_is_given_out_twice()
+    public async Task Addresses_are_unique_across_hosts()
     {
         var (one, two) = await TwoContainers();
         var third = await pair.H2.Run("wide");
@@ -58,7 +61,7 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     }
 
     [LabFact]
-    public async Task The_routes_go_with_the_network()
+    public async Task Routes_are_removed_with_their_network()
     {
         var (one, two) = await TwoContainers();
         await pair.H1.Stop(one);
@@ -89,10 +92,10 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
 
         await one.Pings(await Addresses(two));
         await Agreement.MustHold(pair.H2, seconds: 30);
-        await pair.Met(); // before that no network can be removed: its blocks are asked back
+        await pair.Met(); // Cleanup needs both hosts, because removing a network reclaims their blocks.
     }
 
-    /// <summary>A foreign route where ours should go: it stays as it is, and the conflict is told.</summary>
+    /// <summary>A foreign route that conflicts with ours is left unchanged, and the conflict is reported.</summary>
     [LabFact]
     public async Task A_foreign_route_at_the_same_prefix_survives()
     {
@@ -102,7 +105,7 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
             .Blocks.First(b => b.Host == "h2" && b.Block.Contains('.', StringComparison.Ordinal))
             .Block;
         var foreign = $"{block} via 10.0.0.2 dev eth0 proto static metric 4213";
-        await pair.H1.Space.Ip($"route replace {foreign}"); // at once: ours would be back before another could be added
+        await pair.H1.Space.Ip($"route replace {foreign}"); // Atomic, or the daemon would restore its route first.
         try
         {
             await pair.H1.Run("wide");
@@ -150,7 +153,7 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         return (one, await JoinOnH2());
     }
 
-    /// <summary>The network is ready there soon after the registry's catalogue has come.</summary>
+    /// <summary>Joins a container on h2 once the network is ready there, shortly after the catalogue arrives.</summary>
     private async Task<Container> JoinOnH2(string network = "wide")
     {
         await Eventually.Holds(() => pair.H2.Ctl.ReadyNetwork(network), seconds: 10, pair.H1, pair.H2);

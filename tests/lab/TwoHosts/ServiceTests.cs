@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.TwoHosts;
 
-/// <summary>A service on a third machine that has nothing of ours but the client package, and a certificate.</summary>
+/// <summary>Tests a service on a third machine that uses only the client package and a certificate.</summary>
 public sealed class ServiceTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-certs-").FullName;
@@ -51,7 +51,7 @@ public sealed class ServiceTests : IAsyncLifetime
     }
 
     [LabFact]
-    public async Task A_service_joins_containers_on_hosts_that_it_chooses_and_misses_nothing_when_its_host_is_killed()
+    public async Task Service_joins_containers_on_chosen_hosts_and_misses_no_events_on_failover()
     {
         Start();
         await Says("follows 2 hosts");
@@ -97,7 +97,7 @@ public sealed class ServiceTests : IAsyncLifetime
         );
         var events = _said.Where(s => s.Contains(" event ", StringComparison.Ordinal)).ToList();
         Assert.Equal(events.Distinct(), events);
-        Assert.Equal(12, events.Count); // addresses allocated and released, too
+        Assert.Equal(12, events.Count); // Includes address allocations and releases.
     }
 
     private async Task SeeEachOther()

@@ -5,7 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.TwoHosts;
 
 /// <summary>
-/// Real daemons with certificates made by their own command; a third host on the segment has none of that CA.
+/// Tests real daemons with certificates from <c>ipvland certs</c>. A third host on the segment uses a different CA.
 /// </summary>
 public sealed class TlsTests : IAsyncLifetime
 {
@@ -40,7 +40,7 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     [KernelFact]
-    public async Task Hosts_of_one_CA_are_a_cluster_and_a_stranger_on_the_segment_gets_nothing_and_breaks_nothing()
+    public async Task Host_with_another_CA_is_rejected_without_disrupting_the_cluster()
     {
         foreach (var host in _hosts)
             await host.Daemon.Start();
@@ -59,7 +59,7 @@ public sealed class TlsTests : IAsyncLifetime
         }
 
         await Eventually.Holds(
-            async () => // it says whom it does not speak to, and why
+            async () => // The host reports which peer it rejects and why.
                 Assert.Contains((await _hosts[2].Ctl.Status()).Problems, p =>
                     p.Contains("It refuses 10.0.0.1:4053: h1 is signed by ipvland cluster CA", StringComparison.Ordinal)
                 ),
@@ -79,9 +79,9 @@ public sealed class TlsTests : IAsyncLifetime
         );
     }
 
-    /// <summary>Of the right CA, but for somebody who only uses the API.</summary>
+    /// <summary>The certificate is signed by the cluster's CA but has the client role.</summary>
     [KernelFact]
-    public async Task A_client_s_certificate_makes_no_host()
+    public async Task Host_cannot_join_with_a_client_certificate()
     {
         await Certificates("ours", "--role", "client", "ci");
         var client = _hosts[2];

@@ -4,8 +4,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.TwoRacks;
 
 /// <summary>
-/// Two segments with a router on each, which know nothing of containers: h1 and h2 on one, h3 on the other. One
-/// cluster.
+/// One cluster on two segments, with h1 and h2 on the first and h3 on the second. Each segment has a router with no
+/// routes to containers.
 /// </summary>
 public class Racks : IAsyncLifetime
 {
@@ -18,10 +18,10 @@ public class Racks : IAsyncLifetime
 
     public LabHost H3 => _hosts[2];
 
-    /// <summary>By which the hosts know each other, and between which tunnels run.</summary>
+    /// <summary>The hosts' cluster addresses, which are also their tunnel endpoints.</summary>
     protected virtual string[] Addresses => ["10.1.0.1", "10.1.0.2", "10.2.0.3"];
 
-    /// <summary>Those of h1's and h3's segment.</summary>
+    /// <summary>The routers of h1's segment and h3's segment, in that order.</summary>
     public IReadOnlyList<Netns> Routers { get; private set; } = [];
 
     /// <summary>Pulls h3's cable, or plugs it in again.</summary>
@@ -69,7 +69,7 @@ public class Racks : IAsyncLifetime
         await Met();
     }
 
-    /// <summary>Before the daemons start.</summary>
+    /// <summary>Performs additional host setup before the daemons start.</summary>
     protected virtual Task Prepare(IReadOnlyList<(Netns Space, string Address)> hosts) => Task.CompletedTask;
 
     public async Task DisposeAsync()

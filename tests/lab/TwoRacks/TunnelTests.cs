@@ -17,7 +17,7 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
     }
 
     [LabFact]
-    public async Task Containers_reach_each_other_in_a_tunnel_between_racks_and_natively_in_one()
+    public async Task Traffic_is_tunnelled_between_racks_and_routed_natively_within_a_rack()
     {
         var (one, two, three) = await Three(Words);
         await Eventually.Holds(
@@ -34,7 +34,7 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
         await one.Pings([.. await Addresses(two), .. await Addresses(three)]);
         await three.Pings([.. await Addresses(one), .. await Addresses(two)]);
 
-        // full packets in the rack; to the other one the sender hears how large they may be
+        // Full-size packets pass within a rack. Between racks, the sender is notified of the lower path MTU.
         foreach (var address in await Addresses(two))
             Assert.Equal(0, (await Large(one, address)).Code);
         foreach (var address in await Addresses(three))
@@ -45,7 +45,7 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
     }
 
     [LabFact]
-    public async Task A_stopped_daemon_costs_nothing_and_a_dead_host_is_noticed_between_racks_too()
+    public async Task Tunnel_routes_survive_daemon_restarts_and_are_withdrawn_for_a_dead_host()
     {
         var (one, _, three) = await Three(Words);
         var there = (await Addresses(three))[0];
@@ -73,7 +73,7 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
     }
 
     [LabFact]
-    public async Task Where_a_VLAN_has_no_addresses_a_silent_next_hop_is_reached_by_tunnel()
+    public async Task Unresponsive_next_hop_on_an_unnumbered_VLAN_falls_back_to_a_tunnel()
     {
         var (one, two, three) = await Three(
             "--subnet=10.62.0.0/16 --subnet=fd62::/48 -o parent=eth0.62 -o ipvlan_mode=l3 tagged"
@@ -86,7 +86,7 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
 
         await one.Pings(await Addresses(two));
 
-        // beside it another mode on another parent
+        // Add a second network with a different mode and parent.
         var (first, _, third) = await Three("--subnet=10.64.0.0/16 -o parent=eth0 -o ipvlan_mode=l3s filtered");
         Assert.True(await first.Space.Reaches((await Addresses(third))[0], 20));
         await first.Pings(await Addresses(third));
@@ -94,7 +94,7 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
     }
 
     [LabFact]
-    public async Task A_network_may_do_without_tunnels()
+    public async Task Network_with_between_racks_routed_uses_no_tunnel()
     {
         var (one, _, three) = await Three(
             "--subnet=10.63.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 -o between_racks=routed routed"
@@ -106,7 +106,7 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
         );
         Assert.DoesNotContain("ipvland-tunnel", (await racks.H1.Space.Run("ip", "link")).Out, StringComparison.Ordinal);
 
-        // the routers are told by hand here what BGP would tell them
+        // Add the routes that the routers would normally learn through BGP.
         var (here, there) = ((await Addresses(one))[0], (await Addresses(three))[0]);
         await racks.Routers[0].Ip($"route add {here} via 10.1.0.1", $"route add {there} via 192.0.2.2");
         await racks.Routers[1].Ip($"route add {there} via 10.2.0.3", $"route add {here} via 192.0.2.1");
@@ -115,7 +115,7 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
     }
 
     [LabFact]
-    public async Task A_tunnel_that_spoils_large_packets_or_is_blocked_is_found_by_the_doctor()
+    public async Task Doctor_detects_a_tunnel_that_is_blocked_or_drops_large_packets()
     {
         const string Tunnels = "filter add dev between egress protocol ip flower ip_proto udp dst_port 4055 action";
         await Three(Words);
@@ -165,7 +165,7 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
     internal static async Task<string[]> Addresses(Container container) =>
         [.. (await container.Look()).Link("eth0").Global.Select(a => a.Split('/')[0])];
 
-    /// <summary>What the kernels have of tunnels.</summary>
+    /// <summary>Dumps the tunnel state of every host, for failure messages.</summary>
     private async Task<string> Situation()
     {
         const string Look = """
@@ -194,14 +194,14 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
         return routes;
     }
 
-    /// <summary>A packet of 1,500 bytes that may not be cut.</summary>
+    /// <summary>Sends a 1,500-byte ping with fragmentation prohibited.</summary>
     private static Task<Said> Large(Container from, string address)
     {
         var size = address.Contains(':', StringComparison.Ordinal) ? 1452 : 1472;
         return from.Space.Run("ping", "-n", "-c", "1", "-W", "1", "-M", "do", "-s", $"{size}", address);
     }
 
-    /// <summary>How many bytes of a million that are sent over TCP arrive.</summary>
+    /// <summary>Sends one million bytes over TCP and returns the number received.</summary>
     internal static async Task<int> Receives(Container to, string address, Container from)
     {
         const string Listen =

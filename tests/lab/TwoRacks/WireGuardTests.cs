@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.TwoRacks;
 
-/// <summary>The hosts have an encrypted network of their own, and know each other by their addresses there.</summary>
+/// <summary>Racks whose hosts form a WireGuard mesh and use its addresses as their cluster addresses.</summary>
 public sealed class RacksOverWireGuard : Racks
 {
     public const string Program = "/usr/bin/wireguard-go";
@@ -44,7 +44,10 @@ public sealed class RacksOverWireGuard : Racks
         }
     }
 
-    /// <summary>Its socket has the same name, and all namespaces share a file system.</summary>
+    /// <summary>
+    /// Returns a unique link name per host. The control socket is named after the link, and all hosts share a file
+    /// system.
+    /// </summary>
     private static string LinkOf(int host) => $"wg{host + 1}";
 }
 
@@ -55,7 +58,7 @@ public sealed class WireGuardTests(RacksOverWireGuard racks) : IClassFixture<Rac
     public Task DisposeAsync() => LabHost.Clear(racks.H1, racks.H2, racks.H3);
 
     [WireGuardFact]
-    public async Task Tunnels_go_the_encrypted_way_that_hosts_know_each_other_by()
+    public async Task Tunnels_use_WireGuard_when_the_cluster_addresses_are_on_it()
     {
         var (one, two, three) = await TunnelTests.Three(racks, TunnelTests.Words);
         await one.Pings(await TunnelTests.Addresses(two));
@@ -69,7 +72,7 @@ public sealed class WireGuardTests(RacksOverWireGuard racks) : IClassFixture<Rac
         Assert.True(await Encrypted() - before > 2_000_000);
     }
 
-    /// <summary>Bytes that h1 has sent to the others by it.</summary>
+    /// <summary>Returns the number of bytes h1 has sent through WireGuard.</summary>
     private async Task<long> Encrypted()
     {
         var said = (await racks.H1.Space.Run("wg", "show", "wg1", "transfer")).Must().Out;

@@ -4,12 +4,13 @@ using IpvlanActors.Domain.Endpoints;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// I1: no address is active on two hosts at any instant. By the journals, in which an address is active from its
-/// endpoint's join until it has left, and by the kernels, which may hold what no journal knows of any more.
+/// Checks I1: an address is never active on two hosts at the same time. In the journals, an address is active from its
+/// endpoint's join until its leave. Kernel snapshots are checked too, since they may contain addresses that are no
+/// longer in any journal.
 /// </summary>
 internal static class Addresses
 {
-    /// <param name="Until">MaxValue: to the end.</param>
+    /// <param name="Until">MaxValue if the address was still active at the end of the run.</param>
     private sealed record Tenure(
         string Host,
         Ip Address,

@@ -4,8 +4,8 @@ using System.Globalization;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// Judges a run by its evidence alone. Pure: the same evidence gives the same violations, so that each rule has a unit
-/// test with a run that breaks it, and one that is sound.
+/// Checks the recorded evidence of a run against the invariants. This is a pure function, so each rule can be unit
+/// tested with a violating run and a valid one.
 /// </summary>
 public static class Checker
 {

@@ -8,15 +8,17 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// Who owned which block when, by the networks' own journals; and I2: a claim, which is a block and an epoch, has one
-/// owner at most, and no block has two owners at once.
+/// Reconstructs block ownership over time from the network journals and checks I2: a claim (block and epoch) has at
+/// most one owner, and a block never has two owners at the same time.
 /// </summary>
 internal sealed class Claims
 {
-    /// <summary>A change of one network: its blocks from then on.</summary>
+    /// <summary>The block owners of a network from a given time onwards.</summary>
     private sealed record State(DateTimeOffset From, ImmutableSortedDictionary<Prefix, BlockOwner> Blocks);
 
-    /// <summary>A block given to a host, or a single address lent to it, which is a longer prefix of its own.</summary>
+    /// <summary>
+    /// A block allocated to a host, or an address lent to it, which is represented as a single-address prefix.
+    /// </summary>
     private sealed record Grant(NetworkId Network, Prefix Block, HostId Owner, long Epoch, DateTimeOffset At);
 
     private readonly Dictionary<NetworkId, List<State>> _networks = [];
@@ -46,14 +48,14 @@ internal sealed class Claims
 
     public string NameOf(HostId host) => _names.GetValueOrDefault(host) ?? host.ToString();
 
-    /// <summary>The owner of the smallest block that held a prefix at a time.</summary>
+    /// <summary>Returns the owner of the smallest block containing the prefix at the given time, or null.</summary>
     public string? OwnerAt(Prefix prefix, DateTimeOffset at) =>
         _networks.Values.Select(n => Owner(n, prefix, at)).FirstOrDefault(o => o is not null) is { } owner
             ? NameOf(owner.Host)
             : null;
 
     /// <summary>
-    /// The epoch of a machine's last claim to exactly this prefix up to a time; none: it never had it.
+    /// Returns the epoch of the host's latest claim on this exact prefix up to the given time, or null if it had none.
     /// </summary>
     public long? EpochOf(string host, Prefix prefix, DateTimeOffset until)
     {
@@ -81,12 +83,14 @@ internal sealed class Claims
         var before = states[^1];
         if (GrantIn(network, entry) is { } grant)
             Note(grant, before);
-        // stamps are the asking hosts', the order is the journal's
+        // Timestamps come from the requesting hosts and may be out of order. Journal order takes precedence.
         var at = entry.At > before.From ? entry.At : before.From;
         states.Add(new(at, After(before.Blocks, (NetworkEvent)entry.Event)));
     }
 
-    /// <summary>Not at the time of its stamp: the registry's clock may be days ahead.</summary>
+    /// <summary>
+    /// Extracts the grant from an entry, using lab time because the registry's clock may be days ahead.
+    /// </summary>
     private static Grant? GrantIn(NetworkId network, Journaled entry) =>
         entry.Event switch
         {
@@ -96,7 +100,9 @@ internal sealed class Claims
             _ => null,
         };
 
-    /// <summary>An address inside a block may be lent; a block may not lie in another's.</summary>
+    /// <summary>
+    /// Records a grant and reports any overlap with another host's. A lent address may be inside another host's block.
+    /// </summary>
     private void Note(Grant grant, State before)
     {
         _grants.Add(grant);
@@ -175,7 +181,8 @@ internal sealed class Claims
     }
 
     /// <summary>
-    /// An address given out by a host while the registry had it down as another's is I1 waiting to happen.
+    /// Reports addresses allocated by a host that the registry did not list as their owner, which can lead to an I1
+    /// violation.
     /// </summary>
     private IEnumerable<Violation> Entitled(IEnumerable<HostStory> hosts) =>
         from host in hosts

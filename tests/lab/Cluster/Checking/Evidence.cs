@@ -8,9 +8,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// Everything that was written down while a cluster ran, to be judged by <see cref="Checker"/>: what the hosts'
-/// journals say, what their kernels held at times, what pings and monitors saw, and what the nodes answered. All on one
-/// clock.
+/// The record of a cluster run that <see cref="Checker"/> evaluates: journals, kernel snapshots, ping and monitor
+/// output, and command results. All times use the same clock.
 /// </summary>
 public sealed record Evidence(ImmutableArray<HostStory> Hosts, ImmutableArray<Round> Rounds)
 {
@@ -26,39 +25,35 @@ public sealed record Evidence(ImmutableArray<HostStory> Hosts, ImmutableArray<Ro
 
     public ImmutableArray<Mismatch> Mismatches { get; init; } = [];
 
-    /// <summary>
-    /// Where journal and kernel of one host did not agree when everything had come to rest, in words.
-    /// </summary>
+    /// <summary>Descriptions of differences between a host's journal and kernel after the cluster settled.</summary>
     public ImmutableArray<string> Disagreements { get; init; } = [];
 }
 
-/// <summary>A machine of the cluster and all that was ever journaled on it.</summary>
-/// <param name="Name">The machine's, not the host id's: a copied data directory gives two machines one id.</param>
-/// <param name="Addresses">Next hops: every underlay address that the machine has had.</param>
-/// <param name="Journal">In the order of writing, with what was written to disks that have been lost since.</param>
+/// <summary>A cluster machine and its complete journal history.</summary>
+/// <param name="Name">The machine name. Host IDs are not unique once a data directory has been cloned.</param>
+/// <param name="Addresses">Every underlay address the machine has had. These are its possible next hops.</param>
+/// <param name="Journal">All events in write order, including those on disks that were later replaced.</param>
 public sealed record HostStory(string Name, ImmutableArray<Ip> Addresses, ImmutableArray<Journaled> Journal)
 {
-    /// <summary>
-    /// What lies in the file now; another than <see cref="Journal"/> once an older disk has been restored.
-    /// </summary>
+    /// <summary>The events now on disk. Differs from <see cref="Journal"/> after a backup has been restored.</summary>
     public ImmutableArray<Journaled> Current { get; init; } = Journal;
 
     /// <summary>
-    /// Power cuts: at these times nothing was left in the kernel, containers and their links included.
+    /// The times of power failures, which clear all kernel state, including containers and their links.
     /// </summary>
     public ImmutableArray<DateTimeOffset> Wipes { get; init; } = [];
 
-    /// <summary>What the host knows of itself.</summary>
+    /// <summary>Rebuilds the host's state from its current journal.</summary>
     public HostView View() => Current.Aggregate(HostView.Empty, (view, e) => view.Apply(e.PersistenceId, e.Event));
 }
 
-/// <param name="Inherited">Written by another machine: it came with a copy of that machine's data directory.</param>
+/// <param name="Inherited">True if the event came from a clone of another machine's data directory.</param>
 public sealed record Journaled(string PersistenceId, long SequenceNr, object Event, bool Inherited = false)
 {
-    /// <summary>How wrong the clock was that it was stamped by.</summary>
+    /// <summary>The skew of the clock that produced the event's timestamp.</summary>
     public TimeSpan Ahead { get; init; }
 
-    /// <summary>By the lab's clock.</summary>
+    /// <summary>The time of the event on the lab's clock.</summary>
     public DateTimeOffset At => Stamped - Ahead;
 
     private DateTimeOffset Stamped =>
@@ -73,15 +68,15 @@ public sealed record Journaled(string PersistenceId, long SequenceNr, object Eve
         };
 }
 
-/// <summary>One look at all kernels, while no command ran.</summary>
-/// <param name="Settled">Nothing was broken any more, and the cluster had had its time to come to rest.</param>
+/// <summary>A snapshot of every host's kernel state, taken while no command was running.</summary>
+/// <param name="Settled">True if all faults had been cleared and the cluster had been given time to converge.</param>
 public sealed record Round(DateTimeOffset From, DateTimeOffset Until, bool Settled, ImmutableArray<HostLook> Looks);
 
-/// <param name="Routes">To other hosts' blocks: those with our protocol number and the peers' metric.</param>
-/// <param name="Containers">Addresses in containers of this host.</param>
-/// <param name="Foreign">Links, addresses and routes that bear no mark of ours, a line each.</param>
+/// <param name="Routes">Routes to other hosts' blocks, identified by our protocol number and the peer metric.</param>
+/// <param name="Containers">The addresses in this host's containers.</param>
+/// <param name="Foreign">Links, addresses and routes not owned by ipvland, one line each.</param>
 /// <param name="ForeignBefore">
-/// What they were before the node did anything, as far as the test has not changed them itself.
+/// The foreign state before the node started, plus any changes the test itself made.
 /// </param>
 public sealed record HostLook(
     string Host,
@@ -96,14 +91,12 @@ public sealed record SeenRoute(Prefix Destination, Ip Via, string Device)
     public override string ToString() => $"{Destination} via {Via} dev {Device}";
 }
 
-/// <param name="Alias">The link's: <c>ipvland:network:endpoint</c>.</param>
+/// <param name="Alias">The link alias, in the form <c>ipvland:network:endpoint</c>.</param>
 public sealed record SeenAddress(Ip Address, string Container, string Alias);
 
-/// <summary>
-/// A daemon was killed or stopped and started again, while one of its containers pinged another host's.
-/// </summary>
-/// <param name="Unanswered">Sequence numbers of pings that were never answered.</param>
-/// <param name="Peers">Hosts that were up, with nothing broken in between.</param>
+/// <summary>A daemon restart during which one of the host's containers pinged a container on another host.</summary>
+/// <param name="Unanswered">The sequence numbers of lost pings.</param>
+/// <param name="Peers">The hosts that were up and reachable during the restart.</param>
 public sealed record Restart(
     string Host,
     DateTimeOffset From,
@@ -116,11 +109,11 @@ public sealed record Restart(
 /// <summary>A line of <c>ip -o monitor</c> on a host.</summary>
 public sealed record KernelLine(string Host, DateTimeOffset At, string Text);
 
-/// <summary>A while in which nobody asked anything of any node, and nothing was broken.</summary>
+/// <summary>An interval with no commands and no active faults.</summary>
 public sealed record QuietTime(DateTimeOffset From, DateTimeOffset Until);
 
-/// <summary>A command that a node has answered with success.</summary>
-/// <param name="Id">Of the endpoint or network.</param>
+/// <summary>A command that a node reported as successful.</summary>
+/// <param name="Id">The endpoint or network ID.</param>
 public sealed record Acknowledgement(string Host, DateTimeOffset At, Promise What, string Id);
 
 public enum Promise
@@ -130,10 +123,10 @@ public enum Promise
     EndpointRemoved,
 }
 
-/// <summary>Something that no node should do anything about but refuse it.</summary>
-/// <param name="Events">In its journal, before and after.</param>
-/// <param name="Kernel">What the kernel held, before and after.</param>
-/// <param name="Told">The refusal, or where it was counted or logged; empty: nowhere.</param>
+/// <summary>An invalid input that the node must reject without side effects.</summary>
+/// <param name="Events">The number of journal events before and after.</param>
+/// <param name="Kernel">The kernel state before and after.</param>
+/// <param name="Told">The error, metric or log entry that reported the input, or empty if there was none.</param>
 public sealed record Provocation(
     string Host,
     string What,
@@ -142,7 +135,7 @@ public sealed record Provocation(
     string Told
 );
 
-/// <summary>A host whose configuration does not fit the cluster's was started.</summary>
-/// <param name="Works">It takes part all the same.</param>
-/// <param name="Told">What it said about it.</param>
+/// <summary>The result of starting a host whose configuration is incompatible with the cluster.</summary>
+/// <param name="Works">True if the host participated despite the mismatch.</param>
+/// <param name="Told">The problem that the host reported.</param>
 public sealed record Mismatch(string Host, string What, bool Works, string Told);

@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Hosts;
 
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
-/// <summary>The blocks that a host gave addresses out of at some time, by its own journal.</summary>
+/// <summary>Finds the blocks that a host held at a given time, according to its own journal.</summary>
 internal static class HeldBlocks
 {
     public static IEnumerable<Prefix> Of(HostStory host, DateTimeOffset at)

@@ -1,8 +1,8 @@
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// I6: what is not ours is as it was, to the letter. I7: a daemon that dies and starts again loses no packet and takes
-/// away no route that is right. I8: nothing is written to a kernel when nothing has changed.
+/// Checks three invariants. I6: kernel state not owned by ipvland is unchanged. I7: a daemon restart loses no packets
+/// and removes no valid routes. I8: there are no kernel writes in steady state.
 /// </summary>
 internal static class KernelRules
 {
@@ -85,7 +85,7 @@ internal static class KernelRules
         DateTimeOffset until
     ) => evidence.KernelLog.Where(l => l.Host == host && l.At >= from && l.At <= until);
 
-    /// <summary>ip leaves out the length of a single address.</summary>
+    /// <summary>Formats the destination like <c>ip</c>, which omits the prefix length of a host route.</summary>
     private static string Text(SeenRoute route) =>
         route.Destination.IsSingle ? route.Destination.First.ToString() : route.Destination.ToString();
 }

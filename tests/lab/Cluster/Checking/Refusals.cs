@@ -6,8 +6,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// I9: what is bogus changes nothing and is told. I10: a configuration that does not fit is refused, loudly. And what
-/// was acknowledged is in a journal.
+/// Checks that invalid input is reported and changes nothing (I9), that an incompatible configuration is rejected and
+/// reported (I10), and that every acknowledged command is in a journal.
 /// </summary>
 internal static class Refusals
 {

@@ -3,18 +3,16 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// What must hold once everything has come to rest, with all hosts up and nothing broken: a host holds no block but by
-/// the registry's word (I2), and has exactly the routes to the live blocks of all others. A route too many is I3 if it
-/// leads to the wrong host and I5 if to nobody's block; one that is missing is I8.
+/// Checks the converged state, with all hosts up and no active faults. A host holds only blocks that the registry
+/// assigned to it (I2) and has routes to exactly the live blocks of the other hosts. An extra route violates I3 if it
+/// points to the wrong host and I5 otherwise. A missing route violates I8.
 /// </summary>
 public static class Rest
 {
-    /// <param name="IsLive">The host should be reached by it.</param>
+    /// <param name="IsLive">True if other hosts should have a route to the block.</param>
     private sealed record Holding(NetworkId Network, Prefix Block, HostStory Host, bool IsLive);
 
-    /// <summary>
-    /// What is not as it should be yet: a run waits until this is empty, or takes it down as settled all the same.
-    /// </summary>
+    /// <summary>Returns the current violations. A run polls this until it is empty or the timeout expires.</summary>
     public static IEnumerable<Violation> Check(Round round, IReadOnlyCollection<HostStory> hosts) =>
         Check(round, hosts, Claims.Of([.. hosts]));
 
@@ -66,8 +64,8 @@ public static class Rest
     }
 
     /// <summary>
-    /// A host is reached by its blocks of routed networks in which it has an endpoint, in the families of its own
-    /// addresses.
+    /// Lists a host's blocks. A block is live if its network is routed, the host has an endpoint in it (or always
+    /// originates routes), and the host has an address of the same family.
     /// </summary>
     private static IEnumerable<Holding> Held(HostStory host) =>
         from network in host.View().Networks

@@ -3,8 +3,8 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// What must hold of routes to peers at any moment, whatever is broken. I3: a next hop is a host that has owned the
-/// prefix, and never that of an older claim than the one before. I4: a host's own block is never routed out.
+/// Checks the peer route invariants that hold even during faults. I3: the next hop is a current or former owner of the
+/// prefix, and a route never reverts to an older claim. I4: a host never routes its own block to a peer.
 /// </summary>
 internal static class Routes
 {
@@ -73,7 +73,7 @@ internal static class Routes
             yield return new("I4", $"{where}, which was its own block");
     }
 
-    /// <summary>Its own well before and still after the look.</summary>
+    /// <summary>Checks whether the host owned the prefix both well before and after the snapshot.</summary>
     private static bool IsOwn(Prefix prefix, HostStory host, Round round, Claims claims) =>
         claims.OwnerAt(prefix, round.From - Lag) == host.Name
         && claims.OwnerAt(prefix, round.Until) == host.Name

@@ -1,8 +1,8 @@
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>An invariant that did not hold.</summary>
-/// <param name="Invariant">I1 to I10 of the design, or a word.</param>
-/// <param name="Evidence">What was seen, when and where.</param>
+/// <param name="Invariant">The invariant's number in the design (I1 to I10), or a short name.</param>
+/// <param name="Evidence">A description of the violation, including the time and host.</param>
 public sealed record Violation(string Invariant, string Evidence)
 {
     public override string ToString() => $"{Invariant}: {Evidence}";

@@ -4,8 +4,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker.Long;
 
 /// <summary>
-/// The document's further commands, as they stand there but for the driver's name and the terminal (-id for -it), and
-/// --ipv6 where there is an IPv6 subnet, which dockerd would keep to itself otherwise.
+/// Runs the remaining examples from Docker's ipvlan documentation. The only changes are the driver name, -id instead of
+/// -it, and --ipv6, without which dockerd does not pass IPv6 subnets to the driver.
 /// </summary>
 [Trait("run", "by name")]
 public class DocumentTests(OneDocker fixture) : OnOneDocker(fixture)
@@ -36,7 +36,7 @@ public class DocumentTests(OneDocker fixture) : OnOneDocker(fixture)
     }
 
     [DockerFact]
-    public async Task The_gateway_is_that_of_the_address_s_own_subnet()
+    public async Task Container_uses_the_gateway_of_its_own_subnet()
     {
         await Docker.Must(
             "network create -d ipvland --subnet=192.168.114.0/24 --subnet=192.168.116.0/24 "
@@ -63,7 +63,7 @@ public class DocumentTests(OneDocker fixture) : OnOneDocker(fixture)
     }
 
     [DockerFact]
-    public async Task What_NetOps_hand_out_is_plugged_in_as_it_is()
+    public async Task Subnets_with_host_bits_set_are_accepted_and_normalized()
     {
         await Docker.Must(
             "network create -d ipvland --subnet=172.16.80.0/24 --gateway=172.16.80.1 -o parent=eth0.10 nm10"
@@ -95,7 +95,7 @@ public class DocumentTests(OneDocker fixture) : OnOneDocker(fixture)
     }
 
     [DockerFact]
-    public async Task IPv6_first_brings_a_default_IPv4_subnet_with_it()
+    public async Task IPv6_network_also_gets_a_default_IPv4_subnet()
     {
         await Docker.Must(
             "network create -d ipvland --ipv6 --subnet=2001:db8:abc2::/64 --gateway=2001:db8:abc2::22 -o "
@@ -104,7 +104,7 @@ public class DocumentTests(OneDocker fixture) : OnOneDocker(fixture)
         await Docker.Must("run --net=v6ipvlan139 --name=v1 -id --rm alpine /bin/sh");
         await Docker.Must("run --net=v6ipvlan139 --name=v2 --ip6=2001:db8:abc2::51 -id --rm alpine /bin/sh");
         var view = await Docker.Look("v1");
-        // dockerd's own pools; 172.18 where there is a docker0
+        // The IPv4 subnet comes from dockerd's default pools. It would be 172.18 if docker0 existed.
         Assert.Equal(["172.17.0.2/16", "2001:db8:abc2::1/64"], view.Link("eth0").Global);
         Assert.Contains("default via 2001:db8:abc2::22 dev eth0 metric 1024", view.RouteTexts);
         Assert.True(await Docker.Pings("v2", "2001:db8:abc2::1"));
@@ -134,7 +134,7 @@ public class DocumentTests(OneDocker fixture) : OnOneDocker(fixture)
     [DockerTheory]
     [InlineData("eth0.40")]
     [InlineData("foo")]
-    public async Task Links_that_a_person_made_are_used_and_stay(string link)
+    public async Task Manually_created_parent_is_used_and_not_deleted(string link)
     {
         await Host.Space.Ip($"link add link eth0 name {link} type vlan id 40", $"link set {link} up");
         await Docker.Must(
@@ -153,7 +153,7 @@ public class DocumentTests(OneDocker fixture) : OnOneDocker(fixture)
     }
 
     [DockerFact]
-    public async Task The_MTU_and_a_container_of_swarm_s_configuration_network()
+    public async Task Config_only_network_supplies_the_subnet_gateway_and_MTU()
     {
         await Docker.Must(
             "network create --config-only --subnet 10.44.0.0/24 --gateway 10.44.0.1 -o parent=eth0.44 -o mtu=1400 cfg"

@@ -4,8 +4,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker.Long;
 
 /// <summary>
-/// The daemon as a managed plugin, which dockerd runs itself from a root file system of ours, which
-/// <c>host/docker-plugin/build</c> makes beforehand.
+/// Tests the daemon as a Docker managed plugin. Run <c>host/docker-plugin/build</c> first to create its root file
+/// system.
 /// </summary>
 [Trait("run", "by name")]
 public class ManagedPluginTests
@@ -13,7 +13,7 @@ public class ManagedPluginTests
     private const string Folder = "out/docker-plugin";
 
     [DockerFact]
-    public async Task Containers_of_a_managed_plugin_reach_each_other_and_it_leaves_nothing()
+    public async Task Managed_plugin_connects_containers_and_leaks_no_links()
     {
         Assert.True(Directory.Exists(Folder), $"{Folder} is not there: run host/docker-plugin/build first");
         Directory.CreateDirectory("/var/lib/ipvland");

@@ -4,9 +4,9 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker.Long;
 
 /// <summary>
-/// What moby's integration tests of its own ipvlan driver assert, under their names, as far as this dockerd can (M13's
-/// figures of use, M15 and M17 to M20 need 25 to 28: 20.10's own driver fails them, too). Two containers run
-/// throughout, and are connected to each test's network.
+/// Ports of moby's ipvlan integration tests, under their original names. M13's usage counts, M15 and M17 to M20 are
+/// omitted because they need Docker 25 to 28; the built-in driver of 20.10 fails them too. Two containers run
+/// throughout and are connected to each test's network.
 /// </summary>
 [Trait("run", "by name")]
 public class MobyTests(OneDocker fixture) : OnOneDocker(fixture), IAsyncLifetime
@@ -50,7 +50,7 @@ public class MobyTests(OneDocker fixture) : OnOneDocker(fixture), IAsyncLifetime
     }
 
     /// <summary>
-    /// A second network of one parent is refused there; here only if it would switch the first one's mode.
+    /// Moby rejects a second network on the same parent. We reject it only if the ipvlan modes differ.
     /// </summary>
     [DockerFact]
     public async Task OverlapParent()
@@ -61,7 +61,7 @@ public class MobyTests(OneDocker fixture) : OnOneDocker(fixture), IAsyncLifetime
         await Refuses($"network create -d ipvland -o parent={Parent}.30 -o ipvlan_mode=l3 other", Parent + ".30");
         await Docker.Must($"network create -d ipvland -o parent={Parent}.30 other");
         await Docker.Must("network rm other dm-subinterface");
-        Assert.NotNull((await Host.Space.Look()).Find($"{Parent}.30")); // which was there before
+        Assert.NotNull((await Host.Space.Look()).Find($"{Parent}.30")); // A pre-existing link is kept.
         await Host.Space.Ip($"link del {Parent}.30");
     }
 
@@ -105,7 +105,8 @@ public class MobyTests(OneDocker fixture) : OnOneDocker(fixture), IAsyncLifetime
     }
 
     /// <summary>
-    /// Without a parent no gateway at all; with one the first address is it where none is given, as in the document.
+    /// A network without a parent has no gateway. With a parent, the gateway defaults to the first address, as Docker
+    /// documents.
     /// </summary>
     [DockerTheory]
     [InlineData("-o parent=di-dummy0", "172.28.200.1", "172.28.202.254")]
@@ -133,7 +134,7 @@ public class MobyTests(OneDocker fixture) : OnOneDocker(fixture), IAsyncLifetime
         );
         Assert.True(await Docker.Pings("c2", "172.28.202.20"));
         Assert.True(await Docker.Pings("c2", "2001:db8:abc6::20"));
-        // dockerd counts on
+        // dockerd does not reuse interface numbers, so the new link is eth2.
         Assert.Equal(second is null ? null : $"default via {second} dev eth2", await Default("c1"));
     }
 

@@ -6,8 +6,9 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker.Long;
 
 /// <summary>
-/// What a Docker user waits for, with Docker's own ipvlan driver and with ours in turn in the same run. Shows medians
-/// and their ratio, and asserts nothing of them: it wants a quiet machine. <c>IPVLAND_ROUNDS</c>, default 5.
+/// Compares the latency of Docker commands with the built-in ipvlan driver and with ours, alternating between them.
+/// Prints medians and ratios without asserting on them, because they are only reliable on an idle machine.
+/// <c>IPVLAND_ROUNDS</c> sets the number of rounds (default 5).
 /// </summary>
 [Trait("run", "by name")]
 public class TimeBesideDockersOwn(OneDocker fixture) : OnOneDocker(fixture)
@@ -15,14 +16,14 @@ public class TimeBesideDockersOwn(OneDocker fixture) : OnOneDocker(fixture)
     private static readonly string[] Drivers = ["ipvlan", "ipvland"];
 
     [DockerFact]
-    public async Task Networks_and_containers()
+    public async Task Reports_network_and_container_command_latency_for_both_drivers()
     {
         var rounds = int.Parse(
             Environment.GetEnvironmentVariable("IPVLAND_ROUNDS") ?? "5",
             CultureInfo.InvariantCulture
         );
         var times = new Dictionary<(string What, string Driver), List<double>>();
-        for (var round = -1; round < rounds; round++) // the first is not counted
+        for (var round = -1; round < rounds; round++) // Round -1 is a warm-up.
         {
             foreach (var driver in Drivers)
             {
