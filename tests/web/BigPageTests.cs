@@ -7,7 +7,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace IpvlanActors.Tests.Web;
 
-/// <summary>Two hundred hosts and five thousand endpoints, a few of them in each kind of trouble.</summary>
+/// <summary>Tests the web page with 200 hosts and 5,000 endpoints, including examples of each failure state.</summary>
 [Collection(BrowserCollection.Name)]
 public sealed class BigPageTests(Browser browser, InventedCluster cluster) : IClassFixture<InventedCluster>
 {
@@ -26,7 +26,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     ];
 
     [BrowserFact]
-    public async Task All_of_it_is_there_and_little_of_it_in_the_document()
+    public async Task Page_shows_a_large_cluster_with_a_bounded_number_of_DOM_elements()
     {
         var page = await browser.Open(cluster.Address);
         await Expect(page.Locator("#headline"))
@@ -61,7 +61,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     }
 
     [BrowserFact]
-    public async Task By_the_keyboard_alone_it_is_told_why()
+    public async Task Reachability_reasons_are_accessible_by_keyboard()
     {
         var page = await browser.Open(cluster.Address);
         foreach (var (host, why) in Reasons)
@@ -85,10 +85,10 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     }
 
     [BrowserFact]
-    public async Task An_address_is_found_in_what_contains_it()
+    public async Task Searching_for_an_address_finds_its_block_and_host()
     {
         var page = await browser.Open(cluster.Address);
-        await page.FillAsync("#search", "10.1.1.200"); // the block of h8 there: 10.1.1.192/26
+        await page.FillAsync("#search", "10.1.1.200"); // In h8's block, 10.1.1.192/26.
         await Expect(page.Locator("#answer"))
             .ToContainTextAsync("is in 10.1.1.192/26, a block of h8 in network net-0: unreachable — missing");
         await Expect(page.Locator("#tab-blocks b")).ToHaveTextAsync("1");
@@ -97,7 +97,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     }
 
     [BrowserFact]
-    public async Task Of_other_hosts_it_is_said_where_their_endpoints_are_shown()
+    public async Task Page_explains_where_to_view_the_endpoints_of_other_hosts()
     {
         var page = await browser.Open(cluster.Address);
         await Expect(page.Locator("#list-note")).ToContainTextAsync("Endpoints of h1 only");
@@ -107,7 +107,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     }
 
     [BrowserFact]
-    public async Task Names_are_text_whatever_they_are()
+    public async Task HTML_in_a_host_name_is_rendered_as_text()
     {
         cluster.Rename(12, InventedCluster.Evil);
         try
@@ -141,7 +141,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     }
 
     [BrowserFact]
-    public async Task Who_listens_hears_the_sentence_when_it_has_changed_and_once()
+    public async Task Live_region_coalesces_rapid_headline_changes()
     {
         var page = await browser.Open(cluster.Address);
         await Expect(page.Locator("#live")).ToContainTextAsync("4 unreachable");
@@ -162,11 +162,11 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     [BrowserTheory]
     [InlineData(ColorScheme.Light)]
     [InlineData(ColorScheme.Dark)]
-    public async Task Axe_finds_nothing_in_either_colours(ColorScheme scheme)
+    public async Task Axe_reports_no_violations_in_either_colour_scheme(ColorScheme scheme)
     {
         var page = await browser.Open(cluster.Address, scheme, isBare: true);
         await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.Pictures, $"big-{scheme}.png") });
-        await page.FillAsync("#search", "h7"); // of each kind of thing a few, since a look at all of it takes a minute
+        await page.FillAsync("#search", "h7"); // Keep a few items of each kind; a full scan takes a minute.
         await page.Locator("#problems summary").ClickAsync();
         await page.Locator(".legend summary").ClickAsync();
         await page.ClickAsync("#tab-routes");
@@ -178,7 +178,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     [BrowserTheory]
     [InlineData(ColorScheme.Light)]
     [InlineData(ColorScheme.Dark)]
-    public async Task Of_few_hosts_the_picture_is_in_words(ColorScheme scheme)
+    public async Task Small_cluster_shows_reachability_as_text_without_the_map(ColorScheme scheme)
     {
         var small = new InventedCluster(hosts: 11, endpoints: 60);
         await small.InitializeAsync();
@@ -196,7 +196,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
         }
     }
 
-    /// <summary>Down to the host's row, and right to the first network of several hosts.</summary>
+    /// <summary>Uses the arrow keys to select the host's row and the first multi-host network.</summary>
     private static async Task GoTo(IPage page, string host)
     {
         await page.Keyboard.PressAsync("Control+Home");

@@ -8,7 +8,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace IpvlanActors.Tests.Web;
 
-/// <summary>The page of a node, in a browser, while things happen there.</summary>
+/// <summary>Tests a running node's web page in a browser.</summary>
 [Collection(BrowserCollection.Name)]
 public sealed class NodePageTests(Browser browser) : IAsyncLifetime
 {
@@ -26,7 +26,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
-    public async Task What_comes_and_goes_is_seen_as_it_does()
+    public async Task Page_shows_new_networks_and_endpoints_without_a_reload()
     {
         var page = await browser.Open(_door.Address);
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("0");
@@ -43,7 +43,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
-    public async Task The_journal_of_an_endpoint_is_shown_as_at_any_of_its_events()
+    public async Task Journal_view_shows_the_endpoint_state_at_each_event()
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
@@ -62,7 +62,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
-    public async Task While_the_node_is_away_the_page_says_so_and_then_is_right_again()
+    public async Task Page_reports_a_lost_connection_and_catches_up_after_reconnecting()
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
@@ -80,7 +80,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
-    public async Task Nothing_comes_from_elsewhere_and_what_was_had_is_not_sent_again()
+    public async Task Page_loads_only_same_origin_resources_and_supports_ETag_caching()
     {
         var page = await browser.Open(_door.Address);
         var asked = new List<string>();
@@ -103,9 +103,9 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync("/page/nothing.js")).StatusCode);
     }
 
-    /// <summary>Everything that is shown goes through these two.</summary>
+    /// <summary>All displayed text passes through <c>el</c> or <c>setText</c>.</summary>
     [BrowserFact]
-    public async Task No_name_can_turn_the_direction_in_which_a_line_is_read()
+    public async Task Bidirectional_control_characters_are_replaced_in_displayed_text()
     {
         var page = await browser.Open(_door.Address);
         var shown = await page.EvaluateAsync<string>(
@@ -122,7 +122,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
-    public async Task A_colour_scheme_that_was_chosen_is_kept()
+    public async Task Selected_colour_scheme_persists_across_reloads()
     {
         var page = await browser.Open(_door.Address);
         var light = await Paper(page);

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Web.Support;
 
-/// <summary>Debian's Chromium, one for all tests; each page has a profile of its own.</summary>
+/// <summary>A Debian Chromium instance shared by all tests. Each page gets its own browser context.</summary>
 public sealed class Browser : IAsyncLifetime
 {
     private const string Program = "/usr/bin/chromium";
@@ -14,13 +14,13 @@ public sealed class Browser : IAsyncLifetime
     private IPlaywright _driver = null!;
     private IBrowser _browser = null!;
 
-    /// <summary>Why there is no browser; null: there is one.</summary>
+    /// <summary>The reason to skip browser tests, or null if Chromium is installed.</summary>
     public static string? Missing =>
         File.Exists(Program)
             ? null
             : $"{Program} is missing: ./tests/run web installs it as root, or apt-get install chromium.";
 
-    /// <summary>Where pictures are left.</summary>
+    /// <summary>The directory for screenshots.</summary>
     public static string Pictures { get; } =
         Directory.CreateDirectory(Path.Combine(Repository(), "out", "web")).FullName;
 
@@ -29,7 +29,7 @@ public sealed class Browser : IAsyncLifetime
         if (Missing is not null)
             return;
         _driver = await Playwright.CreateAsync();
-        // root has no other
+        // Chromium requires --no-sandbox when run as root.
         _browser = await _driver.Chromium.LaunchAsync(new() { ExecutablePath = Program, Args = ["--no-sandbox"] });
     }
 
@@ -41,7 +41,7 @@ public sealed class Browser : IAsyncLifetime
     }
 
     /// <param name="isBare">
-    /// Without the page's content security policy: a tool that looks at the page brings scripts of its own.
+    /// True to bypass the content security policy, so that tools such as axe can inject scripts.
     /// </param>
     public async Task<IPage> Open(Uri address, ColorScheme scheme = ColorScheme.Light, bool isBare = false)
     {
@@ -73,21 +73,21 @@ public sealed class Browser : IAsyncLifetime
 }
 
 [CollectionDefinition(Name)]
-#pragma warning disable CA1711 // xunit's word
+#pragma warning disable CA1711 // "Collection" is xUnit's term.
 public sealed class BrowserCollection : ICollectionFixture<Browser>
 #pragma warning restore CA1711
 {
     public const string Name = "browser";
 }
 
-/// <summary>Skipped, with the reason, where no browser is.</summary>
+/// <summary>A test that is skipped unless Chromium is installed.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class BrowserFactAttribute : FactAttribute
 {
     public BrowserFactAttribute() => Skip = Browser.Missing;
 }
 
-/// <summary>As <see cref="BrowserFactAttribute"/>, with cases.</summary>
+/// <summary>The theory variant of <see cref="BrowserFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class BrowserTheoryAttribute : TheoryAttribute
 {

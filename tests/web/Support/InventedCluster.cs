@@ -21,8 +21,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Web.Support;
 
 /// <summary>
-/// What a node in a cluster (a large one, unless said) has on its models, invented, with what goes wrong in a few
-/// hosts; what serves it is real. Host h1 is the node's own.
+/// Serves synthetic read models through the real web server. The cluster is large by default and a few of its hosts
+/// have failures. The local host is h1.
 /// </summary>
 public sealed class InventedCluster : IAsyncLifetime
 {
@@ -88,7 +88,7 @@ public sealed class InventedCluster : IAsyncLifetime
         Directory.Delete(_folder, recursive: true);
     }
 
-    /// <summary>The next hop of a host is dead, or alive again.</summary>
+    /// <summary>Marks a host's next hop as dead or alive.</summary>
     public void SetDead(int host, bool isDead)
     {
         var (peers, hop) = (ReadModels.Peers.Current, new Hop(HopOf(host), Eth0));
@@ -110,7 +110,9 @@ public sealed class InventedCluster : IAsyncLifetime
     private static Prefix BlockOf(int network, int host) =>
         Prefix.Parse(Subnets[network]).Nth(BlockLength, (ulong)host - 1);
 
-    /// <summary>The last has no parent link, the one before is L2, the others are routed.</summary>
+    /// <summary>
+    /// Builds a network spec. The last network has no parent, the one before it is L2, and the rest are L3.
+    /// </summary>
     private static NetworkSpec SpecOf(int network) =>
         NetworkSpecReader
             .Read(
@@ -167,9 +169,9 @@ public sealed class InventedCluster : IAsyncLifetime
         );
 
     /// <summary>
-    /// Of few hosts only h3 has a problem: its next hop is dead. Of many, h4 is suspect, h5 stale, h6 tells what is
-    /// rejected, h7's routes meet others in the kernel, h8's are missing there, h9 announces nothing, h10 is a copy of
-    /// h11.
+    /// Populates the read models. The next hop of h3 is always dead. In a large cluster, h4 is also suspect, h5 is
+    /// stale, h6's routes are rejected, h7's conflict with kernel routes, h8's are missing from the kernel, h9
+    /// advertises nothing, and h10 is a clone of h11.
     /// </summary>
     private static void Fill(ReadModels models, int count)
     {

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Builder;
 
 namespace IpvlanActors.Tests.Web.Support;
 
-/// <summary>The page's listener of a node, on a port that stays the same over restarts.</summary>
+/// <summary>A node's web server, on a port that stays the same across restarts.</summary>
 internal sealed class WebListener : IAsyncDisposable
 {
     private readonly int _port = FreePort.Next();
