@@ -3,7 +3,7 @@ using Akka.Persistence;
 namespace IpvlanActors.Tests.Bench;
 
 /// <summary>
-/// Persists 79 bytes whenever it is asked, and answers with the number; "ready?" is answered once it has recovered.
+/// Persists a 79-byte event per request and replies with its sequence number. Replies to "ready?" after recovery.
 /// </summary>
 internal sealed class BenchActor(string id) : UntypedPersistentActor
 {

@@ -7,17 +7,19 @@ using Tmds.Linux;
 namespace IpvlanActors.Tests.Bench;
 
 /// <summary>
-/// ADD and DEL as a runtime sees them, process start included: the reference plugin with host-local beside ours, turn
-/// by turn on the same parent; one after another and eight at a time, with no leases held and with thousands. Both make
-/// ipvlan links where the kernel has them, else both make macvlan links. Arguments: how many containers (100), how many
-/// leases (4000).
+/// Measures CNI ADD and DEL latency, including process startup, for our plugin and for the reference plugin with
+/// host-local. The two alternate on the same parent. Runs sequentially and with eight concurrent calls, with no
+/// existing leases and with thousands. Both create macvlan links if the kernel lacks ipvlan. Arguments: container count
+/// (default 100), lease count (default 4000).
 /// </summary>
 internal static class CniBench
 {
     private const string Theirs = "/usr/lib/cni";
     private const int AtOnce = 8;
 
-    /// <summary>A young node is slower: about 30 calls, and a moment.</summary>
+    /// <summary>
+    /// Number of warm-up calls. A newly started node is slower until shortly after its first 30 or so calls.
+    /// </summary>
     private const int WarmUp = 200;
 
     private static readonly string[] Host =
@@ -83,7 +85,7 @@ internal static class CniBench
             );
             foreach (var caller in new[] { theirs, ours })
             {
-                // whatever is made on first use; and a node is there for months
+                // Exclude first-use costs from the measurement, since a real node runs for months.
                 for (var n = 0; n < (caller == ours ? WarmUp : 1); n++)
                 {
                     caller.Call("ADD", spaces[0]);
@@ -100,7 +102,7 @@ internal static class CniBench
         }
     }
 
-    /// <summary>In rounds, since the machine is not the same at each moment.</summary>
+    /// <summary>Alternates between the plugins in rounds, so that changes in machine load affect both.</summary>
     private static void Alternate(string what, string[] spaces, int atOnce, CniCaller theirs, CniCaller ours)
     {
         var times = new Dictionary<string, List<double>>();
@@ -145,7 +147,9 @@ internal static class CniBench
             $"{sorted[sorted.Count / 2]:0.0} ({sorted[Math.Min(sorted.Count - 1, sorted.Count * 99 / 100)]:0.0})"
         );
 
-    /// <summary>As host-local notes its leases: a file per address, with container and interface.</summary>
+    /// <summary>
+    /// Writes leases in host-local's format: one file per address, containing the container and interface.
+    /// </summary>
     private static void Fill(string folder, int leases)
     {
         Directory.CreateDirectory(folder);
@@ -176,19 +180,19 @@ internal static class CniBench
     }
 }
 
-/// <summary>Calls one plugin as a runtime does, from inside the host's namespace.</summary>
-/// <param name="node">The process that works for the plugin; 0: none does.</param>
+/// <summary>Invokes a CNI plugin from the host's network namespace, as a container runtime does.</summary>
+/// <param name="node">The PID of the daemon that serves the plugin, or 0 if there is none.</param>
 internal sealed class CniCaller(int node, string program, string conf, string host)
 {
     /// <summary>
-    /// Of the plugins that were called, of what they called, and of the node, in user mode and in the kernel: what a
-    /// busy machine does not change much, unlike the time that passes.
+    /// Returns the user and system CPU time of the plugins, their children and the node. CPU time is less sensitive to
+    /// machine load than elapsed time.
     /// </summary>
     public TimeSpan ProcessorTime() =>
         OfChildren() + (node == 0 ? TimeSpan.Zero : Process.GetProcessById(node).TotalProcessorTime);
 
     /// <summary>
-    /// cutime and cstime of proc_pid_stat(5), in hundredths of a second: of children that ended, and of theirs.
+    /// Returns the CPU time of exited descendants: cutime plus cstime from proc_pid_stat(5), which are in 10 ms ticks.
     /// </summary>
     private static TimeSpan OfChildren()
     {
@@ -196,7 +200,7 @@ internal sealed class CniCaller(int node, string program, string conf, string ho
         return TimeSpan.FromMilliseconds(10 * fields[13..15].Sum(f => long.Parse(f, CultureInfo.InvariantCulture)));
     }
 
-    /// <returns>How long each took, in ms.</returns>
+    /// <returns>The duration of each call in milliseconds.</returns>
     public IEnumerable<double> CallAll(string command, string[] containers, int atOnce)
     {
         var times = new double[containers.Length];
@@ -256,7 +260,7 @@ internal sealed class CniCaller(int node, string program, string conf, string ho
         return took;
     }
 
-    /// <summary>A process that a thread starts is born in that thread's namespace.</summary>
+    /// <summary>Moves the calling thread into a network namespace, which processes it starts then inherit.</summary>
     private static void Enter(string space)
     {
         using var file = File.OpenHandle($"/run/netns/{space}");

@@ -7,8 +7,8 @@ using Microsoft.Data.Sqlite;
 namespace IpvlanActors.Tests.Bench;
 
 /// <summary>
-/// The journal plug-in beside SQLite itself: the same rows of 79 bytes, the same pragmas, as many per commit. Five
-/// rounds of each, taken in turns so that a slow minute of the disk meets all of them; medians.
+/// Compares the journal plugin with raw SQLite, using the same 79-byte rows, pragmas and batch sizes. Reports the
+/// median of five rounds, interleaved so that a temporarily slow disk affects all variants.
 /// </summary>
 internal static class JournalBench
 {

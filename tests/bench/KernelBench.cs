@@ -10,9 +10,9 @@ using Tmds.Linux;
 namespace IpvlanActors.Tests.Bench;
 
 /// <summary>
-/// Routes per second into the kernel and out of it, beside <c>ip -batch</c> and a loop in C that sends 64 at once, in a
-/// network namespace of its own. Needs root and what <c>tests/bench/run</c> compiles, but no ipvlan. Arguments: how
-/// many routes (10000), how many rounds (5).
+/// Measures route add and delete throughput in a private network namespace, compared with <c>ip -batch</c> and a C
+/// program that sends batches of 64. Requires root and the tools built by <c>tests/bench/run</c>, but not ipvlan.
+/// Arguments: route count (default 10000), round count (default 5).
 /// </summary>
 internal static class KernelBench
 {
@@ -24,7 +24,7 @@ internal static class KernelBench
     {
         var count = arguments.Length > 0 ? int.Parse(arguments[0], CultureInfo.InvariantCulture) : 10_000;
         var rounds = arguments.Length > 1 ? int.Parse(arguments[1], CultureInfo.InvariantCulture) : 5;
-        // a namespace belongs to a thread: this one takes it along
+        // Network namespaces are per thread, so use a dedicated thread. The namespace is destroyed when it exits.
         var thread = new Thread(() => Measure(count, rounds));
         thread.Start();
         thread.Join();
@@ -46,9 +46,7 @@ internal static class KernelBench
         Slaves();
     }
 
-    /// <summary>
-    /// Joins and leaves, all at once, each in a sandbox of its own; only where the kernel has ipvlan.
-    /// </summary>
+    /// <summary>Measures batched joins and leaves, with one sandbox each. Skipped if the kernel lacks ipvlan.</summary>
     private static void Slaves()
     {
         using var kernel = new LinuxKernel();
@@ -117,7 +115,7 @@ internal static class KernelBench
         }
     }
 
-    /// <returns>Seconds, without the start of its process.</returns>
+    /// <returns>The elapsed seconds, excluding process startup.</returns>
     private static double ByLoop(string verb, int count)
     {
         var said = Said(

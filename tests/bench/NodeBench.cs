@@ -7,9 +7,8 @@ using System.Text.Json;
 namespace IpvlanActors.Tests.Bench;
 
 /// <summary>
-/// A whole node, as it is built by <c>host/build</c>: start to ready on an empty journal and on one of 10,000 events,
-/// memory at rest, and, where the kernel has ipvlan, joins and leaves through its API. In a network namespace of its
-/// own.
+/// Benchmarks the daemon built by <c>host/build</c> in a private network namespace. Measures startup time with an empty
+/// journal and with 10,000 events, idle memory use and, if the kernel has ipvlan, joins and leaves via the API.
 /// </summary>
 internal static class NodeBench
 {
@@ -125,7 +124,7 @@ internal static class NodeBench
     }
 }
 
-/// <summary>A node's process in a namespace of its own, and the little that a bench says to it.</summary>
+/// <summary>A daemon process in a private namespace, with a minimal API client for benchmarks.</summary>
 internal sealed class BenchNode : IAsyncDisposable
 {
     private readonly Process _process;
@@ -165,11 +164,11 @@ internal sealed class BenchNode : IAsyncDisposable
 
     public string Socket { get; private init; } = "";
 
-    /// <summary>Of a namespace by <c>ip netns</c>.</summary>
+    /// <summary>The name of the node's namespace, as used by <c>ip netns</c>.</summary>
     public string Space => _space;
 
-    /// <param name="prepare">Lines of ip that make the host before the node starts.</param>
-    /// <param name="instead">IPVLAND_BREAK.</param>
+    /// <param name="prepare">The <c>ip</c> commands that set up the host before the node starts.</param>
+    /// <param name="instead">The value of IPVLAND_BREAK.</param>
     public static async Task<BenchNode> Start(
         string program,
         string data,
@@ -219,7 +218,7 @@ internal sealed class BenchNode : IAsyncDisposable
             throw new InvalidOperationException($"ip: {string.Join("; ", lines)}");
     }
 
-    /// <returns>False: the kernel would not have the parent or its slaves.</returns>
+    /// <returns>False if the kernel does not support the parent link or its slaves.</returns>
     public async Task<bool> Create()
     {
         var reply = await _api.PostAsJsonAsync(

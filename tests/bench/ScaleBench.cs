@@ -17,8 +17,8 @@ using IpvlanActors.Runtime.Clustering.Mapping;
 namespace IpvlanActors.Tests.Bench;
 
 /// <summary>
-/// Clusters larger than any machine here, as one host of them sees them: the real feeds, table and bytes, without
-/// actors and without a network. What grows with the number of hosts, and how.
+/// Measures how per-host cost grows with cluster size by simulating one host of a very large cluster. Uses the real
+/// feeds, route table and serializer, without actors or network I/O.
 /// </summary>
 internal static class ScaleBench
 {
@@ -101,7 +101,7 @@ internal static class ScaleBench
         return writer.Change(writer.Mark.Version + 1, CatalogueItems.Changes(empty, claimed));
     }
 
-    /// <summary>What one host of them holds, and does when something is told.</summary>
+    /// <summary>The state of one simulated host and its handling of feed updates.</summary>
     private sealed class OneHost
     {
         private FeedReader _copy = FeedReader.New(1_000_000);
@@ -140,7 +140,9 @@ internal static class ScaleBench
             Table.Rebase(Table.Basis with { Catalogue = _catalogue });
         }
 
-        /// <summary>One after the other; what their writer does for them is not counted.</summary>
+        /// <summary>
+        /// Yields actions that apply successive claims. The feed writer's work is outside the timed action.
+        /// </summary>
         public IEnumerable<Action> Claims(Feed writer, HostId host, int first)
         {
             for (var n = first; ; n++)
@@ -159,7 +161,8 @@ internal static class ScaleBench
     }
 
     /// <summary>
-    /// Each round each host compares digests with one other, by chance, and asks the writer for what it lacks.
+    /// Counts gossip rounds until convergence. In each round, every host compares digests with a random peer and
+    /// fetches missing data from the writer.
     /// </summary>
     private static int Rounds(int hosts, Feed writer, Feed before, double loss)
     {

@@ -16,8 +16,8 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Tests.Bench;
 
 /// <summary>
-/// A host's journal of so many events: one isolated network whose endpoints came and went, so that a start replays all
-/// of it and has little to do in the kernel.
+/// Generates host journals for benchmarks. The basic journal has one isolated network whose endpoints have all been
+/// removed, so startup replays many events but makes few kernel changes.
 /// </summary>
 internal static class StoryJournal
 {
@@ -26,18 +26,19 @@ internal static class StoryJournal
     private static readonly NetworkId Network = NetworkId.From(new Guid(8, 8, 8, new byte[8]));
     private static readonly Stamp At = new(DateTimeOffset.UnixEpoch.AddYears(56), Host);
 
-    /// <returns>How many events there are.</returns>
+    /// <returns>The number of events written.</returns>
     public static Task<int> Fill(string folder, int events) => Write(folder, Of(events));
 
     /// <summary>
-    /// A host whose network <c>pods</c>, 10.9.0.0/16 on eth0, has so many endpoints that hold their addresses without a
-    /// link.
+    /// Writes a journal in which network <c>pods</c> (10.9.0.0/16 on eth0) has the given number of endpoints that hold
+    /// an address but have no link.
     /// </summary>
     public static Task<int> Hold(string folder, int leases) => Write(folder, Held(leases));
 
     /// <summary>
-    /// A host with the registry that owns so many /32 blocks of L3 networks and has no endpoint there, so that nobody
-    /// is told of them: the first endpoint of a network begins all routes to it at once, the last one ends them.
+    /// Writes the journal of a registry host that owns /32 blocks in L3 networks but has no endpoints, so the blocks
+    /// are not advertised. Adding a network's first endpoint advertises all its routes together, and removing the last
+    /// one withdraws them.
     /// </summary>
     public static Task<int> Own(
         string folder,
@@ -215,7 +216,7 @@ internal static class StoryJournal
 
     private static Prefix BlockOf(NetworkSpec spec) => Prefix.Of(spec.Subnets[0].Prefix.First, 26);
 
-    /// <summary>Persists what it is told, and says when it is durable.</summary>
+    /// <summary>Persists a list of events and replies once they are durable.</summary>
     private sealed class Teller(string id) : UntypedPersistentActor
     {
         public override string PersistenceId => id;

@@ -8,8 +8,8 @@ using Tmds.Linux;
 namespace IpvlanActors.Tests.Bench;
 
 /// <summary>
-/// How long tunnels and routes to many hosts beyond a router take, and how much memory of the kernel's, in a network
-/// namespace of its own. Needs root, cls_flower and act_tunnel_key. Argument: how many hosts (1000).
+/// Measures the time and kernel memory needed for tunnels and routes to many hosts behind a router. Runs in a private
+/// network namespace. Requires root, cls_flower and act_tunnel_key. Argument: host count (default 1000).
 /// </summary>
 internal static class TunnelBench
 {
@@ -18,7 +18,7 @@ internal static class TunnelBench
     public static int Run(string[] arguments)
     {
         var hosts = arguments.Length > 0 ? int.Parse(arguments[0], CultureInfo.InvariantCulture) : 1000;
-        // a namespace belongs to a thread: this one takes it along
+        // Network namespaces are per thread, so use a dedicated thread. The namespace is destroyed when it exits.
         var thread = new Thread(() => Measure(hosts));
         thread.Start();
         thread.Join();
@@ -34,7 +34,7 @@ internal static class TunnelBench
         KernelBench.Iproute("link set eth0 up");
         KernelBench.Iproute("addr add 10.0.0.1/24 dev eth0");
         using var kernel = new LinuxKernel();
-        Do(kernel, Set(1)); // modules are loaded, methods compiled
+        Do(kernel, Set(1)); // Warm up: load kernel modules and JIT-compile.
         Do(kernel, new SetTunnels(null));
 
         var before = KernelMemory();

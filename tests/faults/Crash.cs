@@ -2,7 +2,7 @@ using Tmds.Linux;
 
 namespace IpvlanActors.Daemon.Machine;
 
-/// <summary>Ends this process as a kill -9 does: no handler, no flush, no goodbye.</summary>
+/// <summary>Terminates the process with SIGKILL, so no handlers run and nothing is flushed.</summary>
 internal static class Crash
 {
     public static void At(string point)
@@ -10,6 +10,6 @@ internal static class Crash
         Console.Error.WriteLine($"crash point {point}");
         _ = LibC.kill(LibC.getpid(), LibC.SIGKILL);
         using var never = new ManualResetEvent(false);
-        never.WaitOne(); // the signal is on its way
+        never.WaitOne(); // Block until the signal is delivered.
     }
 }

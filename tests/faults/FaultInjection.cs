@@ -12,9 +12,9 @@ using Route = IpvlanActors.Domain.Kernel.Route;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>
-/// What a test tells a node to do wrong (IPVLAND_BREAK, words with commas between), so that it can show that the wrong
-/// would be noticed; the clock that a test sets wrong (IPVLAND_CLOCK); and the point at which the node is to end as if
-/// by kill -9 (IPVLAND_CRASH_AT). Only <c>host/build --faults</c> compiles this.
+/// Fault injection, compiled only by <c>host/build --faults</c>. IPVLAND_BREAK is a comma-separated list of deliberate
+/// bugs, used to prove that tests detect them. IPVLAND_CLOCK skews the clock. IPVLAND_CRASH_AT selects a crash point at
+/// which the node sends itself SIGKILL.
 /// </summary>
 internal sealed partial record NodeParts
 {
@@ -38,7 +38,7 @@ internal sealed partial record NodeParts
             parts = parts with { Clock = new WrongClock(file) };
         if (!Words.IsEmpty)
             parts = parts with { Kernel = static kernel => new SpoiledKernel(kernel) };
-        if (Has("skip-fence")) // a copied or restored journal is as good as any, and no block is ever another's
+        if (Has("skip-fence")) // Trust copied or restored journals, and never give up a block.
             parts = parts with { Fence = static (_, _, _) => null, CheckBlocks = LoseNothing };
     }
 
@@ -52,7 +52,7 @@ internal sealed partial record NodeParts
         IEnumerable<Ip>? unjournaled
     ) => [.. BlockCheck.Of(now, own, entry, blocks, unjournaled).Where(c => c is not LoseBlock)];
 
-    /// <param name="file">It says at which point, and may say another at any time.</param>
+    /// <param name="file">A file that names the crash point. It may change while the node runs.</param>
     private static Action<string> DieIfAsked(string? file) =>
         point =>
         {
@@ -60,14 +60,14 @@ internal sealed partial record NodeParts
                 Crash.At(point);
         };
 
-    /// <summary>The file says by how many seconds it is wrong, and may say something else at any time.</summary>
+    /// <summary>A clock offset by the number of seconds in a file, which may change while the node runs.</summary>
     private sealed class WrongClock(string file) : TimeProvider
     {
         public override DateTimeOffset GetUtcNow() =>
             base.GetUtcNow().AddSeconds(long.Parse(File.ReadAllText(file), CultureInfo.InvariantCulture));
     }
 
-    /// <summary>The node decides right, and its kernel gets it wrong.</summary>
+    /// <summary>A kernel wrapper that deliberately misapplies the node's correct decisions.</summary>
     private sealed class SpoiledKernel(IKernel kernel) : IKernel
     {
         private static readonly Route OfNobody = Route.Unreachable(
@@ -131,7 +131,7 @@ internal sealed partial record NodeParts
 
         private void Rewrite()
         {
-            const long MillisecondsBetween = 1000; // each rewriting makes the node look again
+            const long MillisecondsBetween = 1000; // Each rewrite triggers another kernel scan.
             if (Environment.TickCount64 - _rewritten < MillisecondsBetween || PeerRoutes() is not [var route, ..])
                 return;
             _rewritten = Environment.TickCount64;
@@ -149,7 +149,7 @@ internal sealed partial record NodeParts
                 _ => op,
             };
 
-        /// <summary>A peer's route by the address next to its next hop, which is another host's.</summary>
+        /// <summary>Shifts a peer route's next hop to the adjacent address, which belongs to another host.</summary>
         private static Route Turned(Route route, bool back) =>
             route is { Metric: Ownership.PeerMetric, NextHop: { } hop }
                 ? route with

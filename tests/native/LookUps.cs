@@ -3,9 +3,8 @@ using System.Collections.Immutable;
 namespace IpvlanActors.Tests.Native;
 
 /// <summary>
-/// Looks names up in sorted immutable collections, on as many threads as there are processors and one more, while
-/// garbage is collected all the time. With a runtime that is not corrected this finds wrong answers, or ends the
-/// process, within seconds.
+/// Stresses lookups in immutable sorted collections on one more thread than there are processors, under constant
+/// garbage collection. An unpatched runtime returns wrong results or crashes within seconds.
 /// </summary>
 internal static class LookUps
 {
@@ -30,7 +29,7 @@ internal static class LookUps
             GC.Collect(0, GCCollectionMode.Forced);
     }
 
-    /// <summary>How often an answer was wrong.</summary>
+    /// <summary>Performs lookups until cancelled and returns the number of wrong results.</summary>
     private static int Work(int seed, CancellationToken over)
     {
         var random = new Random(seed);

@@ -1,8 +1,8 @@
 using System.Globalization;
 using IpvlanActors.Tests.Native;
 
-// Runs the tests whose names contain one of the words given, or all; the last line is what tests/run reads. It starts
-// itself for what may end the process: look-ups SECONDS.
+// Runs the tests whose names contain any of the arguments, or all tests if there are none. tests/run parses the last
+// line of output. The stress test can crash, so it runs in a child process started with "look-ups SECONDS".
 if (args is ["look-ups", var seconds])
 {
     var wrong = await LookUps.Run(TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture)));

@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace IpvlanActors.Tests.Native;
 
 /// <summary>
-/// What native programs are linked with: host/CorrectRuntime.cs says what is wrong with the runtime as it comes. Run
-/// from the root of the repository, after host/build.
+/// Tests the patched runtime that native programs are linked with. host/CorrectRuntime.cs describes the bug in the
+/// stock runtime. Run from the repository root after host/build.
 /// </summary>
 internal static class RuntimeTests
 {
@@ -16,7 +16,7 @@ internal static class RuntimeTests
 
     private static readonly byte[] Right = Convert.FromHexString("483B5DA07630483B5DA84489F0720DEB0D");
 
-    /// <summary>With a runtime that is not corrected the other process crashes, mostly within two seconds.</summary>
+    /// <summary>With an unpatched runtime, the child process usually crashes within two seconds.</summary>
     public static async Task Look_ups_are_right_while_garbage_is_collected()
     {
         var (code, said) = await Run(Environment.ProcessPath!, "look-ups", "10");
@@ -70,7 +70,9 @@ internal static class RuntimeTests
         );
     }
 
-    /// <summary>What the linker would be told to take if the runtime's library had these bytes.</summary>
+    /// <summary>
+    /// Runs MSBuild with a fake runtime library and returns its exit code and the linker arguments it prints.
+    /// </summary>
     private static async Task<(int Code, string Said)> Link(byte[] runtime)
     {
         var folder = Directory.CreateTempSubdirectory("runtime");

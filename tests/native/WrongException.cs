@@ -1,4 +1,4 @@
 namespace IpvlanActors.Tests.Native;
 
-/// <summary>What a test saw, and should not have.</summary>
+/// <summary>A failed test assertion.</summary>
 internal sealed class WrongException(string message) : Exception(message);

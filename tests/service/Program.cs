@@ -4,8 +4,8 @@ using IpvlanActors.Client.Security;
 namespace IpvlanActors.Tests.Service;
 
 /// <summary>
-/// <c>service FOLDER NAME ADDRESS:PORT...</c>: shows the certificate NAME of the folder that <c>ipvland certs</c> made
-/// to hosts of a cluster, does what lines of its input say, and tells what happens on every host.
+/// <c>service FOLDER NAME ADDRESS:PORT...</c> connects to a cluster with certificate NAME from a folder created by
+/// <c>ipvland certs</c>, prints the endpoint events of every host, and runs the following commands from stdin.
 /// <code>
 /// create SUBNET        join HOST NETNS NAME        remove HOST NAME        contact
 /// </code>
@@ -98,7 +98,7 @@ internal static class Program
         }
     }
 
-    /// <summary>Whole lines, from several tasks.</summary>
+    /// <summary>Writes a complete line. Safe to call from concurrent tasks.</summary>
     private static void Say(string line)
     {
         lock (Console.Out)
