@@ -2,7 +2,7 @@ namespace IpvlanActors.Client;
 
 public sealed record NetworkRef(string Id, string Name);
 
-/// <summary>Everything about a network but its blocks and endpoints, which are lists of their own.</summary>
+/// <summary>The details of a network. Its blocks and endpoints are listed separately.</summary>
 public sealed record NetworkDetail
 {
     public NetworkInfo Network { get; init; } = new();
@@ -14,13 +14,15 @@ public sealed record NetworkDetail
 
     public bool Internal { get; init; }
 
-    /// <summary>Null: the parent's.</summary>
+    /// <summary>The MTU, or null if it is inherited from the parent link.</summary>
     public int? Mtu { get; init; }
 
     /// <summary><c>given</c>, <c>vlan</c>, <c>dummy</c>, or <c>container</c>: a link of each container.</summary>
     public string ParentKind { get; init; } = "";
 
-    /// <summary>The link was made for networks, and is deleted with the last that uses it.</summary>
+    /// <summary>
+    /// Whether ipvland created the parent link. If so, it is deleted with the last network that uses it.
+    /// </summary>
     public bool ParentMade { get; init; }
 
     public IReadOnlyList<SubnetInfo> Subnets { get; init; } = [];
@@ -34,15 +36,15 @@ public sealed record SubnetInfo
 {
     public string Prefix { get; init; } = "";
 
-    /// <summary>Empty: none.</summary>
+    /// <summary>The gateway address, or empty if there is none.</summary>
     public string Gateway { get; init; } = "";
 
-    /// <summary>Empty: all of it.</summary>
+    /// <summary>The range used for automatic allocation, or empty for the whole subnet.</summary>
     public string IpRange { get; init; } = "";
 
     public IReadOnlyDictionary<string, string> AuxAddresses { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>It came from a default pool.</summary>
+    /// <summary>Whether the subnet was allocated from a default pool.</summary>
     public bool IsDefault { get; init; }
 }
 
@@ -51,7 +53,7 @@ public sealed record ClusterInfo
     /// <summary>The host that answered.</summary>
     public NodeInfo Self { get; init; } = new();
 
-    /// <summary>The address of the member that the registry runs on; empty: it is not known.</summary>
+    /// <summary>The address of the member that runs the registry, or empty if unknown.</summary>
     public string Registry { get; init; } = "";
 
     public IReadOnlyList<HostInfo> Hosts { get; init; } = [];

@@ -1,82 +1,89 @@
 namespace IpvlanActors.Client;
 
 /// <summary>
-/// From where on, and what, somebody follows. <see cref="News.Next"/> is where to go on; keep it where the work that
-/// news caused is kept, and nothing is missed or done twice.
+/// The starting position and filters of a subscription. To process every update exactly once, store
+/// <see cref="News.Next"/> together with the results of processing and resume from it.
 /// </summary>
 public sealed record FollowFrom
 {
-    /// <summary>From the beginning of the journal.</summary>
+    /// <summary>The cursor for the start of the journal.</summary>
     public const string Beginning = "0";
 
-    /// <summary>Events from now on; or all state that there is.</summary>
+    /// <summary>The cursor that selects future events only, or the complete current state.</summary>
     public const string Now = "";
 
     /// <summary>
-    /// Events behind this mark, <see cref="Beginning"/>, or <see cref="Now"/>; null: none. They are of one host's
-    /// journal, so the host has to be named (<see cref="IpvlanClient.On"/>).
+    /// The cursor to read events after, <see cref="Beginning"/>, <see cref="Now"/>, or null for no events. Events come
+    /// from one host's journal, so select the host with <see cref="IpvlanClient.On"/>.
     /// </summary>
     public string? Events { get; init; }
 
-    /// <summary>State that has changed since this mark, or <see cref="Now"/>: everything first; null: none.</summary>
+    /// <summary>
+    /// The cursor to read state changes after, <see cref="Now"/> to start with the full state, or null for no state.
+    /// </summary>
     public string? State { get; init; } = Now;
 
-    /// <summary>Only what is about this network: a name, an id, or a unique beginning of one; empty: all.</summary>
+    /// <summary>Filters by network name, ID or unique ID prefix. Empty matches all networks.</summary>
     public string Network { get; init; } = "";
 
-    /// <summary>Only what is about this endpoint, likewise.</summary>
+    /// <summary>Filters by endpoint name, ID or unique ID prefix. Empty matches all endpoints.</summary>
     public string Endpoint { get; init; } = "";
 
-    /// <summary>Only state of these kinds; none: all.</summary>
+    /// <summary>Filters state by item kind. An empty list matches all kinds.</summary>
     public IReadOnlyList<ItemKind> Kinds { get; init; } = [];
 }
 
-/// <summary>What a host has to tell; to be taken in whole, then <see cref="Next"/> counts.</summary>
+/// <summary>A batch of updates from a host. Process the whole batch before resuming from <see cref="Next"/>.</summary>
 public sealed record News
 {
-    /// <summary>Whose news it is.</summary>
+    /// <summary>The name of the host that sent the batch.</summary>
     public string Host { get; init; } = "";
 
     public string HostId { get; init; } = "";
 
-    /// <summary>Of the host's journal (and the registry's, where that is in it), in order, each once.</summary>
+    /// <summary>
+    /// Events from the host's journal, in order and without duplicates. Includes registry events if they are stored
+    /// there.
+    /// </summary>
     public IReadOnlyList<EventInfo> Events { get; init; } = [];
 
-    /// <summary>The newest of each thing that has changed.</summary>
+    /// <summary>The latest value of each changed item.</summary>
     public IReadOnlyList<StateChange> State { get; init; } = [];
 
     /// <summary>
-    /// The mark was of another journal, or of one that was restored since: news go on from now, and
-    /// <see cref="FollowFrom.Beginning"/> has all.
+    /// Whether the cursor belongs to another journal or predates a restore. Events then continue from the present; use
+    /// <see cref="FollowFrom.Beginning"/> to read the full history.
     /// </summary>
     public bool EventsReset { get; init; }
 
     /// <summary>
-    /// Forget all state that came before: it comes again as a whole, in this news and those that follow.
+    /// Whether to discard all earlier state. The full state is resent in this and the following batches.
     /// </summary>
     public bool StateReset { get; init; }
 
-    /// <summary>There is more already; what is known is whole only with news that say no.</summary>
+    /// <summary>
+    /// Whether more updates are waiting. The state is complete only after a batch in which this is false.
+    /// </summary>
     public bool More { get; init; }
 
-    /// <summary>Where to go on.</summary>
+    /// <summary>The position to resume from.</summary>
     public FollowFrom Next { get; init; } = new();
 }
 
-/// <summary>Something that was decided, for ever.</summary>
+/// <summary>An immutable event from the host's journal.</summary>
 public sealed record EventInfo
 {
-    /// <summary>Its place, and a proof of it: good as a mark for this journal and no other.</summary>
+    /// <summary>The event's position with a check value. Valid as a cursor only for this journal.</summary>
     public string Cursor { get; init; } = "";
 
     public DateTimeOffset At { get; init; }
 
-    /// <summary>The id of the host that decided it.</summary>
+    /// <summary>The ID of the host that produced the event.</summary>
     public string By { get; init; } = "";
 
     /// <summary>
-    /// Who had asked for it: <c>user root</c>, <c>token ops</c>, <c>certificate ci</c>, <c>docker</c>; <c>ipvland</c>:
-    /// nobody; empty: not known.
+    /// The principal that requested the change, such as <c>user root</c>, <c>token ops</c>, <c>certificate ci</c> or
+    /// <c>docker</c>. It is <c>ipvland</c> for automatic changes, and empty if unknown.
     /// </summary>
     public string AskedBy { get; init; } = "";
 
@@ -84,21 +91,21 @@ public sealed record EventInfo
 
     public long SequenceNr { get; init; }
 
-    /// <summary>Permanent: <c>AddressAllocated</c>, ...</summary>
+    /// <summary>The stable event name, such as <c>AddressAllocated</c>.</summary>
     public string Name { get; init; } = "";
 
-    /// <summary>In words.</summary>
+    /// <summary>A human-readable description.</summary>
     public string Text { get; init; } = "";
 
-    /// <summary>All of it; an object.</summary>
+    /// <summary>The complete event as a JSON object.</summary>
     public string Json { get; init; } = "";
 
-    /// <summary>Empty: it is about none.</summary>
+    /// <summary>The related network, or empty if there is none.</summary>
     public string NetworkId { get; init; } = "";
 
-    /// <summary>Empty: it is about none.</summary>
+    /// <summary>The related endpoint, or empty if there is none.</summary>
     public string EndpointId { get; init; } = "";
 }
 
-/// <param name="Value">As it is now; null: it is no more.</param>
+/// <param name="Value">The current value, or null if the item was removed.</param>
 public sealed record StateChange(ItemKind Kind, string Key, ItemInfo? Value);

@@ -4,41 +4,43 @@ using IpvlanActors.Client.Messages;
 
 namespace IpvlanActors.Client;
 
-/// <summary>How it asks.</summary>
+/// <summary>Request timeouts and retries.</summary>
 public sealed partial class IpvlanClient
 {
-    /// <summary>For one try; then it is asked again, perhaps of another host.</summary>
+    /// <summary>The timeout for one query attempt. The retry may go to another host.</summary>
     private static readonly TimeSpan ForQuestions = TimeSpan.FromSeconds(3);
 
-    /// <summary>A kernel, a registry and several disks may have to do with it.</summary>
+    /// <summary>
+    /// The timeout for one command attempt, which may involve the kernel, the registry and several disks.
+    /// </summary>
     private static readonly TimeSpan ForCommands = TimeSpan.FromSeconds(12);
 
     private static readonly TimeSpan Breath = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>A host that has too much to do is not helped by being asked all the time.</summary>
+    /// <summary>The maximum retry delay. Backing off avoids adding load to a busy host.</summary>
     private static readonly TimeSpan LongestBreath = TimeSpan.FromSeconds(1);
 
-    /// <summary>The host began with it, and does not know what became of it.</summary>
+    /// <summary>The host started the command but does not know whether it took effect.</summary>
     private const string OutcomeUnknown = "outcome-unknown";
 
-    /// <summary>The way to the host is broken, or the host is not ready: whoever only asks may ask again.</summary>
+    /// <summary>Transient errors after which an idempotent request can be retried.</summary>
     private static readonly string[] NotNow = ["host-unreachable", "not-ready", OutcomeUnknown];
 
-    /// <summary>Nothing is changed by it, so it is asked until somebody answers.</summary>
+    /// <summary>Sends a read-only request, retrying until the overall timeout.</summary>
     private async Task<Wire.Reply> Question(Wire.Request request, CancellationToken cancel)
     {
         using var limit = Limit(cancel);
         return await Again(request, ForQuestions, limit, cancel);
     }
 
-    /// <summary>It has a key, so it comes about once, however often it is said.</summary>
+    /// <summary>Sends a command with retries. Its idempotency key ensures that it takes effect only once.</summary>
     private async Task<Wire.Reply> Once(Wire.Request request, CancellationToken cancel)
     {
         using var limit = Limit(cancel);
         return await Again(request, ForCommands, limit, cancel);
     }
 
-    /// <summary>Said once, right after a host has shown that it is there.</summary>
+    /// <summary>Checks that a host is responding, then sends the command without retries.</summary>
     private async Task<Wire.Reply> Command(Wire.Request request, CancellationToken cancel)
     {
         using var limit = Limit(cancel);
@@ -82,7 +84,7 @@ public sealed partial class IpvlanClient
             }
             catch (AskTimeoutException)
             {
-                // the host may be gone: the connection is looking for another
+                // The host may be down, in which case the connection fails over to another.
             }
             catch (OperationCanceledException)
             {
@@ -94,7 +96,7 @@ public sealed partial class IpvlanClient
         }
     }
 
-    /// <exception cref="IpvlanRefusedException">It was refused.</exception>
+    /// <exception cref="IpvlanRefusedException">The request was rejected.</exception>
     private async Task<Wire.Reply> Try(Wire.Request request, TimeSpan patience, CancellationToken cancel)
     {
         request.Host = _host;
@@ -161,7 +163,7 @@ public sealed partial class IpvlanClient
         return limit;
     }
 
-    /// <returns>False: it was cancelled.</returns>
+    /// <returns>False if the delay was cancelled.</returns>
     private static async Task<bool> Rest(TimeSpan time, CancellationToken cancel)
     {
         await Task.Delay(time, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -3,30 +3,30 @@ using IpvlanActors.Client.Messages;
 
 namespace IpvlanActors.Client;
 
-/// <summary>What can be asked of it.</summary>
+/// <summary>Network, endpoint and cluster operations.</summary>
 public sealed partial class IpvlanClient
 {
     /// <summary>
-    /// Cluster-wide; done when it is journaled and its parent link stands on the host that was asked.
+    /// Creates a cluster-wide network. Completes once it is persisted and its parent link exists on the target host.
     /// </summary>
     public async Task<NetworkRef> CreateNetwork(CreateNetwork network, CancellationToken cancel = default) =>
         FromWire.Ref(Expected((await Once(ToWire.Of(network with { Key = KeyOf(network.Key) }), cancel)).Named));
 
-    /// <summary>Refused while any host has an endpoint of it.</summary>
-    /// <param name="network">A name, an id, or a beginning of an id that fits one network only.</param>
+    /// <summary>Removes a network. Fails if any host still has an endpoint on it.</summary>
+    /// <param name="network">A network name, ID or unique ID prefix.</param>
     public async Task<NetworkRef> RemoveNetwork(string network, CancellationToken cancel = default) =>
         FromWire.Ref(Expected((await Command(new() { RemoveNetwork = new() { Network = network } }, cancel)).Named));
 
-    /// <summary>Done when the container has its link.</summary>
+    /// <summary>Joins a container to a network. Completes once the container has its link.</summary>
     public async Task<EndpointInfo> JoinEndpoint(JoinEndpoint endpoint, CancellationToken cancel = default) =>
         Endpoint(await Once(ToWire.Of(endpoint with { Key = KeyOf(endpoint.Key) }), cancel));
 
-    /// <summary>The container loses its link, the endpoint keeps its addresses.</summary>
+    /// <summary>Removes the link from the container. The endpoint keeps its addresses.</summary>
     public async Task<EndpointInfo> LeaveEndpoint(string endpoint, CancellationToken cancel = default) =>
         Endpoint(await Command(new() { LeaveEndpoint = new() { Endpoint = endpoint } }, cancel));
 
-    /// <summary>The endpoint goes, and its addresses are free.</summary>
-    /// <returns>As it last was.</returns>
+    /// <summary>Removes an endpoint and releases its addresses.</summary>
+    /// <returns>The endpoint's last state.</returns>
     public async Task<EndpointInfo> RemoveEndpoint(string endpoint, CancellationToken cancel = default) =>
         Endpoint(await Command(new() { RemoveEndpoint = new() { Endpoint = endpoint } }, cancel));
 
@@ -39,8 +39,8 @@ public sealed partial class IpvlanClient
     public Task<IReadOnlyList<NetworkInfo>> Networks(CancellationToken cancel = default) =>
         List<NetworkInfo>(ItemKind.Network, "", cancel);
 
-    /// <summary>Of one host.</summary>
-    /// <param name="network">Only of this one; empty: of all.</param>
+    /// <summary>Lists the items known to one host.</summary>
+    /// <param name="network">The network to filter by, or empty for all networks.</param>
     public Task<IReadOnlyList<EndpointInfo>> Endpoints(string network = "", CancellationToken cancel = default) =>
         List<EndpointInfo>(ItemKind.Endpoint, network, cancel);
 
@@ -48,12 +48,12 @@ public sealed partial class IpvlanClient
     public Task<IReadOnlyList<BlockInfo>> Blocks(string network = "", CancellationToken cancel = default) =>
         List<BlockInfo>(ItemKind.Block, network, cancel);
 
-    /// <summary>That one host tells of or was told of, and what became of them.</summary>
+    /// <summary>Lists the routes that one host advertises or has received, with their status.</summary>
     /// <inheritdoc cref="Endpoints"/>
     public Task<IReadOnlyList<RouteInfo>> Routes(string network = "", CancellationToken cancel = default) =>
         List<RouteInfo>(ItemKind.Route, network, cancel);
 
-    /// <summary>As the host that answers sees it.</summary>
+    /// <summary>Returns the responding host's view of the cluster.</summary>
     public async Task<ClusterInfo> Cluster(CancellationToken cancel = default)
     {
         var view = Expected((await Question(new() { Cluster = new() }, cancel)).Cluster);
@@ -66,13 +66,15 @@ public sealed partial class IpvlanClient
     }
 
     /// <summary>
-    /// What is there, and then what changes, for as long as it is asked for; over restarts of hosts and of the service
-    /// alike if it goes on from the <see cref="News.Next"/> that it took in last. Of one host (<see cref="On"/>): while
-    /// that is down there is no news, and then all that was missed. Of whichever host answers: another one tells its
-    /// whole state anew.
+    /// Streams the current state and then changes until cancelled. Resume from the last processed
+    /// <see cref="News.Next"/> to continue across host and service restarts. If a host is selected with
+    /// <see cref="On"/>, the stream pauses while it is down and then catches up. Otherwise the client fails over to
+    /// another host, which resends its full state.
     /// </summary>
-    /// <exception cref="ArgumentException">Events are asked for, and no host is named whose they are.</exception>
-    /// <exception cref="IpvlanRefusedException">What is asked for is not there, or the marks are none.</exception>
+    /// <exception cref="ArgumentException">Events were requested without selecting a host.</exception>
+    /// <exception cref="IpvlanRefusedException">
+    /// The network or endpoint does not exist, or a cursor is invalid.
+    /// </exception>
     public IAsyncEnumerable<News> Follow(FollowFrom? from = null, CancellationToken cancel = default)
     {
         from ??= new();
@@ -91,7 +93,7 @@ public sealed partial class IpvlanClient
         [EnumeratorCancellation] CancellationToken cancel
     )
     {
-        var more = false; // was said last, and has to be taken back, if by news of nothing
+        var more = false; // After a batch with More set, yield the final batch even if it is empty.
         while (true)
         {
             cancel.ThrowIfCancellationRequested();
@@ -151,10 +153,12 @@ public sealed partial class IpvlanClient
         return FromWire.Endpoint(endpoint, endpoint.Id);
     }
 
-    /// <summary>One after the other, and after a pause that grows if there was no answer.</summary>
+    /// <summary>Sends one long poll at a time, with exponential backoff after failures.</summary>
     private sealed class Following(IpvlanClient client)
     {
-        /// <summary>Short, since whoever waits for a host that is gone finds out only at the end of it.</summary>
+        /// <summary>
+        /// The long-poll duration. Kept short because a failed host is noticed only when the poll times out.
+        /// </summary>
         private static readonly TimeSpan Wait = TimeSpan.FromSeconds(5);
 
         private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
@@ -170,7 +174,7 @@ public sealed partial class IpvlanClient
         private TimeSpan _pause = FirstPause;
         private bool _waits;
 
-        /// <returns>Null: there was no answer, for now.</returns>
+        /// <returns>The next batch, or null after a transient failure.</returns>
         public async Task<News?> Ask(FollowFrom from, CancellationToken cancel)
         {
             var wait = _waits ? Wait : TimeSpan.Zero;

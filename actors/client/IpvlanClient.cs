@@ -6,14 +6,12 @@ using IpvlanActors.Client.Messages;
 namespace IpvlanActors.Client;
 
 /// <summary>
-/// Speaks to the hosts of a cluster: creates networks, joins endpoints on chosen hosts, lists, follows. It may be used
-/// from any number of threads. When the host that it speaks to is gone it goes over to another by itself, within about
-/// five seconds.
+/// A thread-safe client that manages and watches a cluster's networks and endpoints. If the connected host fails, the
+/// client switches to another within about five seconds.
 /// <para>
-/// Questions, and what creates or joins, are asked again until they are answered, and come about once. What removes or
-/// leaves is said once, right after a host has shown that it is there: a <see cref="TimeoutException"/> means that
-/// nobody knows whether it was carried out, so look, and repeat it if need be. A refusal
-/// (<see cref="IpvlanRefusedException"/>) means that nothing was changed.
+/// Queries, creates and joins are retried automatically and take effect only once. Removes and leaves are sent once,
+/// after checking that a host is responding. A <see cref="TimeoutException"/> means that the outcome is unknown: check
+/// the state and retry if necessary. An <see cref="IpvlanRefusedException"/> means that nothing was changed.
 /// </para>
 /// </summary>
 public sealed partial class IpvlanClient : IAsyncDisposable
@@ -26,13 +24,13 @@ public sealed partial class IpvlanClient : IAsyncDisposable
     private IpvlanClient(IConnection connection, TimeSpan timeout, string host, bool owns) =>
         (_connection, _timeout, _host, _owns) = (connection, timeout, host, owns);
 
-    /// <summary>To be laid under the configuration of an actor system of one's own that is to speak to hosts.</summary>
+    /// <summary>The fallback configuration to add when using the client with your own actor system.</summary>
     public static Config Config => ClientSystem.Config;
 
     /// <summary>
-    /// With an actor system that the client brings, and ends when it is disposed of. No host needs to be up yet.
+    /// Creates a client with its own actor system, which is terminated on disposal. No host needs to be running yet.
     /// </summary>
-    /// <exception cref="ArgumentException">The options are not possible.</exception>
+    /// <exception cref="ArgumentException">The options are invalid.</exception>
     public static IpvlanClient Connect(IpvlanClientOptions options)
     {
         var system = ClientSystem.Start(options);
@@ -45,11 +43,12 @@ public sealed partial class IpvlanClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// From an actor system of any name with <see cref="Config"/> and remoting, which need not be a member of anything.
+    /// Creates a client on an existing actor system that has remoting and <see cref="Config"/>. The system can have any
+    /// name and need not be a cluster member.
     /// </summary>
-    /// <param name="contacts">Hosts of the cluster as <c>10.0.0.1:4053</c>.</param>
+    /// <param name="contacts">Addresses of cluster hosts, such as <c>10.0.0.1:4053</c>.</param>
     /// <exception cref="InvalidOperationException">The system lacks <see cref="Config"/>.</exception>
-    /// <exception cref="ArgumentException">A contact is none.</exception>
+    /// <exception cref="ArgumentException">A contact is missing or malformed.</exception>
     public static IpvlanClient Connect(ActorSystem system, IEnumerable<string> contacts, TimeSpan? timeout = null)
     {
         CheckConfig(system);
@@ -63,11 +62,11 @@ public sealed partial class IpvlanClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// From an actor system that is a member of the hosts' cluster: named <c>ipvland</c>, with the role <c>service</c>
-    /// and <see cref="Config"/>. A member that dies stays in the cluster until an operator downs it, so prefer to be
-    /// none.
+    /// Creates a client on an actor system that is a member of the hosts' cluster. The system must be named
+    /// <c>ipvland</c> and have the role <c>service</c> and <see cref="Config"/>. Prefer <c>Connect</c>, because a
+    /// crashed member stays in the cluster until an operator marks it down.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The system is not like that.</exception>
+    /// <exception cref="InvalidOperationException">The system has the wrong name, role or configuration.</exception>
     public static IpvlanClient OfMember(ActorSystem system, TimeSpan? timeout = null)
     {
         CheckConfig(system);
@@ -85,11 +84,11 @@ public sealed partial class IpvlanClient : IAsyncDisposable
         return new(new ByMembership(system), timeout ?? new IpvlanClientOptions().Timeout, "", owns: true);
     }
 
-    /// <summary>The same connection, for what one host is to do or to tell, whichever host it leads to.</summary>
-    /// <param name="host">Its name or id; empty: whichever answers.</param>
+    /// <summary>Returns a client that shares this connection and directs its requests to the given host.</summary>
+    /// <param name="host">The host's name or ID, or empty for any host.</param>
     public IpvlanClient On(string host) => new(_connection, _timeout, host, owns: false);
 
-    /// <summary>Of the one that was connected, not of those that <see cref="On"/> made of it.</summary>
+    /// <summary>Closes the connection. Has no effect on a client returned by <see cref="On"/>.</summary>
     public ValueTask DisposeAsync() => _owns ? _connection.DisposeAsync() : ValueTask.CompletedTask;
 
     private static void CheckConfig(ActorSystem system)

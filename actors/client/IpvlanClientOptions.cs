@@ -3,28 +3,28 @@ using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Client;
 
-/// <summary>For a client that brings its own actor system.</summary>
+/// <summary>Options for a client that creates its own actor system.</summary>
 public sealed record IpvlanClientOptions
 {
     /// <summary>
-    /// Hosts of the cluster as <c>10.0.0.1:4053</c>. One is enough while it is up; the others are found by it.
+    /// Addresses of cluster hosts, such as <c>10.0.0.1:4053</c>. One running host is enough to discover the others.
     /// </summary>
     public IReadOnlyList<string> Contacts { get; init; } = [];
 
-    /// <summary>What to show to hosts that speak TLS; null: plain text.</summary>
+    /// <summary>The TLS credentials, or null for plaintext.</summary>
     public MeshCredentials? Credentials { get; init; }
 
-    /// <summary>Plain text beyond this machine: for labs.</summary>
+    /// <summary>Allows plaintext connections to other machines. Intended for test environments.</summary>
     public bool InsecureRemoting { get; init; }
 
     /// <summary>
-    /// An address of this machine that hosts know the client by; null: that on the way to the first contact.
+    /// The local address that identifies the client to hosts, or null to use the one that routes to the first contact.
     /// </summary>
     public IPAddress? Bind { get; init; }
 
-    /// <summary>At that address; 0: any free one.</summary>
+    /// <summary>The local port, or 0 for any free port.</summary>
     public int Port { get; init; }
 
-    /// <summary>How long an answer may take, the way over to another host included.</summary>
+    /// <summary>The total timeout for a request, including failover to another host.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(60);
 }

@@ -1,9 +1,9 @@
 namespace IpvlanActors.Client;
 
-/// <summary>Kinds of things that a host shows. Numbers are permanent; more may come.</summary>
+/// <summary>The kinds of item that a host reports. Values are stable, and more may be added.</summary>
 public enum ItemKind
 {
-    /// <summary>The host that was asked, itself; one.</summary>
+    /// <summary>The responding host itself. There is exactly one such item.</summary>
     Node = 1,
 
     Host = 2,
@@ -14,8 +14,8 @@ public enum ItemKind
 }
 
 /// <summary>
-/// A thing as a host shows it. Properties and not parameters, as later versions add some: a host that is older than
-/// this package leaves those empty.
+/// An item reported by a host. Items use properties instead of constructor parameters so that later versions can add
+/// fields. Older hosts leave new fields empty.
 /// </summary>
 public abstract record ItemInfo
 {
@@ -23,24 +23,24 @@ public abstract record ItemInfo
 
     public ItemKind Kind { get; }
 
-    /// <summary>Unique among its kind, and the same as long as the thing is.</summary>
+    /// <summary>A key that is unique within the kind and stable for the item's lifetime.</summary>
     public string Key { get; init; } = "";
 }
 
-/// <summary>A host as it sees itself.</summary>
+/// <summary>A host's own status.</summary>
 public sealed record NodeInfo() : ItemInfo(ItemKind.Node)
 {
     public string Name { get; init; } = "";
 
     public string Id { get; init; } = "";
 
-    /// <summary>How often it was started.</summary>
+    /// <summary>The number of times the daemon has started.</summary>
     public long Incarnation { get; init; }
 
-    /// <summary><c>ready</c>, <c>degraded</c>, or <c>fenced</c>: no new address is given out there.</summary>
+    /// <summary><c>ready</c>, <c>degraded</c> or <c>fenced</c>. A fenced host allocates no new addresses.</summary>
     public string State { get; init; } = "";
 
-    /// <summary>One sentence each, with the way out.</summary>
+    /// <summary>A description of each current problem and how to fix it.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 }
 
@@ -51,15 +51,15 @@ public sealed record HostInfo() : ItemInfo(ItemKind.Host)
 
     public string Id { get; init; } = "";
 
-    /// <summary>Where it is reached: <c>10.0.0.1:4053</c>.</summary>
+    /// <summary>The host's cluster address, such as <c>10.0.0.1:4053</c>.</summary>
     public string Address { get; init; } = "";
 
-    /// <summary>Akka's word: <c>Joining</c>, <c>WeaklyUp</c>, <c>Up</c>, ...</summary>
+    /// <summary>The Akka membership status, such as <c>Joining</c>, <c>WeaklyUp</c> or <c>Up</c>.</summary>
     public string Status { get; init; } = "";
 
     public bool Reachable { get; init; }
 
-    /// <summary>It may run the registry.</summary>
+    /// <summary>Whether the host is eligible to run the registry.</summary>
     public bool Registry { get; init; }
 
     public int Blocks { get; init; }
@@ -67,17 +67,18 @@ public sealed record HostInfo() : ItemInfo(ItemKind.Host)
     public int Routes { get; init; }
 
     /// <summary>
-    /// The address of the member whose data directory it has a copy of, and which counts instead; empty: none.
+    /// If this host runs on a copy of another member's data directory, the address of that member, which takes
+    /// precedence. Otherwise empty.
     /// </summary>
     public string CopyOf { get; init; } = "";
 
     /// <summary>
-    /// What the asked host thinks of its routes: <c>live</c>, <c>suspect</c>, <c>stale</c> or <c>withdrawn</c>; empty
-    /// for that host itself.
+    /// The state of this host's routes on the responding host: <c>live</c>, <c>suspect</c>, <c>stale</c> or
+    /// <c>withdrawn</c>. Empty for the responding host itself.
     /// </summary>
     public string State { get; init; } = "";
 
-    /// <summary>Why it is not live; empty otherwise.</summary>
+    /// <summary>The reason the host is not live, or empty if it is.</summary>
     public string Why { get; init; } = "";
 }
 
@@ -90,23 +91,23 @@ public sealed record NetworkInfo() : ItemInfo(ItemKind.Network)
     /// <summary><c>l2</c>, <c>l3</c> or <c>l3s</c>.</summary>
     public string Mode { get; init; } = "";
 
-    /// <summary>The link on the host that was asked.</summary>
+    /// <summary>The parent link on the responding host.</summary>
     public string Parent { get; init; } = "";
 
-    /// <summary>As <c>192.168.1.0/24</c>.</summary>
+    /// <summary>The subnets in CIDR notation, such as <c>192.168.1.0/24</c>.</summary>
     public IReadOnlyList<string> Subnets { get; init; } = [];
 
-    /// <summary>How many are on the host that was asked.</summary>
+    /// <summary>The number of endpoints on the responding host.</summary>
     public int Endpoints { get; init; }
 
-    /// <summary><c>ready</c>, <c>degraded</c> or <c>attaching</c> there.</summary>
+    /// <summary>The state on the responding host: <c>ready</c>, <c>degraded</c> or <c>attaching</c>.</summary>
     public string State { get; init; } = "";
 
-    /// <summary>Why it is degraded; empty otherwise.</summary>
+    /// <summary>The reason the network is degraded, or empty if it is not.</summary>
     public string Reason { get; init; } = "";
 }
 
-/// <summary>A part of a subnet that one host gives addresses out of, or a single address that it borrowed.</summary>
+/// <summary>A part of a subnet from which one host allocates addresses, or a single borrowed address.</summary>
 public sealed record BlockInfo() : ItemInfo(ItemKind.Block)
 {
     public string NetworkId { get; init; } = "";
@@ -119,14 +120,14 @@ public sealed record BlockInfo() : ItemInfo(ItemKind.Block)
 
     public string Host { get; init; } = "";
 
-    /// <summary>Of the claim: it never comes again for this block.</summary>
+    /// <summary>The claim's sequence number, which is never reused for this block.</summary>
     public long Epoch { get; init; }
 
-    /// <summary>Addresses in use, if the owner was asked.</summary>
+    /// <summary>The number of addresses in use, or null unless the responding host owns the block.</summary>
     public int? Used { get; init; }
 }
 
-/// <summary>An endpoint of the host that was asked.</summary>
+/// <summary>An endpoint on the responding host.</summary>
 public sealed record EndpointInfo() : ItemInfo(ItemKind.Endpoint)
 {
     public string Id { get; init; } = "";
@@ -137,31 +138,31 @@ public sealed record EndpointInfo() : ItemInfo(ItemKind.Endpoint)
 
     public string Network { get; init; } = "";
 
-    /// <summary>With prefix length, IPv4 first.</summary>
+    /// <summary>The addresses with their prefix lengths, IPv4 first.</summary>
     public IReadOnlyList<string> Addresses { get; init; } = [];
 
-    /// <summary>What the container calls its link.</summary>
+    /// <summary>The interface name inside the container.</summary>
     public string Interface { get; init; } = "";
 
-    /// <summary>Where it is, or last was.</summary>
+    /// <summary>The current or most recent network namespace.</summary>
     public string Netns { get; init; } = "";
 
     /// <summary>
-    /// <c>created</c>, <c>joined</c>, <c>left</c>, <c>failed</c>, <c>removed</c>, or <c>degraded</c>: joined, but its
-    /// link is missing or of no use.
+    /// <c>created</c>, <c>joined</c>, <c>left</c>, <c>failed</c>, <c>removed</c> or <c>degraded</c>. A degraded
+    /// endpoint is joined, but its link is missing or unusable.
     /// </summary>
     public string State { get; init; } = "";
 
-    /// <summary>Why it failed or waits; empty otherwise.</summary>
+    /// <summary>The reason the endpoint failed or is waiting. Otherwise empty.</summary>
     public string Reason { get; init; } = "";
 
     public DateTimeOffset Created { get; init; }
 
-    /// <summary>In the container, beside the connected ones, in iproute2's words.</summary>
+    /// <summary>The container's routes in iproute2 syntax, excluding connected routes.</summary>
     public IReadOnlyList<string> Routes { get; init; } = [];
 }
 
-/// <summary>A route that the host that was asked tells others of, or was told of.</summary>
+/// <summary>A route that the responding host advertises or has received.</summary>
 public sealed record RouteInfo() : ItemInfo(ItemKind.Route)
 {
     public string Prefix { get; init; } = "";
@@ -170,25 +171,25 @@ public sealed record RouteInfo() : ItemInfo(ItemKind.Route)
 
     public string Network { get; init; } = "";
 
-    /// <summary>Whose it is.</summary>
+    /// <summary>The ID of the host that owns the route.</summary>
     public string HostId { get; init; } = "";
 
     public string Host { get; init; } = "";
 
-    /// <summary>Empty: unknown.</summary>
+    /// <summary>The next hop, or empty if unknown.</summary>
     public string NextHop { get; init; } = "";
 
     public string Device { get; init; } = "";
 
     /// <summary>
-    /// <c>own</c>; <c>accepted</c>, and if its host cannot be reached <c>suspect</c>, if that is no member or not heard
-    /// of for long <c>stale</c>; <c>withdrawn</c> if its next hop is dead; <c>rejected</c>.
+    /// <c>own</c>, <c>accepted</c>, <c>suspect</c> (the owner is unreachable), <c>stale</c> (the owner is not a member
+    /// or has long been unreachable), <c>withdrawn</c> (the next hop is down) or <c>rejected</c>.
     /// </summary>
     public string State { get; init; } = "";
 
     /// <summary><c>installed</c>, <c>missing</c>, <c>conflict</c> or <c>-</c>.</summary>
     public string Kernel { get; init; } = "";
 
-    /// <summary>Why it was rejected, or what it conflicts with; empty otherwise.</summary>
+    /// <summary>The cause of a rejection or conflict. Otherwise empty.</summary>
     public string Reason { get; init; } = "";
 }

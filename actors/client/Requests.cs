@@ -1,27 +1,28 @@
 namespace IpvlanActors.Client;
 
 /// <summary>
-/// A network as a person would type it for <c>ipvlanctl network create</c>; judged by the node, for every API alike.
+/// A request to create a network, with the same values as <c>ipvlanctl network create</c>. The node validates it the
+/// same way for every API.
 /// </summary>
-/// <param name="Name">Unique in the cluster.</param>
+/// <param name="Name">The network name, which must be unique in the cluster.</param>
 public sealed record CreateNetwork(string Name)
 {
-    /// <summary>In order: addresses come from the first that has one. None: a default pool.</summary>
+    /// <summary>The subnets, in allocation order. If empty, a subnet is taken from a default pool.</summary>
     public IReadOnlyList<string> Subnets { get; init; } = [];
 
-    /// <summary>Each belongs to the subnet that contains it.</summary>
+    /// <summary>The gateway addresses. Each applies to the subnet that contains it.</summary>
     public IReadOnlyList<string> Gateways { get; init; } = [];
 
-    /// <summary>Each limits what its subnet gives out by itself.</summary>
+    /// <summary>Ranges that restrict automatic allocation within their subnets.</summary>
     public IReadOnlyList<string> IpRanges { get; init; } = [];
 
-    /// <summary>Reserved: name to address.</summary>
+    /// <summary>Reserved addresses by name.</summary>
     public IReadOnlyDictionary<string, string> AuxAddresses { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>On a link of its own, without a way out.</summary>
+    /// <summary>Whether to isolate the network on its own link, without external connectivity.</summary>
     public bool Internal { get; init; }
 
-    /// <summary>False: no IPv4, not even from a default pool.</summary>
+    /// <summary>Whether IPv4 is enabled. If false, no subnet is taken from a default IPv4 pool either.</summary>
     public bool Ipv4 { get; init; } = true;
 
     /// <summary><c>parent</c>, <c>parent_in</c>, <c>ipvlan_mode</c>, <c>ipvlan_flag</c>, <c>mtu</c>, ...</summary>
@@ -30,61 +31,62 @@ public sealed record CreateNetwork(string Name)
     public IReadOnlyDictionary<string, string> Labels { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// Asked again with the same key in the same words, it is done once; in other words, it is refused. Empty: the
-    /// client takes a new one each time. To repeat over a restart of the service, give one of your own.
+    /// The idempotency key. Repeating a request with the same key has no further effect; reusing the key for a
+    /// different request is rejected. If empty, the client generates one per call. Set it to retry safely across
+    /// service restarts.
     /// </summary>
     public string Key { get; init; } = "";
 }
 
 /// <summary>
-/// Create, allocate and join in one. Asked again with the same name and namespace, or the same key, it changes nothing.
+/// A request to create an endpoint, allocate its addresses and join it to a namespace. Repeating it with the same name
+/// and namespace, or the same key, has no effect.
 /// </summary>
-/// <param name="Network">A name, an id, or a beginning of an id that fits one network only.</param>
-/// <param name="Netns">A path, a name under /run/netns, or <c>pid:N</c>; of the host that is to join it.</param>
+/// <param name="Network">A network name, ID or unique ID prefix.</param>
+/// <param name="Netns">The namespace on the target host: a path, a name under /run/netns, or <c>pid:N</c>.</param>
 public sealed record JoinEndpoint(string Network, string Netns)
 {
-    /// <summary>Unique on the host within the network. Empty: the first 12 digits of the new id.</summary>
+    /// <summary>The name, unique per host and network. Defaults to the first 12 digits of the new ID.</summary>
     public string Name { get; init; } = "";
 
-    /// <summary>Empty: one that is free.</summary>
+    /// <summary>The IPv4 address, or empty to allocate one automatically.</summary>
     public string Ip { get; init; } = "";
 
-    /// <summary>Empty: one that is free.</summary>
+    /// <summary>The IPv6 address, or empty to allocate one automatically.</summary>
     public string Ip6 { get; init; } = "";
 
     /// <summary>
-    /// All addresses that it is to have, in the place of <see cref="Ip"/> and <see cref="Ip6"/>: each an address, a
-    /// subnet of the network (any address of it), or <c>0.0.0.0/0</c> or <c>::/0</c> (any of the family). Empty: one of
-    /// each family.
+    /// The addresses to assign, as an alternative to <see cref="Ip"/> and <see cref="Ip6"/>. Each entry is an address,
+    /// one of the network's subnets (any address in it), or <c>0.0.0.0/0</c> or <c>::/0</c> (any address of that
+    /// family). Defaults to one address per family.
     /// </summary>
     public IReadOnlyList<string> Addresses { get; init; } = [];
 
     /// <summary>
-    /// Whether the container's default route leads by this network: true, though it leads by another already; false,
-    /// though there is none. Null: as the network says, if there is none.
+    /// Whether the container's default route uses this network. True overrides an existing default route, and false
+    /// never adds one. If null, the network's setting applies unless the container already has a default route.
     /// </summary>
     public bool? DefaultRoute { get; init; }
 
-    /// <summary>What the container may receive, in bits a second. 0: there is no limit.</summary>
+    /// <summary>The container's receive limit in bits per second, or 0 for no limit.</summary>
     public long IngressRate { get; init; }
 
-    /// <summary>
-    /// What it may receive at once after a pause, in bits. 0: what the rate lets pass in a quarter of a second.
-    /// </summary>
+    /// <summary>The receive burst size in bits, or 0 for 250 ms of traffic at the configured rate.</summary>
     public long IngressBurst { get; init; }
 
-    /// <summary>What the container may send, in bits a second. 0: there is no limit.</summary>
+    /// <summary>The container's send limit in bits per second, or 0 for no limit.</summary>
     public long EgressRate { get; init; }
 
-    /// <summary>What it may send at once after a pause, in bits. 0: as for what it receives.</summary>
+    /// <summary>The send burst size in bits, or 0 for 250 ms of traffic at the configured rate.</summary>
     public long EgressBurst { get; init; }
 
-    /// <summary>What the container is to call its link.</summary>
+    /// <summary>The interface name inside the container.</summary>
     public string Interface { get; init; } = "eth0";
 
     /// <summary>
-    /// Asked again with the same key in the same words, it is done once; in other words, it is refused. Empty: the
-    /// client takes a new one each time. To repeat over a restart of the service, give one of your own.
+    /// The idempotency key. Repeating a request with the same key has no further effect; reusing the key for a
+    /// different request is rejected. If empty, the client generates one per call. Set it to retry safely across
+    /// service restarts.
     /// </summary>
     public string Key { get; init; } = "";
 }

@@ -5,7 +5,8 @@ using IpvlanActors.Client.Messages;
 namespace IpvlanActors.Client.Connections;
 
 /// <summary>
-/// For a service that is a member: straight to one host that can be reached, and when that does not answer to the next.
+/// A connection for a service that is a cluster member. Sends requests directly to a reachable host and switches to the
+/// next one after a timeout.
 /// </summary>
 internal sealed class ByMembership(ActorSystem system) : IConnection
 {
@@ -33,7 +34,7 @@ internal sealed class ByMembership(ActorSystem system) : IConnection
         }
     }
 
-    /// <summary>The system is the service's.</summary>
+    /// <summary>Does nothing, because the service owns the actor system.</summary>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private Member? Host(int turn)

@@ -6,15 +6,14 @@ using IpvlanActors.Client.Messages;
 namespace IpvlanActors.Client.Connections;
 
 /// <summary>
-/// Without being a member: by the receptionist of one host, and when that falls silent by another's. What is said while
-/// there is none is lost at once and not kept: a command that waited for a connection would be carried out long after
-/// its sender gave it up.
+/// A connection for a service that is not a cluster member. Uses one host's receptionist and fails over to another.
+/// Requests are dropped while disconnected, because a buffered command could run long after its caller timed out.
 /// </summary>
-/// <param name="owns">The actor system ends with the connection.</param>
+/// <param name="owns">Whether disposing the connection terminates the actor system.</param>
 internal sealed class ByReceptionist(ActorSystem system, IActorRef client, bool owns) : IConnection
 {
-    /// <param name="contacts">As <c>10.0.0.1:4053</c>; at least one.</param>
-    /// <exception cref="ArgumentException">One of them is not.</exception>
+    /// <param name="contacts">One or more host addresses, such as <c>10.0.0.1:4053</c>.</param>
+    /// <exception cref="ArgumentException">The list is empty or a contact is malformed.</exception>
     public static ByReceptionist Open(ActorSystem system, IEnumerable<string> contacts, bool tls, bool owns)
     {
         var scheme = tls ? "akka.ssl.tcp" : "akka.tcp";

@@ -10,7 +10,7 @@ using IpvlanActors.Client.Remoting;
 
 namespace IpvlanActors.Client.Connections;
 
-/// <summary>Akka's settings for whoever speaks to hosts, and an actor system that does nothing else.</summary>
+/// <summary>Provides the client's Akka configuration and creates its dedicated actor system.</summary>
 internal static class ClientSystem
 {
     private static readonly Config OwnSystem = ConfigurationFactory.ParseString(
@@ -53,7 +53,7 @@ internal static class ClientSystem
         """
     );
 
-    /// <summary>Serializer, and a connection that finds out within five seconds that its host is gone.</summary>
+    /// <summary>Configures the serializer, and heartbeats that detect a failed host within five seconds.</summary>
     public static Config Config { get; } =
         ConfigurationFactory
             .ParseString(
@@ -80,7 +80,7 @@ internal static class ClientSystem
             .WithFallback(DistributedPubSub.DefaultConfig());
 
     /// <exception cref="ArgumentException">
-    /// The settings contradict each other, or would speak plain text beyond this machine.
+    /// The options are invalid, or would send plaintext to another machine.
     /// </exception>
     public static ActorSystem Start(IpvlanClientOptions options)
     {
@@ -112,7 +112,7 @@ internal static class ClientSystem
         return ActorSystem.Create("ipvland-client", setup.And(BootstrapSetup.Create().WithConfig(config)));
     }
 
-    /// <summary>This machine's address towards a host, by which that host will know the client.</summary>
+    /// <summary>Returns the local address used to reach a contact. Hosts identify the client by this address.</summary>
     private static IPAddress Towards(string contact)
     {
         if (!IPEndPoint.TryParse(contact, out var host))

@@ -1,9 +1,9 @@
 namespace IpvlanActors.Client.Connections;
 
-/// <summary>A way to whichever host answers.</summary>
+/// <summary>A connection to any available host.</summary>
 internal interface IConnection : IAsyncDisposable
 {
-    /// <returns>What came back, whatever it is.</returns>
-    /// <exception cref="Akka.Actor.AskTimeoutException">Nothing did.</exception>
+    /// <returns>The reply, not yet validated.</returns>
+    /// <exception cref="Akka.Actor.AskTimeoutException">No reply arrived in time.</exception>
     Task<object> Ask(Wire.Request request, TimeSpan patience, CancellationToken cancel);
 }

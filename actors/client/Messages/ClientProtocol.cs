@@ -1,38 +1,38 @@
 namespace IpvlanActors.Client.Messages;
 
-/// <summary>What both sides have to agree on beside the schema.</summary>
+/// <summary>Protocol constants shared by clients and hosts, in addition to the schema.</summary>
 internal static class ClientProtocol
 {
     public const string ActorName = "client";
 
-    /// <summary>On every host that serves clients.</summary>
+    /// <summary>The path of the API actor on every host that serves clients.</summary>
     public const string Path = "/user/" + ActorName;
 
     /// <summary>The name of the hosts' actor system.</summary>
     public const string System = "ipvland";
 
-    /// <summary>Hosts, and nobody else in the cluster, have a role that begins so; their id follows.</summary>
+    /// <summary>The prefix of the cluster role that only hosts have. The host ID follows it.</summary>
     public const string HostRole = "host-";
 
-    /// <summary>Services that are members have it, by which hosts know that they are none of theirs.</summary>
+    /// <summary>The cluster role that distinguishes member services from hosts.</summary>
     public const string ServiceRole = "service";
 
     /// <summary>
-    /// Of what a node understands; raised with whatever a service must not say to a node that would overlook it. The
-    /// request then needs that level, and an older node refuses it instead of doing the half of it.
+    /// The protocol level of this version. Increment it when adding a request field that older nodes must not ignore.
+    /// They reject requests that need a higher level instead of applying them partially.
     /// </summary>
     public const int NodeLevel = 4;
 
-    /// <summary>Several addresses of a family.</summary>
+    /// <summary>The level that added multiple addresses per family.</summary>
     public const uint AddressesLevel = 2;
 
-    /// <summary>Whether an endpoint brings the default route.</summary>
+    /// <summary>The level that added the per-endpoint default route option.</summary>
     public const uint DefaultRouteLevel = 3;
 
-    /// <summary>What an endpoint may receive and send.</summary>
+    /// <summary>The level that added bandwidth limits.</summary>
     public const uint BandwidthLevel = 4;
 
-    /// <summary>Larger frames hold up the heartbeats of the cluster.</summary>
+    /// <summary>The maximum message size. Larger frames would delay cluster heartbeats.</summary>
     public const int MaxBytes = 64 * 1000;
 
     public const string RequestInvalid = "request-invalid";
@@ -40,7 +40,7 @@ internal static class ClientProtocol
 }
 
 /// <summary>
-/// Bytes came that are no message. The one who sent them hears of it, where an exception would leave it waiting.
+/// Represents a message that could not be deserialized, so that the sender gets an error instead of a timeout.
 /// </summary>
-/// <param name="Why">A sentence.</param>
+/// <param name="Why">The reason, as a complete sentence.</param>
 internal sealed record Unreadable(string Why);

@@ -6,8 +6,8 @@ using Google.Protobuf;
 namespace IpvlanActors.Client.Messages;
 
 /// <summary>
-/// What services and nodes say to each other (Wire/client.proto). Whatever comes in is a message, if only
-/// <see cref="Unreadable"/>: bytes of others cost neither a connection nor the one who waits.
+/// Serializes the client protocol (Wire/client.proto). Invalid input becomes <see cref="Unreadable"/> instead of
+/// throwing, so it neither closes the connection nor leaves the caller waiting.
 /// </summary>
 internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
@@ -30,7 +30,7 @@ internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerW
             ),
         };
 
-    /// <exception cref="SerializationException">It is too large, or no message of ours.</exception>
+    /// <exception cref="SerializationException">The message is too large or has an unsupported type.</exception>
     public override byte[] ToBinary(object obj)
     {
         _ = Manifest(obj);

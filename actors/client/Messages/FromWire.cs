@@ -3,8 +3,7 @@ using Google.Protobuf.Collections;
 namespace IpvlanActors.Client.Messages;
 
 /// <summary>
-/// What a node answered, as a service sees it. Nothing of it is judged: a node may be newer, and say more or other
-/// things.
+/// Converts replies to the public types. Values are not validated, because a newer node may send unfamiliar ones.
 /// </summary>
 internal static class FromWire
 {
@@ -47,14 +46,12 @@ internal static class FromWire
             },
         };
 
-    /// <summary>
-    /// A kind that this version does not know, or one whose form it does not, is left out, not taken for gone.
-    /// </summary>
+    /// <summary>Filters out items of an unknown kind or format, so that they are not mistaken for removals.</summary>
     private static bool IsKnown(Wire.Item item) =>
         item.Kind is >= (uint)ItemKind.Node and <= (uint)ItemKind.Route
         && (item.ValueCase == Wire.Item.ValueOneofCase.None || Item(item)!.Kind == (ItemKind)item.Kind);
 
-    /// <returns>Null: it is no more, or of a kind that this version does not know.</returns>
+    /// <returns>The item, or null if it was removed or its kind is unknown.</returns>
     public static ItemInfo? Item(Wire.Item item) =>
         item.ValueCase switch
         {
@@ -181,7 +178,7 @@ internal static class FromWire
             IsDefault = s.DefaultPool,
         };
 
-    /// <summary>Of two with one key the last counts, as in protobuf's own maps.</summary>
+    /// <summary>Builds a dictionary. The last value of a duplicate key wins, as in protobuf maps.</summary>
     private static Dictionary<string, string> Pairs(RepeatedField<Wire.Pair> pairs)
     {
         var map = new Dictionary<string, string>(StringComparer.Ordinal);

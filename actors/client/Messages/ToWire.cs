@@ -1,6 +1,6 @@
 namespace IpvlanActors.Client.Messages;
 
-/// <summary>What a service asks, as it is sent.</summary>
+/// <summary>Converts public request types to wire messages.</summary>
 internal static class ToWire
 {
     public static Wire.Request Of(CreateNetwork network) =>

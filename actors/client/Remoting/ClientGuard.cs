@@ -6,15 +6,15 @@ using IpvlanActors.Client.Security;
 namespace IpvlanActors.Client.Remoting;
 
 /// <summary>
-/// What one client may send to a host: requests to the API for services, and what it takes to find that. Each request
-/// gets the name and the rights of its sender, by the certificate that the connection began with.
+/// Restricts a client to API requests and receptionist discovery. Adds the name and permissions from the connection's
+/// certificate to each request.
 /// </summary>
 internal sealed class ClientGuard(PeerCertificate peer)
 {
     private const string Receptionist = "/system/receptionist";
     private const int ChildName = 2;
 
-    // numbers and manifests of Akka's own serializers
+    // IDs and manifests of Akka's built-in serializers.
     private const int PublishSubscribe = 9;
     private const string SendManifest = "C";
     private const int Selected = 6;
@@ -22,8 +22,8 @@ internal sealed class ClientGuard(PeerCertificate peer)
 
     private static readonly MessageParser<Wire.Request> Requests = Wire.Request.Parser.WithDiscardUnknownFields(true);
 
-    /// <returns>What is passed on; null: it may not send this.</returns>
-    /// <exception cref="InvalidProtocolBufferException">These are no bytes of Akka.Remote.</exception>
+    /// <returns>The frame to forward, or null if the client is not allowed to send it.</returns>
+    /// <exception cref="InvalidProtocolBufferException">The bytes are not an Akka.Remote frame.</exception>
     public ByteString? Pass(ByteString bytes)
     {
         var frame = Frame.Parser.ParseFrom(bytes);
@@ -43,7 +43,7 @@ internal sealed class ClientGuard(PeerCertificate peer)
         return peer.MayBeHost || IsContact(envelope) ? bytes : null;
     }
 
-    /// <summary>Whoever has signed in with this certificate, in the words of a request.</summary>
+    /// <summary>The certificate's identity and permissions in wire format.</summary>
     private Wire.Asker Asker =>
         new()
         {
@@ -59,7 +59,7 @@ internal sealed class ClientGuard(PeerCertificate peer)
         return read.ToByteString();
     }
 
-    /// <returns>Null: it is no request to the API.</returns>
+    /// <returns>The API request, or null if the envelope contains something else.</returns>
     private static Send? Request(Envelope envelope)
     {
         if (!IsReceptionist(envelope.Recipient?.Path) || !Is(envelope.Message, PublishSubscribe, SendManifest))
@@ -86,7 +86,9 @@ internal sealed class ClientGuard(PeerCertificate peer)
     private static bool Is(Payload? message, int serializer, string manifest) =>
         message is not null && message.Serializer == serializer && message.Manifest.ToStringUtf8() == manifest;
 
-    /// <summary>The path has the host's address before it, and may have the actor's number behind it.</summary>
+    /// <summary>
+    /// Matches the receptionist's path, which starts with the host address and may end in an actor UID.
+    /// </summary>
     private static bool IsReceptionist(string? path) =>
         path?.Split('#')[0].EndsWith(Receptionist, StringComparison.Ordinal) == true && path.Count(c => c == '/') == 4;
 }

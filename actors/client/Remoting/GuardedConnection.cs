@@ -20,7 +20,9 @@ internal sealed class GuardedConnection : AssociationHandle
     /// <summary>The peer's certificate if it connected as an API client, or null for a cluster member.</summary>
     private volatile PeerCertificate? _client;
 
-    /// <param name="called">The host at the other end, if this one has called it; null: somebody calls.</param>
+    /// <param name="called">
+    /// The remote host's certificate if the connection is outbound, or null if it is inbound.
+    /// </param>
     public GuardedConnection(
         AssociationHandle wrapped,
         PeerCertificates peers,
@@ -49,11 +51,11 @@ internal sealed class GuardedConnection : AssociationHandle
         return true; // Akka.Remote would retry after false.
     }
 
-#pragma warning disable CS0672, CS0618 // the form that gives a reason calls this one
+#pragma warning disable CS0672, CS0618 // The overload that takes a reason calls this one.
     public override void Disassociate() => _wrapped.Disassociate();
 #pragma warning restore CS0672, CS0618
 
-    /// <summary>Sees what comes before Akka.Remote does. A connection has one thread at a time.</summary>
+    /// <summary>Inspects inbound frames before Akka.Remote receives them. Calls are never concurrent.</summary>
     private sealed class Reader : IHandleEventListener
     {
         private readonly IHandleEventListener _reader;
@@ -61,10 +63,10 @@ internal sealed class GuardedConnection : AssociationHandle
         private readonly PeerCertificates _peers;
         private readonly ILoggingAdapter _log;
 
-        /// <summary>What becomes of the next bytes; null: they pass, as all that come later.</summary>
+        /// <summary>The filter for the next frame, or null if all further frames are allowed.</summary>
         private Func<ByteString, ByteString?>? _judge;
 
-        /// <summary>Null until the first bytes come, since the certificate is shown just before them.</summary>
+        /// <summary>The peer's certificate. On inbound connections it is not available until the first frame.</summary>
         private PeerCertificate? _peer;
 
         public Reader(
@@ -105,7 +107,10 @@ internal sealed class GuardedConnection : AssociationHandle
             }
         }
 
-        /// <summary>A caller begins with the name and address of its actor system; all hosts' have one name.</summary>
+        /// <summary>
+        /// Checks the handshake frame, which has the name and address of the peer's actor system. All hosts use the
+        /// same name.
+        /// </summary>
         private ByteString? First(ByteString bytes)
         {
             if (_peers.CallerAt(_connection.RemoteAddress) is not { } peer)
@@ -161,7 +166,7 @@ internal sealed class GuardedConnection : AssociationHandle
     }
 }
 
-/// <summary>Has each connection that comes guarded, before Akka.Remote hears of it.</summary>
+/// <summary>Wraps each inbound connection in a guard before passing it to Akka.Remote.</summary>
 internal sealed class GuardedListener(IAssociationEventListener listener, PeerCertificates peers, ILoggingAdapter log)
     : IAssociationEventListener
 {

@@ -8,10 +8,10 @@ using IpvlanActors.Client.Security;
 namespace IpvlanActors.Client.Remoting;
 
 /// <summary>
-/// Whose certificate each connection of an actor system has begun with. Akka.Remote judges certificates in one place
-/// and takes messages in another, and says nothing of the one to the other.
+/// Tracks the peer certificate of each connection. Akka.Remote validates certificates but does not expose them to the
+/// code that receives messages.
 /// </summary>
-/// <param name="own">What the actor system itself shows.</param>
+/// <param name="own">The local actor system's certificate.</param>
 internal sealed class PeerCertificates(PeerCertificate own)
 {
     private static readonly ConditionalWeakTable<DotNettySslSetup, PeerCertificates> Tables = [];
@@ -23,7 +23,7 @@ internal sealed class PeerCertificates(PeerCertificate own)
 
     public PeerCertificate Own => own;
 
-    /// <summary>Whether nobody is to speak with its holder any more.</summary>
+    /// <summary>Checks whether a certificate has been revoked.</summary>
     public Func<PeerCertificate, bool> IsRevoked { get; set; } = static _ => false;
 
     /// <summary>Whether <see cref="IsRevoked"/> is reliable yet. Until then, only hosts are served.</summary>
@@ -31,7 +31,7 @@ internal sealed class PeerCertificates(PeerCertificate own)
 
     public TimeProvider Clock { get; set; } = TimeProvider.System;
 
-    /// <returns>Null: it speaks plain text, or by rules of its own.</returns>
+    /// <returns>Null if the system uses plaintext or a custom TLS setup.</returns>
     public static PeerCertificates? Of(ActorSystem system) =>
         system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } ssl ? Of(ssl.Value) : null;
 
@@ -40,48 +40,49 @@ internal sealed class PeerCertificates(PeerCertificate own)
 
     public void Serve(DotNettySslSetup setup) => Tables.Add(setup, this);
 
-    /// <param name="peer">Whoever calls, as address and port.</param>
+    /// <param name="peer">The remote address and port of the inbound connection.</param>
     public void Calls(string peer, PeerCertificate certificate) => _connections[Key(peer)] = certificate;
 
-    /// <returns>Null: it has shown none.</returns>
+    /// <returns>Null if the peer has not presented a certificate.</returns>
     public PeerCertificate? CallerAt(Address socket) =>
         _connections.GetValueOrDefault(Key($"{socket.Host}:{socket.Port}"));
 
     public void HasGone(Address socket) => _connections.TryRemove(Key($"{socket.Host}:{socket.Port}"), out _);
 
-    /// <param name="address">Where the host is called.</param>
+    /// <param name="address">The host's listening address.</param>
     public void KnowHost(Address address, PeerCertificate certificate)
     {
         _hosts[$"{address.Host}:{address.Port}"] = certificate;
         _refused.TryRemove($"{address.Host}:{address.Port}", out _);
     }
 
-    /// <param name="peer">Whoever calls, as address and port; or who is called, as address of Akka.Remote.</param>
-    /// <returns>Whether this is news: who is refused tries again and again.</returns>
+    /// <param name="peer">The address and port of an inbound peer, or the Akka address of an outbound one.</param>
+    /// <returns>Whether the reason has changed. Rejected peers keep retrying, so only changes are logged.</returns>
     public bool Refuse(string peer, string why)
     {
-        // the port of a caller is another one each time
+        // Ignore an inbound peer's port, which differs on every attempt.
         var key = IsCalled(peer) ? peer[(peer.IndexOf('@', StringComparison.Ordinal) + 1)..] : Host(Key(peer));
         var isNews = _refused.GetValueOrDefault(key) != why;
         _refused[key] = why;
         return isNews;
     }
 
-    /// <param name="host">Address and port where it is called.</param>
-    /// <returns>Why it is not spoken to; null: nothing is wrong with its certificate, or it did not show it.</returns>
+    /// <param name="host">The host's listening address and port.</param>
+    /// <returns>The rejection reason, or null if the host's certificate is valid or has not been presented.</returns>
     public string? WhyRefused(string host) => _refused.GetValueOrDefault(host);
 
     /// <summary>
-    /// Akka.Remote names those whom it calls by their address, and those who call it by their socket.
+    /// Whether the connection is outbound. Akka.Remote identifies outbound peers by URI and inbound peers by socket
+    /// address.
     /// </summary>
     public static bool IsCalled(string peer) => peer.Contains("://", StringComparison.Ordinal);
 
-    /// <returns>Null: this host has had no connection with it yet.</returns>
+    /// <returns>Null if there has been no connection with that host yet.</returns>
     public PeerCertificate? HostAt(Address address) => _hosts.GetValueOrDefault($"{address.Host}:{address.Port}");
 
     private static string Host(string socket) => socket[..socket.LastIndexOf(':')];
 
-    /// <summary>A socket for both families writes IPv4 addresses in the form of IPv6.</summary>
+    /// <summary>Normalizes the IPv4-mapped IPv6 addresses that dual-stack sockets report.</summary>
     private static string Key(string peer) =>
         IPEndPoint.TryParse(peer, out var socket) && socket.Address.IsIPv4MappedToIPv6
             ? new IPEndPoint(socket.Address.MapToIPv4(), socket.Port).ToString()

@@ -6,16 +6,16 @@ using Akka.Serialization;
 namespace IpvlanActors.Client.Remoting;
 
 /// <summary>
-/// In the place (name and number) of Akka's JSON serializer, which makes objects of whatever type the sender names.
-/// Strict serialization alone stops only what goes out; this stops what comes in as well.
+/// Takes over the name and ID of Akka's JSON serializer, which instantiates any type the sender specifies. Strict
+/// serialization blocks only outbound JSON; this also blocks inbound JSON.
 /// </summary>
 internal sealed class RefusingSerializer(ExtendedActorSystem system) : Serializer(system)
 {
-    /// <summary>The form that Akka asks for, as it has settings for "json".</summary>
+    /// <summary>Akka requires this constructor because it has settings for the "json" serializer.</summary>
     public RefusingSerializer(ExtendedActorSystem system, Config settings)
         : this(system) => _ = settings;
 
-    /// <summary>Akka's number for JSON.</summary>
+    /// <summary>The ID of Akka's JSON serializer.</summary>
     public override int Identifier => 1;
 
     public override bool IncludeManifest => false;

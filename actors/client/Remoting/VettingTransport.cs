@@ -9,9 +9,7 @@ using Akka.Remote.Transport.DotNetty;
 
 namespace IpvlanActors.Client.Remoting;
 
-/// <summary>
-/// Put into the configuration by its name wherever the mesh is spoken to by TLS: on its hosts and in services alike.
-/// </summary>
+/// <summary>The transport adapter that hosts and clients name in their configuration when TLS is enabled.</summary>
 internal sealed class VettingTransportProvider : ITransportAdapterProvider
 {
     public Transport Create(Transport wrappedTransport, ExtendedActorSystem system) =>
@@ -19,11 +17,10 @@ internal sealed class VettingTransportProvider : ITransportAdapterProvider
 }
 
 /// <summary>
-/// Asks a peer for its certificate, on a connection of its own, before the real transport calls it. A handshake that
-/// fails on an outbound connection makes Akka.Remote shut the whole actor system down, so one host with an expired
-/// certificate would end the mesh of every host that calls it, again and again. Here it costs that association only,
-/// which is tried again like any other that fails. Inbound handshakes need no such care: a failure there ends that
-/// connection.
+/// Validates a peer's certificate on a separate connection before the real transport connects. Akka.Remote terminates
+/// the actor system when an outbound handshake fails, so one expired certificate would repeatedly disconnect every host
+/// that contacts it. With this check only the association fails, and it is retried as usual. Inbound handshakes need no
+/// check, because a failure closes only that connection.
 /// </summary>
 internal sealed class VettingTransport : Transport
 {
@@ -47,7 +44,7 @@ internal sealed class VettingTransport : Transport
 
     public override long MaximumPayloadBytes => _wrapped.MaximumPayloadBytes;
 
-    /// <summary>Connections of others are guarded where it is known what they have shown.</summary>
+    /// <summary>Starts listening, and guards inbound connections if peer certificates are tracked.</summary>
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         var (address, listener) = await _wrapped.Listen().ConfigureAwait(false);
@@ -79,7 +76,7 @@ internal sealed class VettingTransport : Transport
     public override Task<bool> ManagementCommand(object message) => _wrapped.ManagementCommand(message);
 
     /// <summary>
-    /// A peer that cannot be reached at all is left to the real transport, which has the words for it.
+    /// Performs a trial TLS handshake. TCP connection errors are left for the real transport to report.
     /// </summary>
     private async Task Vet(Address peer)
     {

@@ -8,18 +8,16 @@ namespace IpvlanActors.Client.Security;
 /// <summary>What the holder of a certificate may do in a cluster.</summary>
 public enum CertificateRole : byte
 {
-    /// <summary>
-    /// It has none, as all that were made before there were roles: the holder may do whatever a host may.
-    /// </summary>
+    /// <summary>No role, as in certificates issued before roles existed. Grants host permissions.</summary>
     None,
 
-    /// <summary>Be the host that the certificate names.</summary>
+    /// <summary>Join the cluster as the host named in the certificate.</summary>
     Host,
 
     /// <summary>Manage networks and endpoints through the API.</summary>
     Client,
 
-    /// <summary>Look by the API, and change nothing.</summary>
+    /// <summary>Use the API read-only.</summary>
     Reader,
 
     /// <summary>Use the whole API, including cluster administration. Cannot join the cluster as a host.</summary>
@@ -27,11 +25,11 @@ public enum CertificateRole : byte
 }
 
 /// <summary>
-/// Whose certificate it is, and what it lets them do. The role stands among its alternative names, as a URI that any CA
-/// can write: <c>ipvland:host</c>, <c>ipvland:reader</c>, <c>ipvland:client?networks=team-a-*,lab</c>.
+/// The identity and permissions in a certificate. The role is a URI subject alternative name, which any CA can issue:
+/// <c>ipvland:host</c>, <c>ipvland:reader</c> or <c>ipvland:client?networks=team-a-*,lab</c>.
 /// </summary>
 /// <param name="Name">The common name of its subject.</param>
-/// <param name="Networks">Patterns of the names of networks that a client may change; none: of all.</param>
+/// <param name="Networks">Name patterns of the networks that a client may modify, or empty for all.</param>
 public sealed record PeerCertificate(string Name, CertificateRole Role, ImmutableArray<string> Networks)
 {
     private const string Scheme = "ipvland:";
@@ -39,7 +37,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     private const string AlternativeNames = "2.5.29.17";
     private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);
 
-    /// <summary>SHA-256 of the certificate, in hex: by it a single one is revoked.</summary>
+    /// <summary>The SHA-256 hash in hex, used to revoke an individual certificate.</summary>
     public string Fingerprint { get; init; } = "";
 
     /// <summary>Whether the role allows the holder to be a cluster member, and not only an API caller.</summary>
@@ -47,7 +45,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
 
     internal DateTimeOffset NotAfter { get; init; } = DateTimeOffset.MaxValue;
 
-    /// <exception cref="CredentialsException">It names a role that there is not.</exception>
+    /// <exception cref="CredentialsException">The certificate has an unknown role.</exception>
     public static PeerCertificate Of(X509Certificate2 certificate)
     {
         var name = certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
@@ -68,7 +66,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         };
     }
 
-    /// <summary>How the role stands in a certificate.</summary>
+    /// <summary>Encodes a role as a subject alternative name URI.</summary>
     public static Uri RoleUri(CertificateRole role, IReadOnlyCollection<string> networks) =>
         new(
             Scheme
@@ -77,8 +75,8 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         );
 
     /// <summary>
-    /// Whether a host of this name may show it. One of the two may be the short form of the other, as <c>h1</c> of
-    /// <c>h1.example.com</c>.
+    /// Whether the certificate is valid for a host name. A short name such as <c>h1</c> matches <c>h1.example.com</c>,
+    /// and vice versa.
     /// </summary>
     public bool IsOfHost(string host) =>
         Role == CertificateRole.None
