@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace IpvlanActors.Domain.Addressing;
 
-/// <summary>A host of the cluster: a GUID born with its journal, never its name or an address.</summary>
+/// <summary>Identifies a host independently of its name and address. Generated when its journal is created.</summary>
 public readonly record struct HostId(Guid Value) : IComparable<HostId>
 {
     public int CompareTo(HostId other) => Value.CompareTo(other.Value);
@@ -20,7 +20,7 @@ public readonly record struct HostId(Guid Value) : IComparable<HostId>
     public override string ToString() => Value.ToString("N");
 }
 
-/// <summary>A network: 32 lower-case hex digits, and never used again once the network is gone.</summary>
+/// <summary>Identifies a network with 32 lower-case hex digits. Never reused.</summary>
 public readonly record struct NetworkId : IComparable<NetworkId>
 {
     private readonly string? _value;
@@ -49,7 +49,7 @@ public readonly record struct NetworkId : IComparable<NetworkId>
 }
 
 /// <summary>
-/// An endpoint: 32 lower-case hex digits. Identity of whoever holds an address; a name is not, since names return.
+/// Identifies an endpoint with 32 lower-case hex digits. Addresses are owned by ID, because names can be reused.
 /// </summary>
 public readonly record struct EndpointId : IComparable<EndpointId>
 {

@@ -2,9 +2,7 @@ using System.Globalization;
 
 namespace IpvlanActors.Domain.Addressing;
 
-/// <summary>
-/// An address as a link carries it: with the length of the prefix that is on-link (<c>10.1.0.2/16</c>).
-/// </summary>
+/// <summary>An address with its on-link prefix length, such as <c>10.1.0.2/16</c>.</summary>
 public readonly record struct InterfaceAddress(Ip Address, int PrefixLength)
 {
     public Prefix Prefix => Prefix.Of(Address, PrefixLength);

@@ -5,8 +5,8 @@ using System.Net;
 namespace IpvlanActors.Domain.Addressing;
 
 /// <summary>
-/// An IPv4 or IPv6 address as a plain number: no scope id, no allocation, total order (IPv4 first). The number is two
-/// words and no UInt128, which stands at multiples of 16 bytes and would make tables a third larger.
+/// An allocation-free IPv4 or IPv6 address without a scope ID. IPv4 sorts first. Stored as two 64-bit values, because
+/// the 16-byte alignment of UInt128 would make tables a third larger.
 /// </summary>
 public readonly record struct Ip : IComparable<Ip>, IParsable<Ip>
 {
@@ -69,8 +69,7 @@ public readonly record struct Ip : IComparable<Ip>, IParsable<Ip>
     }
 
     /// <summary>
-    /// The address <paramref name="by"/> times 2^<paramref name="shift"/> further on. The caller knows that it does not
-    /// wrap.
+    /// Adds <paramref name="by"/> times 2^<paramref name="shift"/>. The caller must rule out overflow.
     /// </summary>
     public Ip Offset(ulong by, int shift = 0)
     {
@@ -84,20 +83,20 @@ public readonly record struct Ip : IComparable<Ip>, IParsable<Ip>
         return new(High + high + (sum < Low ? 1UL : 0), sum, Family);
     }
 
-    /// <summary>The address before. The caller knows that there is one.</summary>
+    /// <summary>Returns the preceding address. The caller must rule out underflow.</summary>
     public Ip Previous() => new(Low == 0 ? High - 1 : High, Low - 1, Family);
 
-    /// <summary>How much further on <paramref name="later"/> is; saturates at 2^64 - 1.</summary>
+    /// <summary>Returns the distance to <paramref name="later"/>, saturating at 2^64 - 1.</summary>
     public ulong DistanceTo(Ip later)
     {
         var high = later.High - High - (later.Low < Low ? 1UL : 0);
         return high == 0 ? later.Low - Low : ulong.MaxValue;
     }
 
-    /// <summary>The last <paramref name="count"/> bits cleared.</summary>
+    /// <summary>Clears the lowest <paramref name="count"/> bits.</summary>
     public Ip WithoutBits(int count) => new(High & ~HighMask(count), Low & ~LowMask(count), Family);
 
-    /// <summary>The last <paramref name="count"/> bits set.</summary>
+    /// <summary>Sets the lowest <paramref name="count"/> bits.</summary>
     public Ip WithBits(int count) => new(High | HighMask(count), Low | LowMask(count), Family);
 
     public int CompareTo(Ip other)
@@ -107,7 +106,7 @@ public readonly record struct Ip : IComparable<Ip>, IParsable<Ip>
         return High == other.High ? Low.CompareTo(other.Low) : High.CompareTo(other.High);
     }
 
-    // the one that comes with a record asks a comparer for each field
+    // Avoids the generated implementation, which calls an equality comparer for each field.
     public override int GetHashCode() => HashCode.Combine(High, Low, (byte)Family);
 
     private static ulong LowMask(int count) => count >= 64 ? ulong.MaxValue : (1UL << count) - 1;
@@ -153,7 +152,7 @@ public readonly record struct Ip : IComparable<Ip>, IParsable<Ip>
     }
 }
 
-/// <summary>Address families under the numbers that the kernel gives them (AF_INET, AF_INET6).</summary>
+/// <summary>Address families. The values match the kernel's AF_INET and AF_INET6.</summary>
 public enum IpFamily : byte
 {
     V4 = 2,
@@ -164,6 +163,6 @@ public static class IpFamilies
 {
     public static int BitWidth(this IpFamily family) => family == IpFamily.V4 ? 32 : 128;
 
-    /// <summary>"IPv4" or "IPv6", as people write it.</summary>
+    /// <summary>Returns the display name, "IPv4" or "IPv6".</summary>
     public static string Name(this IpFamily family) => family == IpFamily.V4 ? "IPv4" : "IPv6";
 }

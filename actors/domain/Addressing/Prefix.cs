@@ -4,12 +4,13 @@ using System.Globalization;
 namespace IpvlanActors.Domain.Addressing;
 
 /// <summary>
-/// An address prefix (<c>10.1.0.0/16</c>): its first address and how many leading bits are fixed. Host bits are
-/// always zero; what a person wrote with host bits set is masked, and <see cref="TryParseExact"/> tells the two apart.
+/// A CIDR prefix such as <c>10.1.0.0/16</c>. Host bits are always zero. Parsing clears them, except that
+/// <see cref="TryParseExact"/> rejects input in which they are set.
 /// </summary>
 public readonly record struct Prefix : IComparable<Prefix>, IParsable<Prefix>
 {
-    // side by side and not an Ip in it, and the length a byte, so that all of it is 24 bytes: tables are full of these
+    // Inlining the Ip fields and using a byte for the length keeps the struct at 24 bytes, which matters in large
+    // tables.
     private readonly ulong _high;
     private readonly ulong _low;
     private readonly IpFamily _family;
@@ -49,7 +50,7 @@ public readonly record struct Prefix : IComparable<Prefix>, IParsable<Prefix>
 
     public bool Overlaps(Prefix other) => Contains(other.First) || other.Contains(First);
 
-    /// <summary>How many prefixes of <paramref name="length"/> lie in this one; saturates at 2^64 - 1.</summary>
+    /// <summary>Counts the prefixes of <paramref name="length"/> within this one, saturating at 2^64 - 1.</summary>
     public ulong CountOf(int length) => length - Length >= 64 ? ulong.MaxValue : 1UL << (length - Length);
 
     /// <summary>The n-th prefix of <paramref name="length"/> inside this one.</summary>

@@ -5,9 +5,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace IpvlanActors.Domain.Addressing;
 
 /// <summary>
-/// Prefixes in their order, with a value each; never changed, only followed by another. Knows what lies around and
-/// inside a prefix, and its last changes, so that whoever held an earlier one learns the difference without a walk over
-/// all.
+/// An immutable sorted map keyed by prefix, with containment queries. It tracks recent changes so that two versions can
+/// be compared without a full scan.
 /// </summary>
 [SuppressMessage(
     "Naming",
@@ -16,7 +15,9 @@ namespace IpvlanActors.Domain.Addressing;
 )]
 public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
 {
-    /// <summary>Of a chain of changes; then another is begun, so that the earliest are not kept for ever.</summary>
+    /// <summary>
+    /// The maximum length of the change history. It then restarts so that old entries can be collected.
+    /// </summary>
     private const int MaxChain = 256;
 
     private static readonly ImmutableSortedSet<KeyValuePair<Prefix, T>> NoEntries = ImmutableSortedSet.Create<
@@ -25,7 +26,7 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
 
     private readonly ImmutableSortedSet<KeyValuePair<Prefix, T>> _entries;
 
-    /// <summary>How many of each length there are, the longest first; few lengths ever occur.</summary>
+    /// <summary>The number of entries per prefix length, longest first. Only a few lengths occur in practice.</summary>
     private readonly ImmutableArray<(int Length, int Count)> _lengths;
     private readonly Change _last;
 
@@ -48,7 +49,7 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
 
     public IEnumerable<T> Values => _entries.Select(e => e.Value);
 
-    /// <summary>The last first.</summary>
+    /// <summary>The entries in descending order.</summary>
     public IEnumerable<KeyValuePair<Prefix, T>> Backwards => _entries.Reverse();
 
     public T this[Prefix key] =>
@@ -85,7 +86,7 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
         return found;
     }
 
-    /// <summary>The smallest of these that contains the prefix, itself included; none: nothing does.</summary>
+    /// <summary>Returns the longest entry that contains or equals the prefix, or null if there is none.</summary>
     public KeyValuePair<Prefix, T>? Around(Prefix prefix)
     {
         foreach (var (length, _) in _lengths)
@@ -105,7 +106,7 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
         return null;
     }
 
-    /// <summary>Those that the prefix contains, itself not among them.</summary>
+    /// <summary>Returns the entries strictly contained in the prefix.</summary>
     public IEnumerable<KeyValuePair<Prefix, T>> Inside(Prefix prefix)
     {
         var at = _entries.IndexOf(KeyValuePair.Create(prefix, default(T)!));
@@ -114,8 +115,8 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     }
 
     /// <summary>
-    /// The last of the prefixes of one length that are here without a gap from this one on; itself, if it is not here.
-    /// Halves, and walks over none.
+    /// Finds, by binary search, the end of the contiguous run of equal-length prefixes that starts at the given one.
+    /// Returns the argument if it is not in the map.
     /// </summary>
     public Prefix EndOfRow(Prefix first)
     {
@@ -134,8 +135,8 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     }
 
     /// <summary>
-    /// The keys that are there in one of the two only, or with another value. Costs as much as was changed since they
-    /// were the same; if that is long ago, or they never were, as much as both have.
+    /// Returns the added, removed and modified keys. The cost is proportional to the number of changes if the maps have
+    /// a recent common ancestor, and to their size otherwise.
     /// </summary>
     public IEnumerable<Prefix> ChangedSince(PrefixMap<T> old)
     {
@@ -153,14 +154,14 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    /// <summary>What was changed on the two ways from where they parted; null: that is not known.</summary>
+    /// <summary>Returns the keys changed in either map since their common ancestor, or null if none is known.</summary>
     private SortedSet<Prefix>? ChangesSince(PrefixMap<T> old)
     {
         var changed = new SortedSet<Prefix>();
         var (one, other) = (_last, old._last);
         while (!ReferenceEquals(one, other))
         {
-            // both count from the root that they share, if they share one
+            // If the chains share a root, both depths are measured from it.
             ref var deeper = ref one.Depth >= other.Depth ? ref one : ref other;
             changed.Add(deeper.Key);
             if (deeper.Previous is not { } previous)
@@ -171,7 +172,7 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
         return changed;
     }
 
-    /// <summary>Of two in order, side by side.</summary>
+    /// <summary>Compares two sorted sequences in a single pass.</summary>
     private static IEnumerable<Prefix> Differences(
         IEnumerable<KeyValuePair<Prefix, T>> now,
         IEnumerable<KeyValuePair<Prefix, T>> old

@@ -5,12 +5,11 @@ using System.Diagnostics.CodeAnalysis;
 namespace IpvlanActors.Domain.Addressing;
 
 /// <summary>
-/// Things in the order of their keys; never changed, only followed by another. Two that follow from each other share
-/// what is alike, so what differs between them is found without a look at the rest, however many there are.
+/// An immutable sorted map. Versions share unchanged subtrees, so comparing them skips the unchanged entries.
 /// </summary>
 /// <remarks>
-/// A treap: a search tree by key, and a heap by a number made of the key. So the same keys make the same tree, whatever
-/// the way to them.
+/// Implemented as a treap with priorities derived from the keys, so the tree's shape does not depend on insertion
+/// order.
 /// </remarks>
 [SuppressMessage(
     "Naming",
@@ -49,7 +48,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     public SortedMap<TKey, T> Add(TKey key, T value) =>
         ContainsKey(key) ? throw new ArgumentException($"{key} is there already", nameof(key)) : SetItem(key, value);
 
-    /// <summary>The same map if this very value is there already.</summary>
+    /// <summary>Sets a value. Returns this map if the key already maps to the same instance.</summary>
     public SortedMap<TKey, T> SetItem(TKey key, T value)
     {
         var root = Put(_root, new(key, value, PriorityOf(key), null, null));
@@ -66,8 +65,8 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     }
 
     /// <summary>
-    /// The keys, in their order, that are there in one of the two only or with another value. Costs as much as there
-    /// are such, and as was changed to and fro, if one map follows from the other.
+    /// Returns the added, removed and modified keys in order. If one map derives from the other, the cost is
+    /// proportional to the number of changes, including reverted ones.
     /// </summary>
     public ImmutableArray<TKey> ChangedSince(SortedMap<TKey, T> old)
     {
@@ -78,7 +77,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         return changed.DrainToImmutable();
     }
 
-    /// <summary>The first key that is this one or comes after it, and its value; none: all come before.</summary>
+    /// <summary>Returns the first entry at or after the key, or null if there is none.</summary>
     public KeyValuePair<TKey, T>? FirstFrom(TKey key)
     {
         Node? found = null;
@@ -141,7 +140,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         return order < 0 ? at.With(Drop(at.Left, key), at.Right) : at.With(at.Left, Drop(at.Right, key));
     }
 
-    /// <summary>What lies before a key, at it, and behind it.</summary>
+    /// <summary>Splits a tree into the nodes before, at and after a key.</summary>
     private static (Node? Left, Node? There, Node? Right) Split(Node? at, TKey key)
     {
         if (at is null)
@@ -153,7 +152,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         return order < 0 ? (left, there, at.With(right, at.Right)) : (at.With(at.Left, left), there, right);
     }
 
-    /// <summary>Of two trees, of which one lies before the other.</summary>
+    /// <summary>Merges two trees. All keys of the left tree must precede those of the right.</summary>
     private static Node? Join(Node? left, Node? right)
     {
         if (left is null || right is null)
@@ -163,7 +162,10 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
             : right.With(Join(left, right.Left), right.Right);
     }
 
-    /// <summary>The one that stands above in its tree would do so in the other, if it were there.</summary>
+    /// <summary>
+    /// Compares two trees by splitting both at the higher-priority root. That key is the root of any tree that contains
+    /// it.
+    /// </summary>
     private static void Differences(Node? old, Node? now, ImmutableArray<TKey>.Builder changed)
     {
         if (ReferenceEquals(old, now))
@@ -191,7 +193,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
 
     private static bool IsSame(T one, T other) => !typeof(T).IsValueType && ReferenceEquals(one, other);
 
-    /// <summary>Hashes of keys that follow each other may do so too, and the tree would be a list.</summary>
+    /// <summary>Mixes the key's hash, because sequential hashes would degenerate the tree into a list.</summary>
     private static uint PriorityOf(TKey key)
     {
         var hash = (uint)key.GetHashCode();
@@ -214,7 +216,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
 
         public int Count { get; } = 1 + CountOf(left) + CountOf(right);
 
-        /// <summary>Itself, if these are below it already.</summary>
+        /// <summary>Returns a node with the given children, reusing this one if they are unchanged.</summary>
         public Node With(Node? left, Node? right) =>
             ReferenceEquals(left, Left) && ReferenceEquals(right, Right)
                 ? this
@@ -225,9 +227,8 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
 public static class SortedMap
 {
     /// <summary>
-    /// How many entries this thread has come by, one after the other, in any map. By this a test sees that what happens
-    /// to one network costs the same however many there are: a walk over all of them would be as quick to write as it
-    /// is easy to overlook.
+    /// The number of entries this thread has visited in all maps. Tests use it to detect accidental full scans: the
+    /// cost of changing one network must not depend on the number of networks.
     /// </summary>
     [ThreadStatic]
     internal static long Visited;

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace IpvlanActors.Domain.Addressing;
 
-/// <summary>An 802.1q VLAN id, 1 to 4094. The kernel would take 0 as well; the document, and Docker, do not.</summary>
+/// <summary>An 802.1Q VLAN ID from 1 to 4094. The kernel also accepts 0, but Docker does not.</summary>
 public readonly record struct VlanId
 {
     public const int Min = 1;

@@ -1,21 +1,21 @@
 namespace IpvlanActors.Domain.Deciding;
 
-/// <summary>How far another host's clock is from this one's, as one question and its answer tell.</summary>
-/// <param name="Ahead">Of the other's before this one's; negative: it is behind.</param>
-/// <param name="RoundTrip">The answer was given at some time within it, so half of it may be wrong.</param>
+/// <summary>The offset of a remote host's clock, estimated from one request and reply.</summary>
+/// <param name="Ahead">How far the remote clock is ahead of the local one. Negative if it is behind.</param>
+/// <param name="RoundTrip">The round-trip time. The estimate may be off by up to half of it.</param>
 public sealed record ClockOffset(TimeSpan Ahead, TimeSpan RoundTrip)
 {
-    /// <param name="told">What the other's clock showed when it answered.</param>
-    /// <param name="heard">What this one's shows now.</param>
+    /// <param name="told">The remote time in the reply.</param>
+    /// <param name="heard">The local time when the reply arrived.</param>
     public static ClockOffset Of(DateTimeOffset told, DateTimeOffset heard, TimeSpan roundTrip) =>
         new(told + (roundTrip / 2) - heard, roundTrip);
 
-    /// <summary>Also if the answer was given at the worst moment for saying so.</summary>
+    /// <summary>Whether the offset exceeds the limit even after allowing for the maximum measurement error.</summary>
     public bool IsBeyond(TimeSpan limit) => Ahead.Duration() - (RoundTrip / 2) > limit;
 }
 
-/// <summary>What the registry's host said of its clock.</summary>
-/// <param name="Offset">Null: it has not said yet, or runs a version that does not.</param>
+/// <summary>The clock offset of the registry host.</summary>
+/// <param name="Offset">Null if the host has not reported its time yet, or its version does not support that.</param>
 public sealed record RegistryClock(ClockOffset? Offset)
 {
     public static RegistryClock Unknown { get; } = new((ClockOffset?)null);

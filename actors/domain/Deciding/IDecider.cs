@@ -3,24 +3,26 @@ using System.Collections.Immutable;
 namespace IpvlanActors.Domain.Deciding;
 
 /// <summary>
-/// A subject of the house, as three pure functions: what it is before anything happened, what a command
-/// means to it, and what an event makes of it. Every persistent actor is a shell around one of these.
+/// An event-sourced aggregate, defined by an initial state and pure functions that handle commands and apply events.
+/// Every persistent actor wraps one decider.
 /// </summary>
 public interface IDecider<TCommand, TEvent, TState>
 {
     static abstract TState Initial { get; }
 
     /// <summary>
-    /// Idempotent: the same command, asked again of the state it led to, yields no events; unless it says that it
-    /// counts (a start of the host, a claim whose answer was lost).
+    /// Handles a command. Repeating a command on the resulting state yields no events, except where documented (a host
+    /// start, or a claim whose reply was lost).
     /// </summary>
     static abstract Decision<TEvent> Decide(TCommand command, TState state);
 
-    /// <summary>Total: never throws and never decides, for it also replays what older versions wrote.</summary>
+    /// <summary>
+    /// Applies an event. Must not throw or validate, because it also replays events from older versions.
+    /// </summary>
     static abstract TState Evolve(TState state, TEvent @event);
 }
 
-/// <summary>What became of a command: zero or more events, or one reason why not.</summary>
+/// <summary>The result of a command: zero or more events, or a refusal.</summary>
 public abstract record Decision<TEvent>
 {
     private Decision() { }

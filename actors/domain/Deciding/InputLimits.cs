@@ -1,38 +1,41 @@
 namespace IpvlanActors.Domain.Deciding;
 
 /// <summary>
-/// How much one request may hold, by whichever API it comes: more than people bring, and no more than is judged without
-/// holding up the others. It is looked at before anything else. What was journaled under other limits still opens.
+/// Request size limits for all APIs, checked before any other validation. They exceed normal use but keep one request
+/// from delaying others. They do not apply to data that is already persisted.
 /// </summary>
-/// <remarks>host/manual/api.md states them for people, and a test holds it to them.</remarks>
+/// <remarks>A test checks that host/manual/api.md documents the same limits.</remarks>
 public static class InputLimits
 {
-    /// <summary>Characters of a network's name.</summary>
+    /// <summary>The maximum length of a network name.</summary>
     public const int NetworkName = 64;
 
-    /// <summary>Characters of an endpoint's name.</summary>
+    /// <summary>The maximum length of an endpoint name.</summary>
     public const int EndpointName = 128;
 
-    /// <summary>Of each list of a network: subnets, gateways, ranges, auxiliary addresses, options, labels.</summary>
+    /// <summary>
+    /// The maximum number each of a network's subnets, gateways, ranges, auxiliary addresses, options and labels.
+    /// </summary>
     public const int NetworkList = 1000;
 
     /// <summary>
-    /// Of all these lists together: every host keeps them, and is told all of them again at each claim of a block.
+    /// The maximum combined size of a network's lists. Every host stores them and receives them again with each block
+    /// claim.
     /// </summary>
     public const int NetworkBytes = 16 * 1024;
 
-    /// <summary>Of one endpoint.</summary>
+    /// <summary>The maximum number of addresses per endpoint.</summary>
     public const int Addresses = 32;
 
-    /// <summary>Of one endpoint.</summary>
+    /// <summary>The maximum number of routes per endpoint.</summary>
     public const int Routes = 1000;
 
-    /// <summary>Characters of an address, a prefix or a route: the longest route has less than 100.</summary>
+    /// <summary>The maximum length of an address, prefix or route. The longest route is under 100 characters.</summary>
     public const int AddressText = 128;
 
-    /// <summary>Characters of any other text: a path is the longest that somebody needs.</summary>
+    /// <summary>The maximum length of any other string, sized to fit a path.</summary>
     public const int Text = 4096;
 
-    /// <summary>Characters of an idempotency key.</summary>
+    /// <summary>The maximum length of an idempotency key.</summary>
     public const int Key = 255;
 }

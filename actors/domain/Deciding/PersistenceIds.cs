@@ -2,19 +2,19 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Deciding;
 
-/// <summary>The persistence ids of all journals. Permanent, like the events' names.</summary>
+/// <summary>The persistence IDs of all journals. Like event names, they must never change.</summary>
 public static class PersistenceIds
 {
     public const string Host = "host";
     public const string Registry = "registry";
 
-    /// <summary>No events, only the newest catalogue that this host has seen.</summary>
+    /// <summary>Stores only a snapshot of the latest catalogue that this host received, and no events.</summary>
     public const string Catalogue = "catalogue";
 
-    /// <summary>How those of all networks' parts on a host begin.</summary>
+    /// <summary>The ID prefix of per-host network journals.</summary>
     public const string HostNetworks = "host-";
 
-    /// <summary>How those of all networks begin.</summary>
+    /// <summary>The ID prefix of cluster-wide network journals.</summary>
     public const string Networks = "network-";
 
     private const string NetworkPrefix = Networks;

@@ -1,8 +1,8 @@
 namespace IpvlanActors.Domain.Deciding;
 
 /// <summary>
-/// Names, labels and reasons are what somebody typed, perhaps on another host. Where they are printed they must not
-/// command the terminal, begin a line of their own, or turn the direction in which the rest of the line is read.
+/// Sanitizes user-supplied names, labels and reasons for display, so that they cannot inject terminal escapes, line
+/// breaks or changes of text direction.
 /// </summary>
 public static class PrintableText
 {

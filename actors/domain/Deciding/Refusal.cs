@@ -1,8 +1,8 @@
 namespace IpvlanActors.Domain.Deciding;
 
 /// <summary>
-/// A reason a caller can act on. <paramref name="Code"/> is stable (see <see cref="RefusalCodes"/>);
-/// <paramref name="Text"/> is for people: it names the input, the rule and the way out.
+/// The reason a request was rejected. <paramref name="Code"/> is stable (see <see cref="RefusalCodes"/>).
+/// <paramref name="Text"/> is a human-readable message that names the input, the violated rule and the fix.
 /// </summary>
 public sealed record Refusal(string Code, string Text)
 {

@@ -1,11 +1,9 @@
 namespace IpvlanActors.Domain.Deciding;
 
-/// <summary>
-/// Every code that a refusal may carry. Stable: services act on them. Grouped by what a caller can do about it.
-/// </summary>
+/// <summary>All refusal codes, grouped by how a caller should respond. Clients depend on these values.</summary>
 public static class RefusalCodes
 {
-    // The request itself is wrong: change it.
+    // The request is invalid and must be corrected.
     public const string NameInvalid = "name-invalid";
     public const string OptionUnknown = "option-unknown";
     public const string OptionInvalid = "option-invalid";
@@ -27,7 +25,7 @@ public static class RefusalCodes
     public const string KeyInvalid = "idempotency-key-invalid";
     public const string ConfigurationInvalid = "configuration-invalid";
 
-    // Something else is in the way: another name, another subnet, or remove what is there.
+    // The request conflicts with existing state. Use another name or subnet, or remove the conflicting object.
     public const string NetworkExists = "network-exists";
     public const string SubnetTaken = "subnet-taken";
     public const string ParentInUse = "parent-in-use";
@@ -44,7 +42,7 @@ public static class RefusalCodes
     public const string NetworkBound = "network-bound";
     public const string KeyReused = "idempotency-key-reused";
 
-    // What was named is not there.
+    // The referenced object was not found.
     public const string NetworkUnknown = "network-unknown";
     public const string EndpointUnknown = "endpoint-unknown";
     public const string HostUnknown = "host-unknown";
@@ -54,7 +52,7 @@ public static class RefusalCodes
     public const string ParentMissing = "parent-missing";
     public const string InterfaceMissing = "interface-missing";
 
-    // Not now, or not here.
+    // The operation is unavailable at the moment or on this host.
     public const string ParentDown = "parent-down";
     public const string KernelRefused = "kernel-refused";
     public const string KernelLacks = "kernel-lacks";
@@ -66,21 +64,21 @@ public static class RefusalCodes
     public const string NotReady = "not-ready";
     public const string Fenced = "fenced";
 
-    // Too much is asked at once: nothing was begun, so ask again in a while.
+    // There are too many concurrent requests. The operation did not start and can be retried later.
     public const string Busy = "busy";
 
-    // It was begun, and no answer came in time: it may have taken effect, so look, and ask again.
+    // The operation started but timed out. It may have taken effect, so check the state before retrying.
     public const string OutcomeUnknown = "outcome-unknown";
 
     /// <summary>
-    /// Whether the actor that was asked has stopped, at its journal or by a fault, and will be made anew.
+    /// Whether the code means that the actor stopped after a journal error or crash and will be re-created.
     /// </summary>
     public static bool HasStopped(string? code) => code is JournalFailed or OutcomeUnknown;
 
-    // Most likely a bug of ipvland, of which its log has more: asking again does not help.
+    // Probably a bug in ipvland, with details in its log. Retrying does not help.
     public const string InternalError = "internal-error";
 
-    // Not for this asker: show another token or certificate.
+    // The caller needs a different token or certificate.
     public const string Unauthorized = "unauthorized";
     public const string Forbidden = "forbidden";
 }

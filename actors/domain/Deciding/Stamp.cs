@@ -3,15 +3,14 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Deciding;
 
 /// <summary>
-/// When something was decided, to the millisecond, by which host, and who had asked for it. Every command brings one
-/// and every event keeps it.
+/// The time (in milliseconds), host and principal of a change. Every command carries a stamp, and its events store it.
 /// </summary>
 public readonly record struct Stamp
 {
-    /// <summary>The asker of what ipvland does by itself.</summary>
+    /// <summary>The principal of changes that ipvland initiates.</summary>
     public const string Node = "ipvland";
 
-    /// <summary>The asker of what was decided by a version that did not keep the name.</summary>
+    /// <summary>The principal of events from versions that did not record one.</summary>
     public const string Unknown = "unknown";
 
     public Stamp(DateTimeOffset at, HostId host)
@@ -25,7 +24,7 @@ public readonly record struct Stamp
     public HostId Host { get; }
 
     /// <summary>
-    /// The person, token, certificate or container runtime, or <see cref="Node"/>. Empty: see <see cref="Unknown"/>.
+    /// The user, token, certificate or container runtime, or <see cref="Node"/>. Empty means <see cref="Unknown"/>.
     /// </summary>
     public string Asker
     {

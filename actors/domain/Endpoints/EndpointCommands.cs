@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Endpoints;
 
-/// <summary>What can be asked of one endpoint.</summary>
+/// <summary>A command for one endpoint.</summary>
 public abstract record EndpointCommand
 {
     private protected EndpointCommand(Stamp stamp) => Stamp = stamp;
@@ -26,10 +26,10 @@ public sealed record JoinEndpoint(
     LinkName Interface
 ) : EndpointCommand(Stamp)
 {
-    /// <summary>The link of the namespace itself that is the parent; none: the network's on the host.</summary>
+    /// <summary>The parent link inside the namespace, or null to use the network's parent on the host.</summary>
     public LinkName? Parent { get; init; }
 
-    /// <summary>None: those of its network.</summary>
+    /// <summary>Custom routes, or null to use the network's routes.</summary>
     public GivenRoutes? Routes { get; init; }
 
     /// <summary>See <see cref="EndpointJoined.BringsDefault"/>.</summary>
@@ -38,14 +38,12 @@ public sealed record JoinEndpoint(
     /// <summary>See <see cref="EndpointJoined.OtherDefaults"/>.</summary>
     public Families OtherDefaults { get; init; }
 
-    /// <summary>None: without limits.</summary>
+    /// <summary>The bandwidth limits, or null if unlimited.</summary>
     public Bandwidth? Bandwidth { get; init; }
 }
 
 /// <summary>Creates the endpoint without joining it to anything. The addresses have been allocated.</summary>
-/// <param name="BringsDefault">
-/// Whether the container's default route is to lead by it; null: as the network says.
-/// </param>
+/// <param name="BringsDefault">Whether to provide the default route, or null to use the network's setting.</param>
 public sealed record CreateEndpoint(
     Stamp Stamp,
     EndpointId Endpoint,
@@ -59,19 +57,17 @@ public sealed record CreateEndpoint(
     public string Ports { get; init; } = "";
 }
 
-/// <summary>
-/// A container runtime gets its link in the host's own namespace, and moves, names and addresses it by itself.
-/// </summary>
-/// <param name="Sandbox">Where the runtime will take it; it need not be there yet, so its inode is 0.</param>
-/// <param name="Link">What the link is called until it is moved.</param>
-/// <param name="HasDefault">The container's default route leads by it.</param>
+/// <summary>Creates the link in the host namespace for a container runtime to move, rename and configure.</summary>
+/// <param name="Sandbox">The target namespace. Its inode is 0 because it may not exist yet.</param>
+/// <param name="Link">The link's name until it is moved.</param>
+/// <param name="HasDefault">Whether the endpoint provides the container's default route.</param>
 public sealed record HandOverEndpoint(Stamp Stamp, Sandbox Sandbox, LinkName Link, bool HasDefault)
     : EndpointCommand(Stamp);
 
 public sealed record FailJoin(Stamp Stamp, string Reason) : EndpointCommand(Stamp);
 
-/// <summary>Asked when the kernel holds no link of it any more.</summary>
+/// <summary>Records a leave. Sent after the link has been removed from the kernel.</summary>
 public sealed record LeaveEndpoint(Stamp Stamp, LeaveReason Reason) : EndpointCommand(Stamp);
 
-/// <summary>Asked when the kernel holds no link of it any more.</summary>
+/// <summary>Removes the endpoint. Sent after the link has been removed from the kernel.</summary>
 public sealed record RemoveEndpoint(Stamp Stamp, LeaveReason Reason) : EndpointCommand(Stamp);

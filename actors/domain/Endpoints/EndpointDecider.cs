@@ -6,9 +6,9 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Endpoints;
 
-/// <summary>One endpoint's life.</summary>
-/// <param name="Sandbox">Where it is, or last was.</param>
-/// <param name="Reason">Why the last join failed, or why it lost its link unasked; empty otherwise.</param>
+/// <summary>The lifecycle state of an endpoint.</summary>
+/// <param name="Sandbox">The current or most recent namespace.</param>
+/// <param name="Reason">The reason the last join failed or the link was removed involuntarily. Otherwise empty.</param>
 public sealed record EndpointState(
     EndpointId Endpoint,
     NetworkId Network,
@@ -21,40 +21,40 @@ public sealed record EndpointState(
     DateTimeOffset Created
 )
 {
-    /// <summary>None: those of its network.</summary>
+    /// <summary>Custom routes, or null to use the network's routes.</summary>
     public GivenRoutes? Routes { get; init; }
 
-    /// <summary>The container's default routes that led by others when it joined.</summary>
+    /// <summary>The families for which other endpoints already provided a default route at join time.</summary>
     public Families OtherDefaults { get; init; }
 
-    /// <summary>What its link may carry; none: it has no limits.</summary>
+    /// <summary>The bandwidth limits, or null if unlimited.</summary>
     public Bandwidth? Bandwidth { get; init; }
 
-    /// <summary>When it joined last.</summary>
+    /// <summary>The time of the most recent join.</summary>
     public DateTimeOffset Joined { get; init; }
 
-    /// <summary>The link of its own namespace that its link hangs on; none: the network's on the host.</summary>
+    /// <summary>The parent link inside the namespace, or null to use the network's parent on the host.</summary>
     public LinkName? Parent { get; init; }
 
     public bool Exists => Stage is not (EndpointStage.None or EndpointStage.Removed);
 
     public bool IsJoined => Stage == EndpointStage.Joined;
 
-    /// <summary>Its link is a container runtime's to move, to name and to address.</summary>
+    /// <summary>Whether a container runtime moves, renames and configures the link.</summary>
     public bool IsHandedOver { get; init; }
 
     /// <summary>
-    /// A container runtime made it, and will remove it: whoever joins by itself creates and joins in one.
+    /// Whether a container runtime created the endpoint and will remove it. Other callers create and join in one step.
     /// </summary>
     public bool IsOfRuntime => IsHandedOver || Stage == EndpointStage.Created;
 
-    /// <summary>What was said of the default route for this endpoint alone; null: nothing.</summary>
+    /// <summary>Whether to provide the default route, or null to use the network's setting.</summary>
     public bool? BringsDefault { get; init; }
 
     /// <inheritdoc cref="EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
 
-    /// <summary>Of one that is handed over: the container's default route leads by it.</summary>
+    /// <summary>Whether a handed-over endpoint provides the container's default route.</summary>
     public bool HasDefault { get; init; }
 }
 

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Endpoints;
 
-/// <summary>What has happened to one endpoint. Stored for ever: cases are added, never changed.</summary>
+/// <summary>A persisted endpoint event. Add new event types instead of changing existing ones.</summary>
 public abstract record EndpointEvent
 {
     private protected EndpointEvent(Stamp stamp) => Stamp = stamp;
@@ -13,7 +13,7 @@ public abstract record EndpointEvent
     public Stamp Stamp { get; }
 }
 
-/// <param name="Addresses">With the lengths of their subnets, IPv4 first.</param>
+/// <param name="Addresses">The addresses with their subnets' prefix lengths, IPv4 first.</param>
 public sealed record EndpointCreated(
     Stamp Stamp,
     EndpointId Endpoint,
@@ -22,10 +22,10 @@ public sealed record EndpointCreated(
     ImmutableArray<InterfaceAddress> Addresses
 ) : EndpointEvent(Stamp)
 {
-    /// <summary>Whether the container's default route is to lead by it; null: as the network says.</summary>
+    /// <summary>Whether to provide the default route, or null to use the network's setting.</summary>
     public bool? BringsDefault { get; init; }
 
-    /// <summary>Ports that the container runtime was to publish on the host (8080:80/tcp); nobody does.</summary>
+    /// <summary>The port mappings requested from the container runtime (8080:80/tcp). They are not applied.</summary>
     public string Ports { get; init; } = "";
 
     public bool Equals(EndpointCreated? other) =>
@@ -41,52 +41,53 @@ public sealed record EndpointCreated(
     public override int GetHashCode() => Endpoint.GetHashCode();
 }
 
-/// <summary>It is to have a link in this namespace. Written before the kernel is asked.</summary>
-/// <param name="Interface">What the container calls the link.</param>
+/// <summary>The endpoint should have a link in this namespace. Persisted before the kernel is changed.</summary>
+/// <param name="Interface">The interface name inside the container.</param>
 public sealed record EndpointJoined(Stamp Stamp, Sandbox Sandbox, LinkName Interface) : EndpointEvent(Stamp)
 {
     /// <summary>
-    /// The link of the namespace itself that is the parent, so that it stays that one; none: the network's on the host.
+    /// The parent link inside the namespace, recorded so that it stays fixed, or null to use the network's parent on
+    /// the host.
     /// </summary>
     public LinkName? Parent { get; init; }
 
-    /// <summary>None: those of its network.</summary>
+    /// <summary>Custom routes, or null to use the network's routes.</summary>
     public GivenRoutes? Routes { get; init; }
 
     /// <summary>
-    /// Whether the container's default route is to lead by it: yes, though it leads by another already; no, though
-    /// there is none; null: as the network says, if there is none.
+    /// Whether to provide the default route. True overrides an existing one, and false never adds one. If null, the
+    /// network's setting applies unless the container already has a default route.
     /// </summary>
     public bool? BringsDefault { get; init; }
 
     /// <summary>
-    /// The default routes that the namespace had by other endpoints already: this one brings none of those.
+    /// The families for which this endpoint adds no default route, because another already provided one.
     /// </summary>
     public Families OtherDefaults { get; init; }
 
-    /// <summary>None: without limits.</summary>
+    /// <summary>The bandwidth limits, or null if unlimited.</summary>
     public Bandwidth? Bandwidth { get; init; }
 }
 
 /// <summary>
-/// It is to have a link in the host's own namespace, which a container runtime moves into this one, names and
-/// addresses. Written before the kernel is asked.
+/// The endpoint should have a link in the host namespace for a container runtime to move, rename and configure.
+/// Persisted before the kernel is changed.
 /// </summary>
-/// <param name="Sandbox">Of an inode that is not known yet: 0.</param>
-/// <param name="Link">What the link is called until it is moved.</param>
-/// <param name="HasDefault">The container's default route leads by it.</param>
+/// <param name="Sandbox">The target namespace. Its inode is 0 because it may not exist yet.</param>
+/// <param name="Link">The link's name until it is moved.</param>
+/// <param name="HasDefault">Whether the endpoint provides the container's default route.</param>
 public sealed record EndpointHandedOver(Stamp Stamp, Sandbox Sandbox, LinkName Link, bool HasDefault)
     : EndpointEvent(Stamp);
 
-/// <summary>The kernel would not have it; nothing is left of the attempt.</summary>
+/// <summary>The kernel rejected the join, and the attempt was rolled back.</summary>
 public sealed record EndpointJoinFailed(Stamp Stamp, string Reason) : EndpointEvent(Stamp);
 
-/// <summary>It has no link any more. Written after the kernel agreed, so that no link is ever forgotten.</summary>
+/// <summary>The endpoint's link was removed. Persisted after the kernel change, so that links cannot leak.</summary>
 public sealed record EndpointLeft(Stamp Stamp, LeaveReason Reason) : EndpointEvent(Stamp);
 
 public sealed record EndpointRemoved(Stamp Stamp) : EndpointEvent(Stamp);
 
-/// <summary>Families of addresses. Numbers are stored.</summary>
+/// <summary>A set of address families. The numeric values are persisted.</summary>
 [Flags]
 public enum Families : byte
 {
@@ -99,14 +100,12 @@ public enum LeaveReason : byte
 {
     Asked = 1,
 
-    /// <summary>
-    /// Its namespace is gone, and the link with it: the container died, or the machine was started anew.
-    /// </summary>
+    /// <summary>The namespace and its link disappeared because the container exited or the machine rebooted.</summary>
     SandboxGone = 2,
 
-    /// <summary>The registry took an address of it from this host, and may give it to another.</summary>
+    /// <summary>The registry revoked one of the endpoint's addresses and may assign it to another host.</summary>
     Fenced = 3,
 
-    /// <summary>The container runtime that it was handed over to knows it no more.</summary>
+    /// <summary>The container runtime no longer knows the endpoint.</summary>
     Forgotten = 4,
 }

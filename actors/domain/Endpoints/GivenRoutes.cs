@@ -5,32 +5,30 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Endpoints;
 
-/// <summary>A route that somebody wants in a container.</summary>
-/// <param name="Via">
-/// None: by the gateway of the endpoint's own subnet, or straight to the link where there is none.
-/// </param>
+/// <summary>A user-specified route in a container.</summary>
+/// <param name="Via">The next hop, or null to use the subnet's gateway (on-link if there is no gateway).</param>
 public readonly record struct GivenRoute(Prefix Destination, Ip? Via)
 {
-    /// <summary>The kernel's own choice.</summary>
+    /// <summary>Selects the kernel's default value.</summary>
     private const uint Usual = 0;
 
     private const uint Main = 254;
 
-    /// <summary>The kernel's own table.</summary>
+    /// <summary>The local routing table, which the kernel manages.</summary>
     private const uint Local = 255;
 
     public uint Metric { get; init; }
 
-    /// <summary>Of packets by this route; 0: the link's.</summary>
+    /// <summary>The route's MTU, or 0 to use the link's.</summary>
     public uint Mtu { get; init; }
 
-    /// <summary>The largest TCP segment that is announced by this route; 0: what fits.</summary>
+    /// <summary>The advertised TCP MSS, or 0 to derive it from the MTU.</summary>
     public uint AdvMss { get; init; }
 
-    /// <summary>0: the main one.</summary>
+    /// <summary>The routing table, or 0 for the main table.</summary>
     public uint Table { get; init; }
 
-    /// <summary>As a container has it.</summary>
+    /// <summary>Converts a route observed in a container.</summary>
     public static GivenRoute Of(Route route) =>
         new(route.Destination, route.NextHop)
         {
@@ -42,7 +40,7 @@ public readonly record struct GivenRoute(Prefix Destination, Ip? Via)
 
     /// <summary>Reads <c>10.0.0.0/8</c>, <c>default via 10.1.0.1 metric 7 mtu 1400</c> and the like.</summary>
     /// <param name="text">
-    /// iproute2's words; <c>default</c> takes its family from the gateway, and is IPv4 without one.
+    /// A route in iproute2 syntax. <c>default</c> uses the gateway's family, or IPv4 without a gateway.
     /// </param>
     public static bool TryParse(string text, out GivenRoute route)
     {
@@ -108,9 +106,7 @@ public readonly record struct GivenRoute(Prefix Destination, Ip? Via)
     }
 }
 
-/// <summary>
-/// All routes that somebody wants for one endpoint, in the place of those that its network would give it.
-/// </summary>
+/// <summary>The user-specified routes of an endpoint, which replace the network's routes.</summary>
 public sealed record GivenRoutes(ImmutableArray<GivenRoute> All)
 {
     public bool Equals(GivenRoutes? other) => other is not null && All.SequenceEqual(other.All);

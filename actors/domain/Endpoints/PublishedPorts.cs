@@ -4,12 +4,12 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>
-/// docker run -p: a container with an address on the physical network has nothing to publish, and the host could not
-/// reach it by ipvlan. Its user hears where it is to be reached.
+/// Explains that <c>docker run -p</c> has no effect and where to reach the container instead. The container has its own
+/// address on the physical network, and ipvlan does not let the host forward to it.
 /// </summary>
 public static class PublishedPorts
 {
-    /// <returns>Null: none were to be published.</returns>
+    /// <returns>The notice, or null if no ports were requested.</returns>
     public static string? Note(EndpointState endpoint) => Note(endpoint.Ports, endpoint.Addresses);
 
     /// <param name="ports">See <see cref="EndpointCreated.Ports"/>.</param>

@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Domain.Feeds;
 
-/// <summary>Which state of a feed: of two, the one with the larger (incarnation, version) is the newer.</summary>
-/// <param name="Incarnation">Counts the writer's starts; 0 where versions never start over.</param>
+/// <summary>Identifies a version of a feed. Marks are ordered by incarnation, then version.</summary>
+/// <param name="Incarnation">The writer's start count, or 0 if its versions never reset.</param>
 /// <param name="Version">Counts changes in that incarnation. At version 0 every feed is empty.</param>
 public readonly record struct FeedMark(long Incarnation, long Version) : IComparable<FeedMark>
 {
-    /// <summary>Of whoever has heard nothing.</summary>
+    /// <summary>The mark of a reader that has received nothing.</summary>
     public static FeedMark None { get; } = new(-1, 0);
 
     public int CompareTo(FeedMark other) => (Incarnation, Version).CompareTo((other.Incarnation, other.Version));
@@ -16,8 +16,8 @@ public readonly record struct FeedMark(long Incarnation, long Version) : ICompar
 }
 
 /// <summary>
-/// What proves a state of a feed, in a few bytes. Of two digests with one mark (a writer that was copied) the larger
-/// count and hash is taken, so that everybody takes the same one.
+/// A compact summary used to verify a feed's contents. If two digests have the same mark (the writer was cloned), the
+/// greater count and hash wins, so that all hosts choose the same one.
 /// </summary>
 public sealed record FeedDigest(FeedMark Mark, int Count, Octets Hash) : IComparable<FeedDigest>
 {
@@ -27,23 +27,23 @@ public sealed record FeedDigest(FeedMark Mark, int Count, Octets Hash) : ICompar
         other is null ? 1 : (Mark, Count, Hash).CompareTo((other.Mark, other.Count, other.Hash));
 }
 
-/// <summary>What leads from one version of an incarnation to a later one.</summary>
-/// <param name="From">0: from nothing, so it is the whole feed, and needs nothing that was there before.</param>
+/// <summary>The changes between two versions of one incarnation.</summary>
+/// <param name="From">The base version, or 0 for a full snapshot.</param>
 public sealed record FeedDelta(long Incarnation, long From, long To, ImmutableArray<FeedChange> Changes)
 {
     public FeedMark Mark => new(Incarnation, To);
 
-    /// <summary>It says how far the feed is, and nothing else.</summary>
+    /// <summary>Whether the delta only announces the current version.</summary>
     public bool IsAnnouncement => From == To && Changes.IsEmpty;
 }
 
 /// <summary>
-/// What a feed's writer has told to one reader, in this order. It is not told again while it may be on its way: where
-/// it leads to is said instead, which comes after it, so whoever lacks something then knows that it is lost, and asks
-/// again.
+/// Tracks what a writer has sent to one reader. Instead of resending data that may be in flight, the writer announces
+/// its version. Delivery is ordered, so a reader that is still behind after the announcement knows that data was lost
+/// and retries.
 /// </summary>
-/// <param name="To">The newest mark.</param>
-/// <param name="Asked">The mark of its last request, if what it lacked was told to it since.</param>
+/// <param name="To">The latest mark sent.</param>
+/// <param name="Asked">The mark in the reader's last request, if the missing data has since been sent.</param>
 public sealed record FeedTelling(FeedMark To, FeedMark? Asked)
 {
     public static FeedTelling Nothing { get; } = new(FeedMark.None, null);
@@ -51,7 +51,7 @@ public sealed record FeedTelling(FeedMark To, FeedMark? Asked)
     public bool MayBeOnItsWay(FeedMark have, FeedMark seen) =>
         Asked == have || (To.CompareTo(seen) > 0 && seen.CompareTo(have) <= 0);
 
-    /// <summary>A request was answered.</summary>
+    /// <summary>Records the reply to a request.</summary>
     public FeedTelling With(FeedDelta answer, FeedMark have) =>
         this with
         {
@@ -60,15 +60,15 @@ public sealed record FeedTelling(FeedMark To, FeedMark? Asked)
 }
 
 /// <summary>
-/// A set of items that one writer changes and all others copy: a host's routes, the registry's catalogue. Whoever has a
-/// copy can give it to others, as the digest proves it; loss, repetition and restarts heal by comparing digests.
+/// A replicated set of items with a single writer, such as a host's routes or the registry's catalogue. Any host can
+/// relay its copy, because the digest verifies it. Comparing digests recovers from loss, duplication and restarts.
 /// </summary>
-/// <param name="Recent">The last changes, for those who are only a little behind; kept by the writer.</param>
+/// <param name="Recent">Recent deltas, which the writer keeps for readers that are slightly behind.</param>
 public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<FeedDelta> Recent)
 {
     /// <summary>
-    /// Of the last changes so many deltas are kept, and so many changes but for those of the last delta; who needs more
-    /// is told the whole.
+    /// Limits on the retained history. The latest delta is always kept. Readers that are further behind get a full
+    /// snapshot.
     /// </summary>
     private const int MaxRecent = 64;
     private const int MaxRecentChanges = 20_000;
@@ -77,11 +77,11 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
 
     public FeedDigest Digest => new(Mark, Content.Count, Content.Hash);
 
-    /// <summary>The writer starts, or starts again, with a state that it already had.</summary>
+    /// <summary>Creates a writer's feed from existing state at startup or restart.</summary>
     public static Feed Start(FeedMark mark, IReadOnlyCollection<FeedChange> items) =>
         new(mark, FeedContent.Empty.With(items), []);
 
-    /// <summary>The writer goes on to a later version.</summary>
+    /// <summary>Advances the writer's feed to a later version.</summary>
     public (Feed Next, FeedDelta Delta) Change(long version, ImmutableArray<FeedChange> changes)
     {
         if (version <= Mark.Version)
@@ -97,12 +97,11 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
         return (new(delta.Mark, Content.With(changes), WithLast(delta)), delta);
     }
 
-    /// <summary>What to say to whoever asks; none: it has all there is.</summary>
+    /// <summary>Returns the reply to a reader's request, or null if the reader is up to date.</summary>
     /// <param name="seen">
-    /// The newest mark that has come to the asker in the order of telling; null: an older version asks, which does not
-    /// say.
+    /// The latest mark the reader received directly from the writer, or null if its version does not report that.
     /// </param>
-    /// <param name="told">What was told to it.</param>
+    /// <param name="told">The record of what has been sent to the reader.</param>
     public FeedDelta? Answer(FeedMark have, FeedMark? seen, FeedTelling told)
     {
         if (Mark.CompareTo(have) <= 0)
@@ -111,7 +110,7 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
     }
 
     /// <summary>
-    /// What whoever is at this mark lacks. The whole, where that is less or the way from there is not known.
+    /// Returns the changes since a mark, or a full snapshot if that is smaller or the history is missing.
     /// </summary>
     public FeedDelta Since(FeedMark have)
     {
@@ -137,7 +136,7 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
         };
     }
 
-    /// <returns>None if the delta does not begin where this copy is.</returns>
+    /// <returns>The updated feed, or null if the delta is based on a different version.</returns>
     public Feed? Apply(FeedDelta delta)
     {
         if (delta.From == 0)

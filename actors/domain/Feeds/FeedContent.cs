@@ -3,22 +3,19 @@ using System.Security.Cryptography;
 
 namespace IpvlanActors.Domain.Feeds;
 
-/// <summary>
-/// One thing that a feed says. Neither side of a feed reads it: what it means is its users' business.
-/// </summary>
+/// <summary>A key and value, both opaque to the replication code.</summary>
 public readonly record struct FeedItem(Octets Key, Octets Value);
 
-/// <param name="Value">None: the item goes.</param>
+/// <param name="Value">The new value, or null to remove the item.</param>
 public readonly record struct FeedChange(Octets Key, Octets? Value)
 {
     public int Bytes => Key.Length + (Value?.Length ?? 0);
 }
 
 /// <summary>
-/// The items of a feed under a hash that proves all of them. A tree of two levels, by the first two bytes of each key's
-/// SHA-256: one change hashes one leaf, one branch and the root, however many items there are, and two contents differ
-/// only below where their hashes do. Not a sum of item hashes, which whoever relays the items could hit by choosing
-/// some.
+/// The items of a feed in a two-level Merkle tree, indexed by the first two bytes of each key's SHA-256. A change
+/// rehashes one leaf, one branch and the root, and comparisons skip subtrees with equal hashes. A sum of item hashes is
+/// not used, because a relay could forge items that match it.
 /// </summary>
 public sealed class FeedContent
 {
@@ -34,18 +31,18 @@ public sealed class FeedContent
 
     public int Count => _root?.Count ?? 0;
 
-    /// <summary>32 bytes; equal for equal items, whatever the way to them.</summary>
+    /// <summary>The 32-byte root hash. It depends only on the items, not on the order of changes.</summary>
     public Octets Hash { get; }
 
     public IEnumerable<FeedItem> Items => _root?.Items ?? [];
 
     public Octets? Find(Octets key) => _root?.Find(FeedNode.PlaceOf(key), key);
 
-    /// <summary>Of several changes to one key the last counts.</summary>
+    /// <summary>Applies changes. The last change to a key wins.</summary>
     public FeedContent With(IReadOnlyCollection<FeedChange> changes) =>
         changes.Count == 0 ? this : new(FeedBranch.Change(_root as FeedBranch, 0, FeedNode.Place(changes)));
 
-    /// <summary>What makes the other content of this one.</summary>
+    /// <summary>Returns the changes that transform this content into the other.</summary>
     public ImmutableArray<FeedChange> To(FeedContent other)
     {
         var changes = ImmutableArray.CreateBuilder<FeedChange>();

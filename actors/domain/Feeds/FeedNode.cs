@@ -5,7 +5,7 @@ using System.Security.Cryptography;
 
 namespace IpvlanActors.Domain.Feeds;
 
-/// <summary>A part of a <see cref="FeedContent"/>; never changed, shared between contents.</summary>
+/// <summary>An immutable tree node, shared between <see cref="FeedContent"/> instances.</summary>
 internal abstract class FeedNode
 {
     public abstract int Count { get; }
@@ -23,7 +23,7 @@ internal abstract class FeedNode
         return (ushort)((hash[0] << 8) | hash[1]);
     }
 
-    /// <summary>In the order of the tree, one per key: the last.</summary>
+    /// <summary>Sorts changes into tree order, keeping only the last one for each key.</summary>
     public static ReadOnlySpan<Placed> Place(IReadOnlyCollection<FeedChange> changes)
     {
         var placed = new Placed[changes.Count];
@@ -77,7 +77,7 @@ internal abstract class FeedNode
     }
 }
 
-/// <summary>Up to 256 children, by one byte of the place; only those that hold something.</summary>
+/// <summary>A sparse branch with up to 256 children, indexed by one byte of the key hash.</summary>
 internal sealed class FeedBranch : FeedNode
 {
     private const int Slots = 256;
@@ -92,7 +92,7 @@ internal sealed class FeedBranch : FeedNode
     {
         (_slots, _children) = (slots.ToArray(), children.ToArray());
         Span<byte> bytes = stackalloc byte[1 + (Slots * PerChild)];
-        bytes[0] = 1; // no leaf's bytes begin so
+        bytes[0] = 1; // Distinguishes branch hashes from leaf hashes.
         for (var n = 0; n < slots.Length; n++)
         {
             var child = bytes.Slice(1 + (n * PerChild), PerChild);
@@ -116,7 +116,7 @@ internal sealed class FeedBranch : FeedNode
         return child?.Find((ushort)(place << 8), key);
     }
 
-    /// <returns>None if nothing is left.</returns>
+    /// <returns>The updated branch, or null if it is empty.</returns>
     public static FeedBranch? Change(FeedBranch? old, int depth, ReadOnlySpan<Placed> changes)
     {
         Span<byte> slots = stackalloc byte[Slots];
@@ -152,7 +152,7 @@ internal sealed class FeedBranch : FeedNode
             Differences(from?.Child(slot), to?.Child(slot), changes);
     }
 
-    /// <returns>How many children there are then.</returns>
+    /// <returns>The new number of children.</returns>
     private static int Keep(FeedBranch? old, ref int from, int below, Span<byte> slots, FeedNode[] children, int count)
     {
         for (; old is not null && from < old._slots.Length && old._slots[from] < below; from++)
@@ -166,9 +166,8 @@ internal sealed class FeedBranch : FeedNode
 }
 
 /// <summary>
-/// Items of one place, by key: one or two, unless somebody chose keys that fall together. All of it is one array, since
-/// there are as many leaves as items: the hash, then key and value of each with their lengths before them, which is
-/// what is hashed.
+/// The items that share a hash prefix, sorted by key. There are usually one or two, unless keys were chosen to collide.
+/// To save memory, a leaf is a single array: the hash, followed by the length-prefixed keys and values that it covers.
 /// </summary>
 internal sealed class FeedLeaf : FeedNode
 {
@@ -219,7 +218,7 @@ internal sealed class FeedLeaf : FeedNode
         return null;
     }
 
-    /// <returns>None if nothing is left.</returns>
+    /// <returns>The updated leaf, or null if it is empty.</returns>
     public static FeedLeaf? Change(FeedLeaf? old, ReadOnlySpan<Placed> changes)
     {
         if (old is null && changes is [{ Value: { } only }])
@@ -240,7 +239,7 @@ internal sealed class FeedLeaf : FeedNode
         return items.Count == 0 ? null : new([.. items]);
     }
 
-    /// <summary>With its length before it, in four bytes of which the first is never 1: that is a branch.</summary>
+    /// <summary>Writes a four-byte length and the data. The first byte is never 1, which marks a branch.</summary>
     private static int Write(Octets octets, Span<byte> to)
     {
         BinaryPrimitives.WriteInt32BigEndian(to, octets.Length);

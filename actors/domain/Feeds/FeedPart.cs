@@ -2,14 +2,14 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Domain.Feeds;
 
-/// <summary>Which feed: <c>catalogue</c>, or <c>routes/HOSTID</c>.</summary>
+/// <summary>Identifies a feed: <c>catalogue</c> or <c>routes/HOSTID</c>.</summary>
 public readonly record struct FeedId(string Name)
 {
     private const string RoutesPrefix = "routes/";
 
     public static FeedId Catalogue { get; } = new("catalogue");
 
-    /// <summary>Whose routes; none if it is another feed.</summary>
+    /// <summary>The host whose routes the feed carries, or null if it is not a route feed.</summary>
     public Addressing.HostId? Host =>
         Name.StartsWith(RoutesPrefix, StringComparison.Ordinal)
         && Addressing.HostId.TryParse(Name[RoutesPrefix.Length..], out var host)
@@ -22,12 +22,12 @@ public readonly record struct FeedId(string Name)
 }
 
 /// <summary>
-/// A delta, or one of several messages that are one delta together: large messages would hold up heartbeats on the same
-/// connection, and members would be taken for dead.
+/// One fragment of a delta. Deltas are split because large messages would delay heartbeats on the same connection and
+/// make members appear down.
 /// </summary>
-/// <param name="Digest">Of the feed once the whole delta has been applied.</param>
+/// <param name="Digest">The feed's digest after the whole delta is applied.</param>
 /// <param name="From">
-/// As in <see cref="FeedDelta"/>. With no change to the digest's own version: an announcement of it.
+/// The base version (see <see cref="FeedDelta"/>). An announcement has the digest's version here and no changes.
 /// </param>
 /// <param name="Number">From 0 to <paramref name="Count"/> - 1, sent in this order.</param>
 public sealed record FeedPart(
@@ -42,7 +42,7 @@ public sealed record FeedPart(
     public const int MaxChanges = 2_000;
     public const int MaxBytes = 32_000;
 
-    /// <summary>What a change takes beside its own bytes.</summary>
+    /// <summary>The encoding overhead per change, in bytes.</summary>
     private const int Frame = 8;
 
     public static ImmutableArray<FeedPart> Split(FeedId feed, FeedDigest digest, FeedDelta delta)
@@ -76,16 +76,16 @@ public sealed record FeedPart(
     public override int GetHashCode() => HashCode.Combine(Feed, Digest, From, Number);
 }
 
-/// <summary>Parts of one delta from one sender, as far as they have come.</summary>
+/// <summary>Reassembles a delta from the parts received from one sender.</summary>
 public sealed record FeedAssembly(ImmutableList<FeedPart> Parts)
 {
     public static FeedAssembly Nothing { get; } = new([]);
 
     /// <summary>
-    /// Takes the next part. One that does not continue what is there is a new beginning, or, since something before it
-    /// was lost, is dropped: the digest brings the whole again.
+    /// Adds a part. Part 0 starts a new delta. Any other out-of-sequence part discards the partial delta, which is
+    /// requested again when digests are compared.
     /// </summary>
-    /// <param name="limit">More changes than a feed may have items are not kept.</param>
+    /// <param name="limit">The feed's item limit. A delta with more than twice as many changes is discarded.</param>
     public (FeedAssembly Next, FeedDelta? Whole) Add(FeedPart part, int limit)
     {
         if (part.Number != 0 && !Continues(part))

@@ -2,54 +2,52 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Domain.Feeds;
 
-/// <summary>What became of a delta.</summary>
+/// <summary>The result of applying a delta.</summary>
 public enum FeedOutcome
 {
-    /// <summary>The copy is as new as the delta.</summary>
+    /// <summary>The delta was applied.</summary>
     Taken,
 
-    /// <summary>The copy was as new already, or newer.</summary>
+    /// <summary>The delta is a duplicate or outdated.</summary>
     Old,
 
-    /// <summary>Something between the copy and the delta was missed: it has to be asked for.</summary>
+    /// <summary>Earlier changes are missing and must be requested.</summary>
     Behind,
 
-    /// <summary>
-    /// Passed on by another host, and newer than any digest that has been heard of: it counts once that has come.
-    /// </summary>
+    /// <summary>The relayed delta is newer than any known digest and cannot be verified yet.</summary>
     Early,
 
-    /// <summary>Passed on by another host, and not what the writer's digest says: not looked at.</summary>
+    /// <summary>The relayed delta conflicts with the writer's digest and was ignored.</summary>
     Unproven,
 
-    /// <summary>It does not lead to the digest that it came with.</summary>
+    /// <summary>The delta does not match its own digest.</summary>
     Broken,
 
-    /// <summary>More items than such a feed may have.</summary>
+    /// <summary>The feed would exceed its item limit.</summary>
     TooLarge,
 }
 
 /// <summary>
-/// A copy of somebody's feed, and what is known of the original. The writer's own word counts; everybody else's only if
-/// it leads to exactly what the newest digest says, so nobody can alter what they relay.
+/// A replica of a feed. Data from the writer is trusted. Relayed data is accepted only if the result matches the latest
+/// digest, so relays cannot alter it.
 /// </summary>
-/// <param name="Known">The newest digest that has been heard of.</param>
-/// <param name="Limit">How many items such a feed may have.</param>
-/// <param name="OnlyWhole">A delta turned out broken: nothing but the whole will do.</param>
+/// <param name="Known">The latest digest received.</param>
+/// <param name="Limit">The maximum number of items.</param>
+/// <param name="OnlyWhole">Whether a full snapshot is required because a delta failed verification.</param>
 public sealed record FeedReader(Feed Held, FeedDigest Known, int Limit, bool OnlyWhole)
 {
     public static FeedReader New(int limit) => new(Feed.Nothing, FeedDigest.None, limit, OnlyWhole: false);
 
     /// <summary>
-    /// The newest mark that has come from the writer itself, in the order of its telling: what it told before has come
-    /// too, or is lost. Digests come by other ways, and often before what they are of.
+    /// The latest mark received directly from the writer. Delivery is ordered, so earlier messages have arrived or are
+    /// lost. Digests travel separately and often arrive before their data.
     /// </summary>
     public FeedMark Seen { get; private init; } = FeedMark.None;
 
-    /// <summary>Something that the writer told is lost. Otherwise what is missing may still be on its way.</summary>
+    /// <summary>Whether data from the writer is known to be lost, as opposed to possibly still in flight.</summary>
     public bool HasGap => Seen.CompareTo(Held.Mark) > 0 || OnlyWhole;
 
-    /// <summary>What to ask for: whatever is newer than this mark. None: nothing is missing.</summary>
+    /// <summary>The mark to request changes from, or null if the replica is up to date.</summary>
     public FeedMark? Wants
     {
         get
@@ -63,7 +61,7 @@ public sealed record FeedReader(Feed Held, FeedDigest Known, int Limit, bool Onl
 
     public FeedReader Learn(FeedDigest digest) => digest.CompareTo(Known) > 0 ? this with { Known = digest } : this;
 
-    /// <summary>A message of the writer's own has come; whether anything can be done with it shows later.</summary>
+    /// <summary>Records the arrival of a part from the writer, whether or not it can be applied.</summary>
     public FeedReader Pass(FeedPart part) =>
         part.Number == part.Count - 1 && part.Digest.Mark.CompareTo(Seen) > 0
             ? this with
@@ -72,8 +70,8 @@ public sealed record FeedReader(Feed Held, FeedDigest Known, int Limit, bool Onl
             }
             : this;
 
-    /// <param name="says">The digest that came with it.</param>
-    /// <returns>The changes to what was held, if it was taken.</returns>
+    /// <param name="says">The digest sent with the delta.</param>
+    /// <returns>The new reader state, the outcome and any changes applied.</returns>
     public (FeedReader Next, FeedOutcome Outcome, ImmutableArray<FeedChange> Changes) Take(
         FeedDelta delta,
         FeedDigest says,
@@ -84,7 +82,7 @@ public sealed record FeedReader(Feed Held, FeedDigest Known, int Limit, bool Onl
             return (this, FeedOutcome.Broken, []);
         if (!fromWriter && says != Known)
         {
-            // after a restart of several hosts some of them are ahead of others, which is nobody's fault
+            // Hosts can legitimately be at different versions after restarts.
             var order = says.Mark.CompareTo(Known.Mark);
             return (
                 this,

@@ -1,6 +1,6 @@
 namespace IpvlanActors.Domain.Feeds;
 
-/// <summary>Bytes that nobody changes any more: equal by content, ordered byte by byte.</summary>
+/// <summary>An immutable byte string with value equality and lexicographic order.</summary>
 public readonly record struct Octets : IComparable<Octets>
 {
     private readonly byte[]? _bytes;
@@ -15,7 +15,7 @@ public readonly record struct Octets : IComparable<Octets>
 
     public static Octets Of(ReadOnlySpan<byte> bytes) => new(bytes.ToArray());
 
-    /// <summary>Without a copy: whoever gives the array away does not keep it.</summary>
+    /// <summary>Wraps an array without copying it. The caller must not use the array afterwards.</summary>
     public static Octets Owning(byte[] bytes) => new(bytes);
 
     public bool Equals(Octets other) => Span.SequenceEqual(other.Span);

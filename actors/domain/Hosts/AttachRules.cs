@@ -5,9 +5,7 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Hosts;
 
-/// <summary>
-/// Whether a network can live on this host: its parent link, and what else uses that link or those addresses here.
-/// </summary>
+/// <summary>Checks that a network's parent link and subnets are usable on this host and free of conflicts.</summary>
 public static class AttachRules
 {
     /// <param name="auto">The link of the default route, for <c>parent=auto</c>.</param>
@@ -24,15 +22,15 @@ public static class AttachRules
         if (link is null)
             return (null, refusal);
         if (link.Made == ParentKind.Container)
-            return (link, null); // of the host it uses nothing
+            return (link, null); // Uses no host link.
         if (view.AgainstParent(link, network, spec) is { } other)
             return (null, new(RefusalCodes.ParentInUse, ParentUses.Conflict(spec, link.Name.Value, other)));
         return Overlap(spec, kernel) is { } overlap ? (null, new(RefusalCodes.SubnetTaken, overlap)) : (link, null);
     }
 
     /// <summary>
-    /// A routed network's prefixes go into the host's routing table, where a connected one of the same addresses would
-    /// lose its neighbours to them.
+    /// Checks a routed network against the host's connected subnets. Overlapping routes would make the host's
+    /// neighbours unreachable.
     /// </summary>
     private static string? Overlap(NetworkSpec spec, ObservedKernel kernel)
     {
@@ -45,7 +43,7 @@ public static class AttachRules
                 if (
                     address.Prefix.Overlaps(subnet.Prefix)
                     && !Ownership.IsSlaveAlias(kernel.Link(index)?.Alias, out _, out _)
-                ) // host_access is our own
+                ) // Ignores the host_access link.
                 {
                     return $"subnet {subnet.Prefix} overlaps {address.Prefix}, which is connected on "
                         + $"{kernel.Link(index)?.Name}: "

@@ -5,15 +5,15 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Hosts;
 
-/// <summary>What a container runtime was told of its own network that is to be one of ours.</summary>
-/// <param name="Pools">What it gives out addresses from.</param>
+/// <summary>The configuration of a container runtime's network that is being bound to an ipvland network.</summary>
+/// <param name="Pools">The runtime's address pools.</param>
 public sealed record RuntimeNetwork(
     ImmutableArray<Prefix> Pools,
     ImmutableSortedDictionary<string, string> Options,
     bool Internal
 );
 
-/// <summary>Whether a container runtime on this host may have a network under an id of its own.</summary>
+/// <summary>Validates binding a container runtime's network ID to a network on this host.</summary>
 public static class BindRules
 {
     public static Refusal? Check(NetworkId network, string key, RuntimeNetwork asked, HostView view)
@@ -25,7 +25,7 @@ public static class BindRules
         }
 
         if (view.Networks.GetValueOrDefault(network)?.Spec is not { } spec)
-            return null; // who is asked to bind it says so
+            return null; // The bind command reports the unknown network.
         var contradicted = asked
             .Options.Where(o => !IsSame(o.Key, asked.Options, spec.Options))
             .Select(o => $"-o {o.Key}={o.Value}")
@@ -51,7 +51,7 @@ public static class BindRules
             );
     }
 
-    /// <summary>A network that is still to be made for a container runtime.</summary>
+    /// <summary>Validates a network that is about to be created for a container runtime.</summary>
     public static Refusal? Check(string name, RuntimeNetwork asked) =>
         NetworkOptions.ParentIn.In(asked.Options) == "container" ? ParentChoice.NotForRuntimes(name) : null;
 
@@ -66,7 +66,7 @@ public static class BindRules
         return option.In(asked) == option.In(there);
     }
 
-    /// <summary>The network that a container runtime calls so.</summary>
+    /// <summary>Finds the network bound to a container runtime's network ID.</summary>
     public static NetworkId? Find(string key, HostView view)
     {
         foreach (var (id, network) in view.Networks)

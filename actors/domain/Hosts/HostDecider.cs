@@ -6,11 +6,11 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Domain.Hosts;
 
-/// <summary>This host itself.</summary>
-/// <param name="Journal">Which file on which machine its journal lies in; empty: never told.</param>
+/// <summary>The local host's persistent state.</summary>
+/// <param name="Journal">Identifies the journal's file and machine. Empty if never recorded.</param>
 /// <param name="MustConfirm">
-/// The journal was copied, moved or restored: what happened on the host since that copy was made is not in it, so it
-/// gives out no new address until the registry has been heard.
+/// Whether the journal was copied, moved or restored. It may then be stale, so the host allocates no addresses until
+/// the registry confirms what it owns.
 /// </param>
 public sealed record HostState(
     HostId? Id,
@@ -20,14 +20,14 @@ public sealed record HostState(
     bool MustConfirm = false
 )
 {
-    /// <summary>None: it was never a member, or not since it remembers.</summary>
+    /// <summary>The last known cluster, or null if no membership is recorded.</summary>
     public ClusterMemory? Cluster { get; init; }
 
     /// <summary>This host has shared a cluster with another host at some time.</summary>
     public bool HasHadPeers { get; init; }
 
     /// <summary>
-    /// Another host has taken over the registry whose journal is here: it does not run here again before an operator
+    /// Whether another host has taken over this host's registry. The registry stays disabled here until an operator
     /// promotes this host, or removes the registry from its configuration and adds it again.
     /// </summary>
     public bool IsReplaced { get; init; }
@@ -36,7 +36,7 @@ public sealed record HostState(
     public Promotion? Promotion { get; init; }
 }
 
-/// <summary>What can be asked of the host itself.</summary>
+/// <summary>A command for the local host.</summary>
 public abstract record HostCommand
 {
     private protected HostCommand(Stamp stamp) => Stamp = stamp;
@@ -44,20 +44,20 @@ public abstract record HostCommand
     public Stamp Stamp { get; }
 }
 
-/// <summary>The node starts; its stamp bears the host's id, a new one if the journal is empty.</summary>
-/// <param name="Journal">Which file on which machine the journal lies in; empty: nobody knows.</param>
+/// <summary>Records a daemon start. The stamp carries the host ID, which is new if the journal is empty.</summary>
+/// <param name="Journal">Identifies the journal's file and machine. Empty if unknown.</param>
 public sealed record StartHost(Stamp Stamp, string BootId, string Journal = "") : HostCommand(Stamp);
 
 /// <summary>The registry has accepted this host, and its catalogue has been compared with the journal.</summary>
-/// <param name="Incarnation">The least that counts as later than all that the registry has on record.</param>
+/// <param name="Incarnation">The lowest incarnation that is newer than any the registry has recorded.</param>
 public sealed record ConfirmHost(Stamp Stamp, long Incarnation) : HostCommand(Stamp);
 
-/// <summary>What the registry and the members tell of the cluster.</summary>
-/// <param name="Id">Default: not told, and what is known stands.</param>
+/// <summary>Records the cluster's ID, registry term and members.</summary>
+/// <param name="Id">The cluster ID, or the default value to keep the current one.</param>
 public sealed record RememberCluster(Stamp Stamp, Guid Id, long Term, ImmutableArray<KnownMember> Members)
     : HostCommand(Stamp);
 
-/// <summary>Whether the registry may run here, as far as other hosts have a say.</summary>
+/// <summary>Disables the local registry after a takeover by another host, or enables it again.</summary>
 public sealed record AllowRegistry(Stamp Stamp, bool IsAllowed) : HostCommand(Stamp);
 
 /// <summary>Records that an operator moved the registry to or from this host.</summary>

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Domain.Hosts;
 
-/// <summary>What has happened to this host itself. Stored for ever: cases are added, never changed.</summary>
+/// <summary>A persisted host event. Add new event types instead of changing existing ones.</summary>
 public abstract record HostEvent
 {
     private protected HostEvent(Stamp stamp) => Stamp = stamp;
@@ -12,27 +12,27 @@ public abstract record HostEvent
     public Stamp Stamp { get; }
 }
 
-/// <summary>The first event of a host journal: this is who it belongs to.</summary>
+/// <summary>The first event in a host journal. It assigns the host ID.</summary>
 public sealed record HostBorn(Stamp Stamp, HostId Id) : HostEvent(Stamp);
 
 /// <param name="Incarnation">Counts starts of the node, from 1.</param>
-/// <param name="BootId">The kernel's boot id: another one means that no link and no namespace has survived.</param>
+/// <param name="BootId">The kernel's boot ID. A change means that all links and namespaces were lost.</param>
 /// <param name="Journal">
-/// Which file on which machine the journal lies in: another one means that it was copied, moved or restored. Empty: not
-/// told, as by older versions.
+/// Identifies the journal's file and machine. A change means that it was copied, moved or restored. Empty in events
+/// from older versions.
 /// </param>
 public sealed record HostStarted(Stamp Stamp, long Incarnation, string BootId, string Journal = "") : HostEvent(Stamp);
 
-/// <summary>The registry has said what this host owns, and the journal has been compared with it.</summary>
-/// <param name="Incarnation">Counts on from here: higher than any that others have seen of this host.</param>
+/// <summary>The journal has been checked against the registry's record of what this host owns.</summary>
+/// <param name="Incarnation">The new incarnation, higher than any that other hosts have seen.</param>
 public sealed record HostConfirmed(Stamp Stamp, long Incarnation) : HostEvent(Stamp);
 
-/// <summary>Which cluster this host is in, and who is. Said again only when that has changed.</summary>
+/// <summary>The cluster's ID, term or member list changed.</summary>
 public sealed record ClusterRemembered(Stamp Stamp, ClusterMemory Cluster) : HostEvent(Stamp);
 
 /// <summary>
-/// Not allowed: another host has taken the registry over, and what this host was sure of may be over. Allowed: an
-/// operator has taken the registry from this host's configuration since, so that it counts when it is there again.
+/// The local registry was disabled or enabled. It is disabled when another host takes over, which means local state may
+/// be stale. It is enabled once an operator removes it from the configuration, so that adding it back takes effect.
 /// </summary>
 public sealed record RegistryAllowed(Stamp Stamp, bool IsAllowed) : HostEvent(Stamp);
 

@@ -9,11 +9,11 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Domain.Hosts;
 
 /// <summary>
-/// The fold of every event of this host: what the reconciler, lists and pages read. Filled at start from the
-/// journal, then by each actor's state after each event that it persisted.
+/// The read model of this host's events, used by the reconciler, queries and the web page. Loaded from the journal at
+/// startup and updated by each actor after it persists an event.
 /// </summary>
 /// <param name="Events">
-/// How many events were read for it and have happened since; not what ended before and was never read.
+/// The number of events replayed or applied. Excludes ended journals that were skipped at startup.
 /// </param>
 public sealed record HostView(
     HostState Host,
@@ -23,18 +23,15 @@ public sealed record HostView(
 )
 {
     /// <summary>
-    /// What networks will be that are just attaching: their parents are taken, though no event says so yet. Whoever
-    /// chooses a parent writes it here in the same step, so that two at once cannot both find it free.
+    /// Networks whose attachment is not yet persisted. A parent is reserved here in the same step that selects it, so
+    /// that concurrent attachments cannot both find it free.
     /// </summary>
     public ImmutableDictionary<NetworkId, HostNetworkState> Attaching { get; private init; } = [];
 
     /// <summary>The parents of <see cref="Networks"/> and <see cref="Attaching"/>.</summary>
     private ParentUses Parents { get; init; } = ParentUses.None;
 
-    /// <summary>
-    /// By the inode of the namespace that they are joined to: whoever joins one finds its neighbours without a look at
-    /// all endpoints.
-    /// </summary>
+    /// <summary>An index of joined endpoints by namespace inode, so that a join need not scan all endpoints.</summary>
     private ImmutableDictionary<ulong, ImmutableArray<EndpointId>> Joined { get; init; } = [];
 
     public static HostView Empty { get; } =
@@ -46,7 +43,7 @@ public sealed record HostView(
         );
 
     /// <summary>
-    /// Takes in one event. Those of others (the registry and its networks share the file) change nothing.
+    /// Applies an event. Ignores registry and cluster-wide network events, which share the journal file.
     /// </summary>
     public HostView Apply(string persistenceId, object @event) =>
         @event switch
@@ -67,7 +64,8 @@ public sealed record HostView(
         Endpoints.Values.Where(e => e.Network == network);
 
     /// <summary>
-    /// Endpoints that are joined to this namespace, by whatever path. Not those that a container runtime moved into it.
+    /// Returns the endpoints joined to a namespace under any path, excluding those that a container runtime moved
+    /// there.
     /// </summary>
     public IEnumerable<EndpointState> EndpointsIn(Sandbox sandbox) =>
         Joined
@@ -75,11 +73,13 @@ public sealed record HostView(
             .Select(id => Endpoints[id])
             .Where(e => e.Sandbox!.BootId == sandbox.BootId);
 
-    /// <summary>After one more event, which has made this of the host itself.</summary>
+    /// <summary>Updates the host's state after one event.</summary>
     public HostView With(HostState state) => this with { Host = state, Events = Events + 1 };
 
-    /// <summary>Likewise of its part of a network.</summary>
-    /// <param name="events">0: the same state as is here already, which its owner and this need not hold twice.</param>
+    /// <summary>Updates a network's local state.</summary>
+    /// <param name="events">
+    /// The number of new events. Pass 0 to share the actor's instance of an unchanged state.
+    /// </param>
     public HostView With(NetworkId network, HostNetworkState state, int events = 1)
     {
         var (before, attaching) = (Networks.GetValueOrDefault(network), Attaching.GetValueOrDefault(network));
@@ -98,7 +98,7 @@ public sealed record HostView(
         };
     }
 
-    /// <summary>The network is about to attach to this parent; until its state is told, whatever that is.</summary>
+    /// <summary>Reserves a parent for a network until the network's next state update.</summary>
     public HostView WithAttaching(NetworkId network, NetworkSpec spec, ParentLink parent)
     {
         var state = HostNetworkDecider.Initial with { Spec = spec, Parent = parent };
@@ -110,12 +110,12 @@ public sealed record HostView(
     }
 
     /// <summary>
-    /// A network that uses the same parent link here in another mode or with another flag; null: there is none.
+    /// Returns a network that uses the same parent with a different mode or flag, or null if there is none.
     /// </summary>
     public NetworkSpec? AgainstParent(ParentLink parent, NetworkId network, NetworkSpec spec) =>
         Parents.Against(parent.Name.Value, network, spec);
 
-    /// <summary>Likewise of an endpoint.</summary>
+    /// <summary>Updates an endpoint's state.</summary>
     public HostView With(EndpointId endpoint, EndpointState state, int events = 1)
     {
         var (was, now) = (InodeOf(Endpoints.GetValueOrDefault(endpoint)), InodeOf(state));
@@ -127,7 +127,9 @@ public sealed record HostView(
         };
     }
 
-    /// <summary>0: it is joined to none, or to one that nobody knows yet.</summary>
+    /// <summary>
+    /// Returns the namespace inode, or 0 if the endpoint is not joined or the inode is not yet known.
+    /// </summary>
     private static ulong InodeOf(EndpointState? endpoint) =>
         endpoint is { IsJoined: true, Sandbox: { } sandbox } ? sandbox.Inode : 0;
 

@@ -6,8 +6,8 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Domain.Hosts;
 
 /// <summary>
-/// Which link is a network's parent on this host, by what the kernel holds: one that is there is taken as it is,
-/// whatever its name; <c>NAME.ID</c> that is not there becomes a VLAN of NAME; no parent becomes a dummy.
+/// Resolves a network's parent link on this host. An existing link is used as is, regardless of its name. A missing
+/// <c>NAME.ID</c> becomes a VLAN on NAME. A network without a parent gets a dummy link.
 /// </summary>
 public static class ParentRules
 {
@@ -53,7 +53,7 @@ public static class ParentRules
         return ChooseNamed(text, kernel);
     }
 
-    /// <summary>The link of that name, or the VLAN that it stands for.</summary>
+    /// <summary>Resolves a name to an existing link or to a VLAN to create.</summary>
     public static (ParentLink? Link, Refusal? Refusal) ChooseNamed(string text, ObservedKernel kernel)
     {
         if (!LinkName.TryParse(text, out _))
@@ -63,14 +63,14 @@ public static class ParentRules
             : ChooseVlan(text, kernel);
     }
 
-    /// <summary>What to take as parent in the place of a link that is a port of another.</summary>
+    /// <summary>Returns advice on which parent to use when the requested link is a port of another.</summary>
     public static string InPlaceOf(LinkName port, ObservedLink master) =>
         master.Kind == "openvswitch"
             ? $"take the bridge that ovs-vsctl port-to-br {port} names as parent"
             : $"take {master.Name} as parent";
 
-    /// <summary>The link of a container that its slave is to hang on, for a network whose parent is there.</summary>
-    /// <param name="parent">What the network calls it on this host.</param>
+    /// <summary>Resolves the parent link inside a container, for <c>parent_in=container</c>.</summary>
+    /// <param name="parent">The parent name configured for this host.</param>
     public static (LinkName? Link, Refusal? Refusal) ChooseIn(
         ObservedSandbox sandbox,
         NetworkSpec spec,
@@ -114,7 +114,10 @@ public static class ParentRules
             : (name, null);
     }
 
-    /// <summary>Of endpoints that joined the same namespace; by another path, their links are seen in it.</summary>
+    /// <summary>
+    /// Finds a network that uses the same parent in this namespace with a different mode or flag. Endpoints that joined
+    /// through another path are identified by their link alias.
+    /// </summary>
     private static NetworkSpec? OtherModeIn(
         ObservedSandbox sandbox,
         NetworkSpec spec,
@@ -230,7 +233,7 @@ public static class ParentRules
         }
 
         if (on.Name.Value != onText)
-            return ChooseNamed($"{on.Name}.{id}", kernel); // an alternative name: one VLAN, whichever is said
+            return ChooseNamed($"{on.Name}.{id}", kernel); // Alternative names resolve to the same VLAN.
         if (on.IsLoopback)
         {
             return Refuse(

@@ -6,13 +6,13 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>A block that an allocation needs before it can be decided.</summary>
-/// <param name="Wanted">An address that the block must hold; none: any block of the subnet will do.</param>
+/// <summary>A block that must be claimed before an allocation can proceed.</summary>
+/// <param name="Wanted">An address that the block must contain, or null for any block in the subnet.</param>
 public readonly record struct BlockNeed(Prefix Subnet, Ip? Wanted);
 
 /// <summary>
-/// Which address an endpoint gets: the one asked for, or the lowest free one of the first subnet that has one. A subnet
-/// is left for the next only when it has no free block either. What another host lends is the last resort.
+/// Selects an endpoint's address: the requested one, or else the lowest free one. Subnets are tried in order, moving on
+/// only when a subnet has no free blocks either. Borrowing from another host is the last resort.
 /// </summary>
 public static class AddressChoice
 {
@@ -39,12 +39,12 @@ public static class AddressChoice
         return null;
     }
 
-    /// <summary>What is left to ask once an address has been chosen for a wish.</summary>
+    /// <summary>Excludes a chosen address from the command's remaining requests.</summary>
     public static AllocateAddresses After(Ip? chosen, AllocateAddresses c) =>
         chosen is { } ip && c.HasSeveralOfAFamily ? c with { Avoid = c.Avoid.Add(ip) } : c;
 
     /// <returns>
-    /// An address; or why there is none; or neither, if any of a family will do and the network has no subnet of it.
+    /// An address or a refusal. Both are null if the request was for any address of a family that the network lacks.
     /// </returns>
     public static (Ip? Address, Refusal? Refusal) Choose(Prefix wish, AllocateAddresses c, HostNetworkState state)
     {
@@ -82,7 +82,7 @@ public static class AddressChoice
                 return (free, null);
         }
 
-        // better an address that was released a moment ago than none
+        // Reuse an address that is still in cooldown rather than fail.
         return (LongestReleased(subnets, c, state) ?? Borrowed(subnets, c, state)) is { } last
             ? (last, null)
             : (
@@ -97,7 +97,10 @@ public static class AddressChoice
             );
     }
 
-    /// <summary>What is removed here can be had here at once; what is removed elsewhere, only there.</summary>
+    /// <summary>
+    /// Returns advice for an exhausted network. A released address is immediately available only on the host that
+    /// released it.
+    /// </summary>
     private static string WayOut(HostNetworkState state) =>
         state.Holders.IsEmpty
             ? "run the container on a host that has endpoints of it, and remove one there"
@@ -155,7 +158,7 @@ public static class AddressChoice
     private static IEnumerable<SubnetSpec> SubnetsIn(Prefix wish, NetworkSpec spec) =>
         spec.Subnets.Where(s => wish.Contains(s.Prefix));
 
-    /// <summary>Why an address of ours cannot be lent to another host; null if it can.</summary>
+    /// <summary>Returns the reason a local address cannot be lent to another host, or null if it can.</summary>
     public static Refusal? WhyNotLent(LendOutAddress c, HostNetworkState state) =>
         WhyNot(c.Address, new(c.Avoid, c.OtherHosts, c.Held), state) is { } refusal
             ? refusal with
@@ -194,7 +197,7 @@ public static class AddressChoice
             : null;
     }
 
-    /// <summary>Why an address is out of the question whoever owns its block.</summary>
+    /// <summary>Returns the reason an address is unavailable regardless of who owns its block, or null.</summary>
     private static Refusal? WhyNever(Ip wanted, OutsideHolders outside, HostNetworkState state)
     {
         var spec = state.Spec!;
@@ -287,7 +290,8 @@ public static class AddressChoice
     }
 
     /// <summary>
-    /// What was lent to this host and nobody holds yet, or any more. As long as there is anything else it goes back.
+    /// Finds an unused borrowed address. These are allocated only as a last resort and are otherwise returned to the
+    /// lender.
     /// </summary>
     private static Ip? Borrowed(List<SubnetSpec> subnets, AllocateAddresses c, HostNetworkState state)
     {
@@ -307,7 +311,7 @@ public static class AddressChoice
         return null;
     }
 
-    /// <summary>What nobody holds in a block of ours, lowest first, those that cool down among it.</summary>
+    /// <summary>Lists a local block's free addresses in ascending order, including those in cooldown.</summary>
     private static IEnumerable<Ip> Candidates(
         Prefix prefix,
         OwnBlock block,
@@ -333,17 +337,17 @@ public static class AddressChoice
                 && !c.Held.ContainsKey(ip)
                 && !c.Wishes.Contains(Prefix.Single(ip))
                 && state.BlockOf(ip)?.Key == prefix
-            ) // not one that was borrowed before this block came
+            ) // Excludes addresses borrowed before the block was granted.
             {
                 yield return ip;
             }
 
             if (ip >= last)
-                break; // the last address of all has no next one
+                break; // Avoids overflow at the highest address.
         }
     }
 
-    /// <summary>Who has addresses though no endpoint of this host holds them.</summary>
+    /// <summary>Addresses used by something other than this host's endpoints.</summary>
     private readonly record struct OutsideHolders(
         ImmutableArray<Ip> ThisHost,
         ImmutableDictionary<Ip, HostId> OtherHosts,

@@ -6,8 +6,8 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>What there is to be done about the registry's word on a network.</summary>
-/// <param name="blocks">Those to look at; others are as they were.</param>
+/// <summary>Computes the commands that align a network's local state with its catalogue entry.</summary>
+/// <param name="blocks">The blocks to check. All others are unchanged.</param>
 public delegate ImmutableArray<HostNetworkCommand> BlockJudge(
     Stamp now,
     HostNetworkState own,
@@ -17,8 +17,8 @@ public delegate ImmutableArray<HostNetworkCommand> BlockJudge(
 );
 
 /// <summary>
-/// A host's blocks and the registry's word on them as they were last compared: what is as it was then, and was in
-/// order, need not be looked at again, however many blocks there are.
+/// The local and registered blocks as of the last comparison. Blocks that were consistent and have not changed are
+/// skipped next time.
 /// </summary>
 public sealed record ComparedBlocks(
     PrefixMap<OwnBlock> Own,
@@ -28,7 +28,7 @@ public sealed record ComparedBlocks(
 {
     public static ComparedBlocks Never { get; } = new(PrefixMap<OwnBlock>.Empty, PrefixMap<BlockOwner>.Empty, []);
 
-    /// <summary>Those about which there may be something to be done.</summary>
+    /// <summary>Returns the blocks that need to be checked.</summary>
     public ImmutableSortedSet<Prefix> Doubtful(HostNetworkState own, CatalogueEntry entry) =>
         Open.Union(own.Blocks.ChangedSince(Own))
             .Union(entry.Blocks.ChangedSince(Registered).SelectMany(b => WithBlock(b, entry)))
@@ -116,8 +116,8 @@ public static class BlockCheck
     ) => entry.Blocks.Inside(block).Where(l => l.Value.Host != self && !l.Value.IsOffered);
 
     /// <summary>
-    /// What the registry has for this host and the host does not hold: surrendered, and the registry has not heard; or
-    /// an answer that got lost. To be released, if no claim is under way whose answer it could be.
+    /// Returns claims that the registry lists for this host but the host does not hold, because a release or a grant
+    /// was not delivered. Release them only when no claim is in flight, since one could be its result.
     /// </summary>
     public static ImmutableArray<Claim> Unheld(
         HostId self,
@@ -132,8 +132,7 @@ public static class BlockCheck
         ];
 
     /// <summary>
-    /// Whether the next word of the registry may mean something else for this block though it says the same of it, or
-    /// it is not done with.
+    /// Whether a block must be rechecked against the next catalogue even if its entry does not change.
     /// </summary>
     internal static bool IsOpen(HostId self, HostNetworkState own, CatalogueEntry entry, Prefix block) =>
         IsUnheld(self, own, entry, block)

@@ -5,29 +5,32 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>
-/// Before a host gives out addresses of a block that was another host's, it asks on the wire who uses them: which
-/// addresses to ask for, and whether the answers can be believed.
+/// Selects addresses to probe and evaluates the replies. A host probes for addresses still in use before it allocates
+/// from a block that another host owned.
 /// </summary>
 public static class BlockProbe
 {
-    /// <summary>Those that would be given out first. A block is no larger than this unless an option says so.</summary>
+    /// <summary>
+    /// The probe limit. The lowest addresses are probed because they are allocated first. This covers a whole block of
+    /// the default size.
+    /// </summary>
     public const int MostAddresses = 256;
 
     /// <summary>
-    /// A router that answers for whole subnets (proxy ARP) has none of these addresses; fewer than this prove nothing.
+    /// The minimum number of replies needed to conclude that a proxy ARP router answers for every address.
     /// </summary>
     private const int FewestOfProxy = 3;
 
-    /// <param name="wanted">The address that the block was claimed for, if it was for one.</param>
+    /// <param name="wanted">The specific address that the block was claimed for, if any.</param>
     public static IEnumerable<Ip> Addresses(Prefix block, Ip? wanted, NetworkSpec spec)
     {
         var first = LowestUsable(block, spec);
         return (wanted is { } ip ? first.Append(ip) : first).Distinct();
     }
 
-    /// <param name="answers">Addresses that somebody answered for, and the link address of each answer.</param>
-    /// <param name="asked">How many addresses were asked for.</param>
-    /// <returns>The addresses that are in use: none if one router answered for all.</returns>
+    /// <param name="answers">The addresses that responded, with their MAC addresses.</param>
+    /// <param name="asked">The number of addresses probed.</param>
+    /// <returns>The addresses in use. Empty if a single router replied for all of them.</returns>
     public static ImmutableDictionary<Ip, string> InUse(ImmutableDictionary<Ip, string> answers, int asked) =>
         asked >= FewestOfProxy && answers.Count == asked && answers.Values.Distinct().Count() == 1 ? [] : answers;
 

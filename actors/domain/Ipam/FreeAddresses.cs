@@ -3,13 +3,12 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>Whether a host may have one more address to give out, without asking anybody.</summary>
+/// <summary>Estimates from local state whether this host can allocate another address.</summary>
 public static class FreeAddresses
 {
     /// <summary>
-    /// The first of the wishes (<see cref="RequestedAddresses"/>) whose subnets have nothing left here: every block of
-    /// this host is full, and nobody else has one that he could lend an address of, as far as the catalogue knows.
-    /// None: there is something for each.
+    /// Returns the first request (see <see cref="RequestedAddresses"/>) that cannot be met, or null. A request cannot
+    /// be met if all local blocks are full and the catalogue shows no block to claim or borrow from.
     /// </summary>
     /// <param name="owners">Blocks of the network that have owners.</param>
     public static Prefix? Exhausted(

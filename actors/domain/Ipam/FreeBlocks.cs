@@ -4,29 +4,29 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>Whether blocks of a subnet are left for others, as far as a host knows: by the last catalogue.</summary>
+/// <summary>Checks a subnet's supply of unclaimed blocks against the latest catalogue.</summary>
 public static class FreeBlocks
 {
-    /// <summary>Of a subnet cut into single addresses the first and the last are nobody's.</summary>
+    /// <summary>With single-address blocks, a subnet's first and last blocks cannot be claimed.</summary>
     private const int Ends = 2;
 
-    /// <summary>Nobody can claim one, so whoever has an unused one gives it back.</summary>
+    /// <summary>Whether no block is left to claim. Hosts then release their unused blocks.</summary>
     public static bool AreGone(SubnetSpec subnet, CatalogueEntry entry) =>
-        // else there is no need to walk
+        // Compare the counts first to avoid a scan.
         All(subnet, entry) - subnet.ReservedFrom(subnet.Prefix.First, subnet.Prefix.Last) - Ends
             <= entry.Blocks.Count
         && BlockPlan.FirstFree(subnet, entry.Spec.Settings, entry.Blocks.ContainsKey) is null;
 
     /// <summary>
-    /// Whether a host may claim one before it needs it: there must be one left then for each host that has none, and at
-    /// least one, or what is unused would have to go back at once.
+    /// Whether a host may claim a block in advance. One block must remain for each host that has none, and at least one
+    /// overall, or the new block would be released immediately.
     /// </summary>
-    /// <param name="hosts">How many there are in the cluster.</param>
+    /// <param name="hosts">The number of hosts in the cluster.</param>
     public static bool AreToSpare(SubnetSpec subnet, CatalogueEntry entry, int hosts)
     {
         var all = All(subnet, entry);
         if (all - entry.Blocks.Count > hosts + 1)
-            return true; // however they are spread
+            return true; // Enough remain regardless of who owns the others.
         var length = BlockPlan.Length(subnet, entry.Spec.Settings);
         var owners = entry
             .Blocks.Inside(subnet.Prefix)
@@ -42,6 +42,6 @@ public static class FreeBlocks
         return Room(subnet).Length < length ? Room(subnet).CountOf(length) : 1;
     }
 
-    /// <summary>Where addresses are given out by themselves.</summary>
+    /// <summary>Returns the prefix used for automatic allocation.</summary>
     private static Prefix Room(SubnetSpec subnet) => subnet.Range ?? subnet.Prefix;
 }

@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>What can be asked of this host's part of a network.</summary>
+/// <summary>A command for a network's local state.</summary>
 public abstract record HostNetworkCommand
 {
     private protected HostNetworkCommand(Stamp stamp) => Stamp = stamp;
@@ -22,7 +22,7 @@ public sealed record AttachNetwork(
     DateTimeOffset Created
 ) : HostNetworkCommand(Stamp);
 
-/// <summary>The registry says that the block is this host's.</summary>
+/// <summary>Records a block that the registry granted to this host.</summary>
 public sealed record ReceiveBlock(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkCommand(Stamp)
 {
     /// <summary>The block is in use but missing from the journal, so an old epoch does not mean a late reply.</summary>
@@ -32,14 +32,14 @@ public sealed record ReceiveBlock(Stamp Stamp, Prefix Block, long Epoch) : HostN
 /// <summary>The catalogue lists a loan from one of this host's blocks that the journal lacks.</summary>
 public sealed record RecordLoan(Stamp Stamp, Ip Address, HostId To, long Epoch) : HostNetworkCommand(Stamp);
 
-/// <summary>Addresses for one endpoint.</summary>
-/// <param name="Wishes">One address for each: see <see cref="RequestedAddresses"/>.</param>
-/// <param name="Avoid">
-/// Addresses of the host itself: the kernel would let a container have them, and nobody would find out.
+/// <summary>Allocates addresses for one endpoint.</summary>
+/// <param name="Wishes">One entry per address to allocate. See <see cref="RequestedAddresses"/>.</param>
+/// <param name="Avoid">The host's own addresses. The kernel would silently allow a container to duplicate them.</param>
+/// <param name="Exhausted">Subnets for which the registry just reported no free block.</param>
+/// <param name="Cooldown">
+/// The delay before a released address is reallocated automatically, so that stale neighbour cache entries do not send
+/// an old container's traffic to a new one.
 /// </param>
-/// <param name="Exhausted">Subnets without a free block, as the registry just said.</param>
-/// <param name="Cooldown">How long a released address waits before it is given out again by itself, so that nobody's
-/// neighbour cache sends a new container what was meant for an old one.</param>
 public sealed record AllocateAddresses(
     Stamp Stamp,
     EndpointId Endpoint,
@@ -50,26 +50,22 @@ public sealed record AllocateAddresses(
     TimeSpan Cooldown
 ) : HostNetworkCommand(Stamp)
 {
-    /// <summary>Addresses of other hosts, and whose each is: a container with one would cut that host off.</summary>
+    /// <summary>Other hosts' own addresses. Assigning one to a container would make that host unreachable.</summary>
     public ImmutableDictionary<Ip, HostId> OtherHosts { get; init; } = [];
 
-    /// <summary>
-    /// Addresses that somebody has though the journal knows of no endpoint with them, and who that is.
-    /// </summary>
+    /// <summary>Addresses in use without an endpoint in the journal, each with a description of its holder.</summary>
     public ImmutableDictionary<Ip, string> Held { get; init; } = [];
 
-    /// <summary>
-    /// Addresses of others' blocks that may be borrowed where a subnet is exhausted: see <see cref="Lendable"/>.
-    /// </summary>
+    /// <summary>Addresses that may be borrowed when a subnet is exhausted. See <see cref="Lendable"/>.</summary>
     public ImmutableArray<Ip> Lendable { get; init; } = [];
 
-    /// <summary>For an endpoint that does not exist yet: whoever creates one with the address takes it over.</summary>
+    /// <summary>Whether to reserve the address for a future endpoint, which takes it over on creation.</summary>
     public bool IsReservation { get; init; }
 
-    /// <summary>The addresses wanted may be reserved, and are taken over then.</summary>
+    /// <summary>Whether to take over existing reservations of the requested addresses.</summary>
     public bool TakesOver { get; init; }
 
-    /// <summary>An endpoint that holds addresses already is a refusal; otherwise it keeps them.</summary>
+    /// <summary>Whether to fail if the endpoint already has addresses. Otherwise it keeps them.</summary>
     public bool MustBeNew { get; init; }
 
     /// <summary>No address is allocated within the prefixes of these conflicts.</summary>
@@ -78,28 +74,32 @@ public sealed record AllocateAddresses(
     public Conflict? ConflictAt(Prefix prefix) =>
         Conflicts.IsEmpty ? null : Conflicts.FirstOrDefault(c => c.Covers(prefix));
 
-    /// <summary>More than one address of a family: what one wish gets, the next cannot have.</summary>
+    /// <summary>
+    /// Whether multiple addresses of one family are requested, so each choice must exclude the earlier ones.
+    /// </summary>
     public bool HasSeveralOfAFamily =>
         Wishes.Length > 2 || (Wishes.Length == 2 && Wishes[0].Family == Wishes[1].Family);
 }
 
-/// <summary>Nobody will create an endpoint with this address. What an endpoint holds stays its own.</summary>
+/// <summary>Cancels a reservation. Has no effect if an endpoint holds the address.</summary>
 public sealed record ReleaseReservation(Stamp Stamp, Ip Address) : HostNetworkCommand(Stamp);
 
-/// <summary>A container runtime has the network on this host too, and calls it so.</summary>
-/// <param name="Key">Its own id of it.</param>
-/// <param name="IsMaker">It made the network, and removes it from the cluster when it removes its own.</param>
+/// <summary>Binds the network to a container runtime's network on this host.</summary>
+/// <param name="Key">The runtime's ID for the network.</param>
+/// <param name="IsMaker">
+/// Whether the runtime created the network. If so, removing it there removes it cluster-wide.
+/// </param>
 public sealed record BindNetwork(Stamp Stamp, string Key, bool IsMaker) : HostNetworkCommand(Stamp);
 
-/// <summary>The runtime has it no more.</summary>
+/// <summary>Removes the binding after the container runtime has deleted its network.</summary>
 public sealed record UnbindNetwork(Stamp Stamp) : HostNetworkCommand(Stamp);
 
-/// <summary>Everything that the endpoint holds.</summary>
+/// <summary>Releases all addresses of an endpoint.</summary>
 public sealed record ReleaseAddresses(Stamp Stamp, EndpointId Endpoint) : HostNetworkCommand(Stamp);
 
-/// <summary>Those of these blocks that are of no use now.</summary>
+/// <summary>Releases the given blocks if they are still idle.</summary>
 /// <param name="Cooldown">See <see cref="AllocateAddresses"/>.</param>
-/// <param name="Gone">Subnets of which no block is free.</param>
+/// <param name="Gone">Subnets that have no free block.</param>
 public sealed record SurrenderIdle(
     Stamp Stamp,
     ImmutableArray<Prefix> Blocks,
@@ -107,10 +107,10 @@ public sealed record SurrenderIdle(
     ImmutableArray<Prefix> Gone
 ) : HostNetworkCommand(Stamp);
 
-/// <summary>The registry says that this claim is over, whatever this host thinks.</summary>
+/// <summary>Drops a claim that the registry has ended, even if the block is in use.</summary>
 public sealed record LoseBlock(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkCommand(Stamp);
 
-/// <summary>Another host wants this address of ours: do not give it out until it is back.</summary>
+/// <summary>Lends an address to another host. It is not allocated locally until it is returned.</summary>
 /// <param name="Avoid">Addresses of the host itself.</param>
 public sealed record LendOutAddress(Stamp Stamp, Ip Address, HostId To, long Epoch, ImmutableArray<Ip> Avoid)
     : HostNetworkCommand(Stamp)
@@ -122,10 +122,10 @@ public sealed record LendOutAddress(Stamp Stamp, Ip Address, HostId To, long Epo
     public ImmutableDictionary<Ip, string> Held { get; init; } = [];
 }
 
-/// <summary>The registry says that the loan is over.</summary>
+/// <summary>Records that the registry has ended a loan.</summary>
 public sealed record TakeBackAddress(Stamp Stamp, Ip Address, long Epoch) : HostNetworkCommand(Stamp);
 
-/// <summary>All blocks; refused while an endpoint holds an address.</summary>
+/// <summary>Releases all blocks. Rejected while any endpoint holds an address.</summary>
 public sealed record SurrenderBlocks(Stamp Stamp) : HostNetworkCommand(Stamp);
 
 public sealed record DetachNetwork(Stamp Stamp) : HostNetworkCommand(Stamp);

@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>Allocation inside the blocks that this host owns: no network needed, one fsync.</summary>
+/// <summary>Allocates addresses from this host's blocks, with one fsync and no network round trip.</summary>
 public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetworkEvent, HostNetworkState>
 {
     private HostNetworkDecider() { }
@@ -39,7 +39,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             (ReceiveBlock c, _) => c.Epoch
             > (state.Blocks.GetValueOrDefault(c.Block)?.Epoch ?? (c.IsRecovered ? 0 : state.LastEpoch))
                 ? Accept(new BlockReceived(c.Stamp, c.Block, c.Epoch))
-                : Accept(), // an answer of the past; the next claim is answered at a higher epoch
+                : Accept(), // Stale reply. The next claim gets a higher epoch.
             (LoseBlock c, _) => state.Blocks.GetValueOrDefault(c.Block)?.Epoch == c.Epoch
                 ? Accept(new BlockLost(c.Stamp, c.Block, c.Epoch))
                 : Accept(),
@@ -220,7 +220,9 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             .WithBlock(e.Block, loan with { Used = loan.Used.Add(address, block.Used[address]) });
     }
 
-    /// <summary>A block that comes back after it was lost may have holders still.</summary>
+    /// <summary>
+    /// Creates a received block's state. If the block was lost earlier, endpoints may still hold its addresses.
+    /// </summary>
     private static OwnBlock Received(BlockReceived e, HostNetworkState state) =>
         state.Lost.IsEmpty
             ? OwnBlock.Received(e.Epoch)
@@ -233,7 +235,9 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                 ),
             };
 
-    /// <summary>Whoever holds an address of a loan keeps it if the block around it is ours by now.</summary>
+    /// <summary>
+    /// Removes a lost block. An endpoint keeps a borrowed address if this host now owns the enclosing block.
+    /// </summary>
     private static HostNetworkState Lost(HostNetworkState state, BlockLost e)
     {
         var next = state.WithoutBlock(e.Block);
@@ -256,7 +260,9 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             ? state.WithBlock(block.Key, block.Value with { Lent = change(block.Value.Lent) })
             : state;
 
-    /// <summary>Its neighbours may take it for the borrower's still, so it cools down like any address.</summary>
+    /// <summary>
+    /// Starts a returned address's cooldown, because neighbour caches may still point to the borrower.
+    /// </summary>
     private static HostNetworkState CameBack(HostNetworkState state, AddressCameBack e)
     {
         var next = WithLent(state, e.Address, lent => lent.Remove(e.Address));

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>
-/// What has happened to this host's part of a network. Stored for ever: cases are added, never changed.
+/// A persisted event in a network's local state. Add new event types instead of changing existing ones.
 /// </summary>
 public abstract record HostNetworkEvent
 {
@@ -14,7 +14,7 @@ public abstract record HostNetworkEvent
     public Stamp Stamp { get; }
 }
 
-/// <param name="Parent">The link that this host's slaves hang on.</param>
+/// <param name="Parent">The parent link on this host.</param>
 /// <param name="Created">When the network was created in the cluster.</param>
 public sealed record NetworkAttached(
     Stamp Stamp,
@@ -25,12 +25,12 @@ public sealed record NetworkAttached(
 ) : HostNetworkEvent(Stamp);
 
 /// <summary>
-/// We make this parent link, or share one that we made, and may delete it. Written before the kernel is asked, so that
-/// a crash between the two leaves a link that somebody answers for.
+/// ipvland manages this possibly shared parent link and may delete it. Persisted before the link is created, so that a
+/// crash cannot orphan it.
 /// </summary>
 public sealed record ParentLinkCreated(Stamp Stamp, ParentLink Link) : HostNetworkEvent(Stamp);
 
-/// <summary>The block is ours by this claim; again, if the same block was granted anew.</summary>
+/// <summary>This host was granted the block. Repeated if the block is granted again with a new epoch.</summary>
 public sealed record BlockReceived(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkEvent(Stamp);
 
 public sealed record AddressAllocated(
@@ -43,25 +43,26 @@ public sealed record AddressAllocated(
 
 public sealed record AddressReleased(Stamp Stamp, Ip Address, EndpointId Endpoint) : HostNetworkEvent(Stamp);
 
-/// <summary>This host gives out no address of the block any more; the registry may hear of it later.</summary>
+/// <summary>This host stopped allocating from the block. The registry may be notified later.</summary>
 public sealed record BlockSurrendered(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkEvent(Stamp);
 
 /// <summary>
-/// The registry took the block away: nothing of it is given out any more, and whoever holds an address of it loses its
-/// link.
+/// The registry revoked the block. Allocation from it stops, and endpoints with addresses in it lose their links.
 /// </summary>
-/// <param name="Epoch">Of the claim that is over.</param>
+/// <param name="Epoch">The epoch of the claim that ended.</param>
 public sealed record BlockLost(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkEvent(Stamp);
 
 /// <summary>
-/// Another host may use this address of ours. Written before anybody is told, so it is never given out here meanwhile.
+/// An address was lent to another host. Persisted before replying, so that it cannot also be allocated locally.
 /// </summary>
 public sealed record AddressLentOut(Stamp Stamp, Ip Address, HostId To, long Epoch) : HostNetworkEvent(Stamp);
 
 public sealed record AddressCameBack(Stamp Stamp, Ip Address, long Epoch) : HostNetworkEvent(Stamp);
 
-/// <summary>A container runtime on this host calls the network so.</summary>
-/// <param name="IsMaker">It made the network, and removes it from the cluster when it removes its own.</param>
+/// <summary>The network was bound to a container runtime's network ID on this host.</summary>
+/// <param name="IsMaker">
+/// Whether the runtime created the network. If so, removing it there removes it cluster-wide.
+/// </param>
 public sealed record NetworkBound(Stamp Stamp, string Key, bool IsMaker) : HostNetworkEvent(Stamp);
 
 public sealed record NetworkUnbound(Stamp Stamp) : HostNetworkEvent(Stamp);
@@ -70,15 +71,15 @@ public sealed record NetworkDetached(Stamp Stamp) : HostNetworkEvent(Stamp);
 
 public enum AddressKind : byte
 {
-    /// <summary>The lowest free one; after its release it has a cooldown.</summary>
+    /// <summary>Allocated automatically as the lowest free address. Has a cooldown after release.</summary>
     Dynamic = 1,
 
-    /// <summary>Asked for by --ip or --ip6.</summary>
+    /// <summary>Requested with --ip or --ip6.</summary>
     Explicit = 2,
 
     /// <summary>
-    /// For an endpoint that does not exist yet, since some runtimes ask for addresses first. Whoever creates an
-    /// endpoint with it takes it over (released and allocated in one write); if nobody does, it is released.
+    /// Reserved for a future endpoint, because some runtimes request addresses first. The endpoint takes it over with
+    /// an atomic release and allocation. An unused reservation is released.
     /// </summary>
     Reserved = 3,
 }

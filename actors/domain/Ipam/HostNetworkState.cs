@@ -5,11 +5,9 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>
-/// This host's part of one network: the parent link, the blocks that are its own, and who holds which address.
-/// </summary>
-/// <param name="Spec">None: not attached.</param>
-/// <param name="OwnsParent">We made the parent link, and delete it with the last network that uses it.</param>
+/// <summary>A network's local state: its parent link, owned blocks and address allocations.</summary>
+/// <param name="Spec">The network's specification, or null if it is not attached.</param>
+/// <param name="OwnsParent">Whether ipvland created the parent link and deletes it with its last network.</param>
 public sealed record HostNetworkState(
     NetworkId Network,
     NetworkSpec? Spec,
@@ -23,33 +21,27 @@ public sealed record HostNetworkState(
     public PrefixMap<OwnBlock> Blocks { get; private init; } = Blocks;
 
     /// <summary>
-    /// Of the blocks those with an address to give out by itself: of a host with thousands of endpoints nearly all are
-    /// full.
+    /// An index of blocks with addresses available for automatic allocation. On a busy host nearly all blocks are full.
     /// </summary>
     private ImmutableSortedSet<Prefix> Open { get; init; } = [];
 
-    /// <summary>The names of <see cref="Holders"/>, to be found without looking at each.</summary>
+    /// <summary>An index of <see cref="Holders"/> by name.</summary>
     private ImmutableDictionary<string, EndpointId> Names { get; init; } = [];
 
     public bool IsAttached => Spec is not null;
 
-    /// <summary>What a container runtime on this host calls the network; null: none knows it.</summary>
+    /// <summary>The binding to a local container runtime's network, or null if there is none.</summary>
     public RuntimeBinding? Binding { get; init; }
 
-    /// <summary>
-    /// The highest epoch of any block that this host ever held: an answer at or below it is one of the past.
-    /// </summary>
+    /// <summary>The highest epoch this host has ever held. A grant at or below it is stale.</summary>
     public long LastEpoch { get; init; }
 
-    /// <summary>
-    /// Blocks that were taken from this host while endpoints held addresses of them, and the epochs of the claims that
-    /// ended so.
-    /// </summary>
+    /// <summary>Revoked blocks in which endpoints still hold addresses, with the epochs of the ended claims.</summary>
     public ImmutableSortedDictionary<Prefix, long> Lost { get; init; } = ImmutableSortedDictionary<Prefix, long>.Empty;
 
     /// <summary>
-    /// Our blocks of a subnet from which an address can be given out, the lowest first. What is borrowed goes back, and
-    /// not to the next that asks.
+    /// Returns a subnet's local blocks that have free addresses, in ascending order. Excludes borrowed addresses, which
+    /// are returned instead of reused.
     /// </summary>
     public IEnumerable<KeyValuePair<Prefix, OwnBlock>> OpenIn(SubnetSpec subnet)
     {
@@ -58,11 +50,11 @@ public sealed record HostNetworkState(
             yield return KeyValuePair.Create(Open[next], Blocks[Open[next]]);
     }
 
-    /// <summary>Whether any block of a subnet is ours, loans apart.</summary>
+    /// <summary>Whether this host owns a block in the subnet, not counting loans.</summary>
     public bool HasBlockOf(SubnetSpec subnet) =>
         Blocks.ContainsKey(subnet.Prefix) || Blocks.Inside(subnet.Prefix).Any(b => !BlockPlan.IsLoan(b.Key, Spec!));
 
-    /// <summary>Whether all these addresses are this host's own: an endpoint with another has no link.</summary>
+    /// <summary>Whether this host owns all the addresses. An endpoint has a link only if it does.</summary>
     public bool Owns(ImmutableArray<InterfaceAddress> addresses)
     {
         foreach (var address in addresses)
@@ -74,11 +66,11 @@ public sealed record HostNetworkState(
         return true;
     }
 
-    /// <summary>Names of endpoints that hold an address of it.</summary>
+    /// <summary>Returns the names of the endpoints with an address in the block.</summary>
     public IEnumerable<string> HoldersIn(Prefix block) =>
         Holders.Values.Where(h => h.Addresses.Any(block.Contains)).Select(h => h.Name).Order(StringComparer.Ordinal);
 
-    /// <summary>Who keeps an address for an endpoint that is still to come; null: nobody.</summary>
+    /// <summary>Returns the ID of the reservation for an address, or null if it is not reserved.</summary>
     public EndpointId? ReservationOf(Ip address) =>
         BlockOf(address)?.Value.Used.TryGetValue(address, out var holder) == true
         && Holders.GetValueOrDefault(holder)?.IsReservation == true
@@ -87,7 +79,7 @@ public sealed record HostNetworkState(
 
     public EndpointId? HolderNamed(string name) => Names.TryGetValue(name, out var endpoint) ? endpoint : null;
 
-    /// <summary>With these besides: how a snapshot becomes a state again.</summary>
+    /// <summary>Adds blocks and holders when restoring from a snapshot.</summary>
     public HostNetworkState With(
         IEnumerable<KeyValuePair<Prefix, OwnBlock>> blocks,
         IEnumerable<KeyValuePair<EndpointId, AddressHolder>> holders
@@ -142,13 +134,12 @@ public sealed record HostNetworkState(
             };
 
     /// <summary>
-    /// The smallest that holds it: an address that was lent to this host before the block that it comes from.
+    /// Returns the smallest block containing the address, so a loan takes precedence over its enclosing block.
     /// </summary>
     public KeyValuePair<Prefix, OwnBlock>? BlockOf(Ip address) => Blocks.Around(Prefix.Single(address));
 
     /// <summary>
-    /// An endpoint's addresses with the length of their subnets, IPv4 first, else in the order in which they were asked
-    /// for.
+    /// Returns an endpoint's addresses with their subnets' prefix lengths, IPv4 first and then in request order.
     /// </summary>
     public ImmutableArray<InterfaceAddress> AddressesOf(EndpointId endpoint) =>
         Holders.TryGetValue(endpoint, out var holder)
@@ -161,10 +152,10 @@ public sealed record HostNetworkState(
             : [];
 }
 
-/// <summary>A block of ours, or a single address that another host lent us.</summary>
-/// <param name="Used">Address to holder.</param>
+/// <summary>A block owned by this host, or a single address borrowed from another.</summary>
+/// <param name="Used">The holder of each allocated address.</param>
 /// <param name="CoolingDown">
-/// Released addresses, and since when. Until their cooldown is over they are given out only if there is nothing else.
+/// Released addresses and their release times. During cooldown they are allocated only as a last resort.
 /// </param>
 public sealed record OwnBlock(
     long Epoch,
@@ -172,14 +163,13 @@ public sealed record OwnBlock(
     [property: JsonPropertyName("resting")] ImmutableSortedDictionary<Ip, DateTimeOffset> CoolingDown
 )
 {
-    /// <summary>Addresses in the hands of other hosts.</summary>
+    /// <summary>Addresses lent to other hosts.</summary>
     public ImmutableSortedDictionary<Ip, LentAddress> Lent { get; init; } =
         ImmutableSortedDictionary<Ip, LentAddress>.Empty;
 
     /// <summary>
-    /// Since when (in ticks, UTC) that of its free addresses is free that is so for longest; 0: there is one that
-    /// nobody held before. Whoever looks for one after its cooldown passes by a whole block: a host whose containers
-    /// come and go has thousands that cool down.
+    /// The earliest release time of a free address in UTC ticks, or 0 if one has never been used. Lets allocation skip
+    /// blocks that are entirely in cooldown, since a host with high churn has thousands of such addresses.
     /// </summary>
     public long FreeSince { get; init; }
 
@@ -191,8 +181,8 @@ public sealed record OwnBlock(
         );
 
     /// <summary>
-    /// How many addresses there are to give out by themselves, those that cool down included: they are given out again
-    /// before another block is claimed. 2^64 of a larger block, whose parts add up all the same.
+    /// Counts the addresses available for automatic allocation. Includes those in cooldown, because they are reused
+    /// before another block is claimed. Capped at 2^64, and a double so that sums cannot overflow.
     /// </summary>
     public double Free(Prefix prefix, SubnetSpec subnet)
     {
@@ -208,7 +198,7 @@ public sealed record OwnBlock(
         return all > (ulong)taken ? all - (ulong)taken : 0;
     }
 
-    /// <param name="free">What <see cref="Free"/> says.</param>
+    /// <param name="free">The result of <see cref="Free"/>.</param>
     internal long LongestFree(SubnetSpec subnet, double free)
     {
         if (free > CoolingDown.Count)
@@ -227,12 +217,12 @@ public sealed record OwnBlock(
     }
 }
 
-/// <param name="Epoch">Of the loan.</param>
+/// <param name="Epoch">The loan's epoch.</param>
 public sealed record LentAddress(HostId To, long Epoch)
 {
     /// <summary>
-    /// In the place of an epoch: nobody has lent it, but somebody answers for it, presumably a container of the host
-    /// that had the block before. No catalogue can say that it is back; that it answers no more does.
+    /// A sentinel epoch for an address that was not lent but responds to probes, probably from a container on the
+    /// block's previous owner. It is cleared when the address stops responding, never by a catalogue update.
     /// </summary>
     public const long InUse = long.MaxValue;
 
@@ -242,9 +232,11 @@ public sealed record LentAddress(HostId To, long Epoch)
 /// <summary>An endpoint that holds addresses of a network on this host.</summary>
 public sealed record AddressHolder(string Name, ImmutableArray<Ip> Addresses)
 {
-    /// <summary>There is no such endpoint yet, and never will be: another takes its address over.</summary>
+    /// <summary>Whether the holder is a placeholder whose address a real endpoint will take over.</summary>
     public bool IsReservation { get; init; }
 }
 
-/// <param name="IsMaker">The runtime made the network, and removes it from the cluster when it removes its own.</param>
+/// <param name="IsMaker">
+/// Whether the runtime created the network. If so, removing it there removes it cluster-wide.
+/// </param>
 public sealed record RuntimeBinding(string Key, bool IsMaker);

@@ -4,22 +4,22 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>When a host has more blocks than it needs, and when it soon has too few.</summary>
+/// <summary>Decides when a host releases surplus blocks or claims another in advance.</summary>
 public static class IdleBlocks
 {
     /// <summary>
-    /// Blocks smaller than this are claimed when they are needed: to hoard single addresses would starve others.
+    /// Blocks with fewer host bits are claimed only on demand, because keeping spares could starve other hosts.
     /// </summary>
     private const int FewestBits = 4;
 
     private const int FewestFree = 8;
 
     /// <summary>
-    /// Blocks that nobody here uses and that the host can spare: nothing held, lent or cooling down, not the only one
-    /// of its subnet, and enough free addresses without it, so that it is not claimed again at once. Loans need no
-    /// reserve.
+    /// Returns the blocks that can be released. A block qualifies if no address is allocated, lent or in cooldown, it
+    /// is not the host's last in the subnet, and enough addresses remain to avoid an immediate new claim. Unused loans
+    /// always qualify.
     /// </summary>
-    /// <param name="gone">Subnets of which no block is free: there others need what this host only might.</param>
+    /// <param name="gone">Subnets without a free block. No spare is kept in these, because other hosts need it.</param>
     public static IEnumerable<Prefix> Of(
         HostNetworkState state,
         DateTimeOffset now,
@@ -56,7 +56,7 @@ public static class IdleBlocks
     }
 
     /// <summary>
-    /// Whether the next block of a subnet should be claimed before it is needed. Only where the host has one already.
+    /// Whether to claim another block in advance. Applies only if the host already has one in the subnet.
     /// </summary>
     public static bool IsShort(SubnetSpec subnet, HostNetworkState state)
     {
@@ -74,8 +74,7 @@ public static class IdleBlocks
     }
 
     /// <summary>
-    /// With fewer free addresses than this the host is short of them. 0: it never is, since blocks are too small to be
-    /// hoarded.
+    /// Returns the low-water mark for free addresses, or 0 if blocks are too small to claim in advance.
     /// </summary>
     private static double Few(SubnetSpec subnet, HostNetworkState state)
     {
@@ -84,8 +83,7 @@ public static class IdleBlocks
     }
 
     /// <summary>
-    /// How many addresses of a subnet this host can give out without asking anybody, those that cool down included.
-    /// Approximate above 2^53.
+    /// Counts a subnet's free addresses in local blocks, including those in cooldown. Approximate above 2^53.
     /// </summary>
     public static double Free(SubnetSpec subnet, HostNetworkState state) =>
         state.OpenIn(subnet).Sum(b => b.Value.Free(b.Key, subnet));

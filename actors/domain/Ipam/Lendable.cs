@@ -6,16 +6,18 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>
-/// What to borrow when a subnet has no free block left: single addresses of others' blocks. Only their owners know
-/// which are unused; they give out the lowest first, so it is the highest that are asked for.
+/// Selects addresses to borrow from other hosts when a subnet has no free block. Only the owners know which are unused.
+/// They allocate from the bottom, so the highest addresses are tried first.
 /// </summary>
 public static class Lendable
 {
-    /// <summary>Each costs some messages. A small subnet has so many blocks, and then each owner is asked.</summary>
+    /// <summary>
+    /// The candidate limit, since each attempt costs several messages. It covers every block of a small subnet.
+    /// </summary>
     private const int Most = 16;
 
-    /// <param name="isThere">Whether a host can be reached, as far as this one knows: such come before others.</param>
-    /// <param name="turn">Another number each time, so that not all ask for the same.</param>
+    /// <param name="isThere">Whether a host is believed reachable. Reachable hosts are tried first.</param>
+    /// <param name="turn">A varying offset that spreads requests across blocks.</param>
     public static ImmutableArray<Ip> In(
         SubnetSpec subnet,
         CatalogueEntry entry,
@@ -61,7 +63,7 @@ public static class Lendable
             if (subnet.ReservedFor(ip) is null && !entry.Blocks.ContainsKey(Prefix.Single(ip)))
                 yield return ip;
             if (ip == block.First)
-                break; // the first address of all has none before it
+                break; // Avoids underflow at the lowest address.
         }
     }
 }

@@ -4,16 +4,15 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>
-/// What an endpoint is to have: one address for each wish, which says where that is to lie. A single address is just
-/// that one; a subnet of the network, any of it; all of a family, any that the network has, and none if it has no such
-/// subnet.
+/// Represents each requested address as a prefix. A single address requests exactly that address, and a subnet requests
+/// any address in it. A /0 requests any address of the family, and is skipped if the network lacks that family.
 /// </summary>
 public static class RequestedAddresses
 {
     private static readonly Prefix AnyV4 = Prefix.Parse("0.0.0.0/0");
     private static readonly Prefix AnyV6 = Prefix.Parse("::/0");
 
-    /// <summary>One of each family that the network has.</summary>
+    /// <summary>Requests one address from each of the network's families.</summary>
     public static ImmutableArray<Prefix> OfEachFamily(Ip? wanted4, Ip? wanted6) =>
         [Of(IpFamily.V4, wanted4), Of(IpFamily.V6, wanted6)];
 
@@ -22,12 +21,12 @@ public static class RequestedAddresses
         : family == IpFamily.V4 ? AnyV4
         : AnyV6;
 
-    /// <summary>Those of an endpoint that has these addresses and none that was wished for.</summary>
+    /// <summary>Returns the requests that the given addresses do not satisfy.</summary>
     public static ImmutableArray<Prefix> Unmet(
         ImmutableArray<Prefix> wishes,
         ImmutableArray<InterfaceAddress> addresses
     ) => [.. wishes.Where(w => !w.IsDefault && !addresses.Any(a => w.Contains(a.Address)))];
 
-    /// <summary>As people write it: an address without its length.</summary>
+    /// <summary>Formats a request, omitting the prefix length of a single address.</summary>
     public static string Words(Prefix wish) => wish.IsSingle ? wish.First.ToString() : wish.ToString();
 }

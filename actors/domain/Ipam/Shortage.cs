@@ -5,17 +5,17 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>
-/// What an allocation has found out from claims that were refused, and is tried again with: a subnet without a free
-/// block is left for the next, and then for addresses that other hosts may lend.
+/// The retry state of an allocation after rejected claims. It tries the remaining subnets first and then borrows from
+/// other hosts.
 /// </summary>
 /// <param name="Exhausted">Subnets without a free block.</param>
-/// <param name="Lendable">Addresses of theirs that other hosts have not been asked for yet.</param>
+/// <param name="Lendable">Addresses in those subnets that the allocation has not yet tried to borrow.</param>
 public sealed record Shortage(ImmutableArray<Prefix> Exhausted, ImmutableArray<Ip> Lendable)
 {
     public static Shortage None { get; } = new([], []);
 
-    /// <param name="lendableIn">Which addresses of a subnet other hosts may lend.</param>
-    /// <returns>Null: there is nothing left to try.</returns>
+    /// <param name="lendableIn">Returns the candidates for borrowing in a subnet.</param>
+    /// <returns>The state for the next attempt, or null if nothing is left to try.</returns>
     public Shortage? After(BlockNeed claim, Refusal refused, Func<Prefix, ImmutableArray<Ip>> lendableIn)
     {
         if (claim.Wanted is { } borrowed)
@@ -33,7 +33,7 @@ public sealed record Shortage(ImmutableArray<Prefix> Exhausted, ImmutableArray<I
             : null;
     }
 
-    /// <summary>Nobody has said no: another address would meet the same.</summary>
+    /// <summary>Whether the error is unrelated to the address, so that trying another would fail too.</summary>
     private static bool IsFailure(Refusal refused) =>
         refused.Code is RefusalCodes.RegistryUnreachable or RefusalCodes.JournalFailed or RefusalCodes.OutcomeUnknown;
 }

@@ -2,20 +2,20 @@ using System.Globalization;
 
 namespace IpvlanActors.Domain.Kernel;
 
-/// <summary>What an endpoint's link may carry at most; null: that way there is no limit.</summary>
-/// <param name="Ingress">Of what the container receives: packets beyond it are dropped.</param>
-/// <param name="Egress">Of what it sends: packets beyond it wait in a queue.</param>
+/// <summary>An endpoint's bandwidth limits. A null direction is unlimited.</summary>
+/// <param name="Ingress">The container's receive limit. Excess packets are dropped.</param>
+/// <param name="Egress">The container's send limit. Excess packets are queued.</param>
 public sealed record Bandwidth(RateLimit? Ingress, RateLimit? Egress)
 {
-    /// <summary>As CNI says it, in bits a second and bits; 0: not said.</summary>
-    /// <returns>Null: nothing is said.</returns>
+    /// <summary>Creates limits from CNI units: rates in bits per second and bursts in bits. 0 means unset.</summary>
+    /// <returns>Null if no value is set.</returns>
     public static Bandwidth? Of(long ingressRate, long ingressBurst, long egressRate, long egressBurst) =>
         (LimitOf(ingressRate, ingressBurst), LimitOf(egressRate, egressBurst)) is var (ingress, egress)
         && (ingress ?? egress) is not null
             ? new(ingress, egress)
             : null;
 
-    /// <summary>Whether the kernel has these limits. It may have others where none is wanted.</summary>
+    /// <summary>Whether the kernel's limits match these. Directions without a requested limit are ignored.</summary>
     public bool IsKeptBy(Bandwidth? there) =>
         (Ingress is not { } ingress || (there?.Ingress is { } received && ingress.IsKeptAs(received)))
         && (Egress is not { } egress || (there?.Egress is { } sent && egress.IsKeptAs(sent)));
@@ -28,31 +28,30 @@ public sealed record Bandwidth(RateLimit? Ingress, RateLimit? Egress)
     private static RateLimit? LimitOf(long rate, long burst) => (rate, burst) == (0, 0) ? null : new(rate, burst);
 }
 
-/// <param name="Rate">Bits a second.</param>
-/// <param name="Burst">Bits that may pass at once when nothing has passed for a while.</param>
+/// <param name="Rate">The rate in bits per second.</param>
+/// <param name="Burst">The number of bits that can pass at once after an idle period.</param>
 public readonly record struct RateLimit(long Rate, long Burst)
 {
     public const long MinRate = 20 * BitCount.Kilo;
     public const long MaxRate = BitCount.Tera;
 
-    /// <summary>
-    /// The kernel hands over up to 64 KiB of a connection as one packet, and drops every packet that is larger than the
-    /// burst.
-    /// </summary>
+    /// <summary>The kernel coalesces up to 64 KiB into one packet and drops any packet larger than the burst.</summary>
     public const long MinBurst = BitCount.Mega;
 
     private const int BitsOfByte = 8;
 
-    /// <summary>tc counts the bytes of a burst in 32 bits, and the time that it takes too.</summary>
+    /// <summary>tc stores both a burst's size in bytes and its duration as 32-bit values.</summary>
     public long MaxBurst => Math.Min(Rate * 60, uint.MaxValue * (long)BitsOfByte);
 
     /// <summary>
-    /// What passes in a quarter of a second. A TCP connection may pause for 200 ms after a loss, and makes up for it
-    /// only if the burst is longer: with a tenth of a second it reaches half of the rate.
+    /// The default burst: 250 ms of traffic. TCP may stall for 200 ms after a loss and catches up only with a longer
+    /// burst. With 100 ms it reaches only half the rate.
     /// </summary>
     public long UsualBurst => Math.Clamp(Rate / 4, MinBurst, MaxBurst);
 
-    /// <summary>The kernel counts whole bytes a second, and a burst in steps of 64 ns.</summary>
+    /// <summary>
+    /// Compares limits, allowing for the kernel rounding rates to bytes per second and bursts to 64 ns.
+    /// </summary>
     public bool IsKeptAs(RateLimit there) =>
         Rate / BitsOfByte == there.Rate / BitsOfByte
         && Math.Abs(Burst - there.Burst) <= (Burst / 100) + (Rate / 8_000_000);
@@ -60,7 +59,7 @@ public readonly record struct RateLimit(long Rate, long Burst)
     public override string ToString() => $"{BitCount.Text(Rate)} (burst {BitCount.Text(Burst)})";
 }
 
-/// <summary>Numbers of bits in tc's words: <c>64000</c>, <c>100mbit</c>, <c>2.5gbit</c>.</summary>
+/// <summary>Parses and formats bit counts in tc syntax: <c>64000</c>, <c>100mbit</c>, <c>2.5gbit</c>.</summary>
 public static class BitCount
 {
     public const long Kilo = 1000;

@@ -1,8 +1,8 @@
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
-/// The error numbers that rtnetlink answers with, and what each means to us. The real kernel and the one of the tests
-/// both speak through this, so that a class or a text can never differ between them.
+/// Classifies and describes rtnetlink error numbers. Shared by the real and fake kernels so that they report identical
+/// faults.
 /// </summary>
 public static class Errno
 {
@@ -33,7 +33,7 @@ public static class Errno
     public const int ETIMEDOUT = 110;
     public const int EHOSTUNREACH = 113;
 
-    /// <summary>What was asked, errno in letters and words, and what the kernel added to it.</summary>
+    /// <summary>Creates a fault from an errno, the failed operation and any detail from the kernel.</summary>
     public static KernelFault Fault(int errno, string asked, string? detail = null) =>
         new(
             ClassOf(errno),
@@ -54,7 +54,7 @@ public static class Errno
             _ => FaultClass.Invalid,
         };
 
-    /// <summary>Name and words, as strerror(3) has them: <c>EEXIST File exists</c>.</summary>
+    /// <summary>Returns the errno's name and strerror(3) text, such as <c>EEXIST File exists</c>.</summary>
     public static string Text(int errno) =>
         errno switch
         {

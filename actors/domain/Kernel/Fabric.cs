@@ -2,21 +2,21 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Kernel;
 
-/// <summary>How packets of L3 networks get to hosts that share no segment with this one.</summary>
-/// <param name="Usual">Of networks that do not say.</param>
-/// <param name="End">Where tunnels to this host end; null: no other host reaches it.</param>
+/// <summary>Settings for carrying L3 traffic to hosts on other segments.</summary>
+/// <param name="Usual">The default for networks that do not set <c>between_racks</c>.</param>
+/// <param name="End">The local tunnel endpoint, or null if other hosts cannot reach this one.</param>
 public sealed record Fabric(BetweenRacks Usual, TunnelEnd? End)
 {
     /// <summary>
-    /// This kernel knows IPv6: the host has an address of its own in the tunnels then, at which others can try them.
+    /// Whether the kernel supports IPv6. If so, the host gets an address inside the tunnels for peers to probe.
     /// </summary>
     public bool HasIPv6 { get; init; }
 
-    /// <summary>A host by itself.</summary>
+    /// <summary>The settings of a standalone host.</summary>
     public static Fabric None { get; } = new(BetweenRacks.Off, null);
 
     public BetweenRacks Of(NetworkSpec network) => network.BetweenRacks ?? Usual;
 
-    /// <returns>Null: packets of this network go by no tunnel.</returns>
+    /// <returns>The local tunnel endpoint, or null if the network does not use tunnels.</returns>
     public TunnelEnd? EndFor(NetworkSpec network) => Of(network) == BetweenRacks.Tunnel ? End : null;
 }

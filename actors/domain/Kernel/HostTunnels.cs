@@ -4,29 +4,27 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
-/// What carries packets between containers of hosts that share no segment: VXLAN, by one device. ipvlan in L3 mode
-/// obeys only routes by the parent, so packets leave by it, to a link address that stands for the other host, and a
-/// filter on the parent takes them to the device.
+/// The VXLAN tunnels to hosts on other segments, which share one device. L3 ipvlan uses only routes through the parent
+/// link, so packets are sent there to a synthetic MAC address for the remote host. A filter on the parent redirects
+/// them to the VXLAN device.
 /// </summary>
-/// <param name="Self">This host's end. The others let in what comes from it.</param>
-/// <param name="Hops">One for each host that routes lead to, on each parent and in each family.</param>
-/// <param name="Subnets">To which parent what comes in is handed.</param>
+/// <param name="Self">The local tunnel endpoint, which peers accept as a source.</param>
+/// <param name="Hops">One next hop per remote host, parent link and address family.</param>
+/// <param name="Subnets">The parent link that receives inbound traffic for each subnet.</param>
 public sealed record HostTunnels(
     TunnelEnd Self,
     ImmutableHashSet<TunnelHop> Hops,
     ImmutableDictionary<Prefix, LinkName> Subnets
 )
 {
-    /// <summary>To which these send, and from which alone they let packets in.</summary>
+    /// <summary>The remote tunnel endpoints. Packets from other sources are not accepted.</summary>
     public IEnumerable<Ip> Hosts => Hops.Select(h => h.Host).Distinct();
 
-    /// <summary>Links that packets to other hosts leave by.</summary>
+    /// <summary>The egress links of tunnelled routes.</summary>
     public IEnumerable<LinkName> Links => Hops.Select(h => h.Link).Distinct();
 
-    /// <param name="areHostsInside">
-    /// The hosts themselves have an address in the tunnels too, at which these can be tried: always an IPv6 one.
-    /// </param>
-    /// <returns>Null: no route needs any.</returns>
+    /// <param name="areHostsInside">Whether hosts have an IPv6 address inside the tunnels for probing.</param>
+    /// <returns>Null if no route needs a tunnel.</returns>
     public static HostTunnels? Of(
         TunnelEnd self,
         IEnumerable<Route> routes,
@@ -43,7 +41,7 @@ public sealed record HostTunnels(
             subnets = subnets.Append((Prefix.Of(self.Inside, self.Inside.BitWidth), Ownership.TunnelBridge));
         }
 
-        // two hosts with one number, of four billion: one of them has the tunnel, the same whenever this is asked
+        // If two hosts' 32-bit numbers collide, pick one deterministically.
         hops = [.. hops.OrderBy(h => h.Host).DistinctBy(h => (h.Link, h.Gateway))];
         return new(self, hops, subnets.DistinctBy(s => s.Subnet).ToImmutableDictionary(s => s.Subnet, s => s.Parent));
     }
@@ -58,41 +56,41 @@ public sealed record HostTunnels(
     public override int GetHashCode() => HashCode.Combine(Self, Hops.Count, Subnets.Count);
 }
 
-/// <summary>Where tunnels to a host end.</summary>
-/// <param name="Port">UDP; the same on every host. At its address in the tunnels, TCP to try them by.</param>
+/// <summary>A host's VXLAN tunnel endpoint (VTEP).</summary>
+/// <param name="Port">The UDP port, the same on all hosts. Also the TCP probe port inside the tunnel.</param>
 public sealed record TunnelEnd(Ip Address, ushort Port)
 {
-    /// <summary>The host's own address in the tunnels, on their bridge.</summary>
+    /// <summary>The host's address inside the tunnels, assigned to the tunnel bridge.</summary>
     public Ip Inside => TunnelHop.Inside(Address).Gateway;
 }
 
-/// <summary>A next hop on a parent that stands for a host beyond it.</summary>
-/// <param name="Gateway">As it is in routes.</param>
-/// <param name="Host">Where the tunnel ends.</param>
+/// <summary>A synthetic next hop on a parent link that represents a host on another segment.</summary>
+/// <param name="Gateway">The gateway address used in routes.</param>
+/// <param name="Host">The remote tunnel endpoint.</param>
 public readonly record struct TunnelHop(LinkName Link, Ip Gateway, Ip Host)
 {
-    /// <summary>fe80::5efe:A.B.C.D, as ISATAP writes an IPv4 address into an IPv6 one (RFC 5214).</summary>
+    /// <summary>Gateways use the ISATAP format fe80::5efe:A.B.C.D (RFC 5214).</summary>
     private const ulong LinkLocal = 0xFE80_0000_0000_0000;
 
     private const ulong Embedded = 0x0000_5EFE_0000_0000;
 
-    /// <summary>The host itself, reached in its tunnel.</summary>
+    /// <summary>Returns the hop to a host's own address inside the tunnel.</summary>
     public static TunnelHop Inside(Ip host) => new(Ownership.TunnelBridge, GatewayTo(host, IpFamily.V6), host);
 
-    /// <summary>None for a route that needs no tunnel.</summary>
+    /// <summary>Returns a route's tunnel hop, or null if it is not tunnelled.</summary>
     public static TunnelHop? Of(Route route) =>
         route is { Tunnel: { } host, NextHop: { } gateway, Device: { } link } ? new(link, gateway, host) : null;
 
     /// <summary>
-    /// An IPv4 route takes the host's own address, any other one that is surely reached by no other link: the kernel
-    /// refuses the rest.
+    /// Returns the host's address if both it and the route are IPv4. Otherwise returns a link-local address, because
+    /// the kernel rejects gateways that are reached through another link.
     /// </summary>
     public static Ip GatewayTo(Ip host, IpFamily family) =>
         host.IsV4 && family == IpFamily.V4 ? host : Ip.FromBits(LinkLocal, Embedded | NumberOf(host), IpFamily.V6);
 
     /// <summary>
-    /// The last four bytes of the link address that stands for a host: an IPv4 address itself, of an IPv6 one the hash
-    /// (FNV-1a), since hosts of different racks often differ in the middle alone.
+    /// Returns the last four bytes of a host's synthetic MAC address: its IPv4 address, or the FNV-1a hash of its IPv6
+    /// address. Hashing is needed because addresses in different racks often differ only in the middle.
     /// </summary>
     public static uint NumberOf(Ip host)
     {

@@ -5,15 +5,13 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
-/// The port to the kernel of this host: whole operations in, what it holds out. Synchronous on purpose: one actor on a
-/// thread of its own calls it. Implementations are not thread-safe, but for <see cref="Watch"/>.
+/// Reads and changes the local kernel's network state. Synchronous by design, because it is called by one actor on a
+/// dedicated thread. Only <see cref="Watch"/> is thread-safe.
 /// </summary>
 public interface IKernel : IDisposable
 {
-    /// <summary>
-    /// Applies operations in order, batched as far as the kernel allows. One that fails stops no other.
-    /// </summary>
-    /// <returns>For each operation, in order: null if done, else why not.</returns>
+    /// <summary>Applies operations in order, batching where possible. A failure does not stop the others.</summary>
+    /// <returns>One entry per operation: null on success, or the fault.</returns>
     ImmutableArray<KernelFault?> Apply(IReadOnlyList<KernelOp> ops);
 
     /// <summary>
@@ -21,53 +19,52 @@ public interface IKernel : IDisposable
     /// </summary>
     ObservedKernel Observe(IReadOnlyCollection<Sandbox> sandboxes);
 
-    /// <summary>The host as <see cref="Observe"/> reads it, without its routes, of which there may be many.</summary>
+    /// <summary>
+    /// Reads the host's state like <see cref="Observe"/>, but skips the potentially large route table.
+    /// </summary>
     ObservedKernel ObserveLinks() => Observe([]) with { Routes = [] };
 
-    /// <summary>One link of the host; null: there is none of that name.</summary>
+    /// <summary>Returns the host link with this name, or null if there is none.</summary>
     ObservedLink? Find(LinkName name) => Observe([]).Link(name);
 
-    /// <summary>
-    /// One sandbox as <see cref="Observe"/> reads it, and nothing of the host, whose tables may be long.
-    /// </summary>
+    /// <summary>Reads one sandbox like <see cref="Observe"/>, but skips the host's potentially large tables.</summary>
     ObservedSandbox Look(Sandbox sandbox) => Observe([sandbox]).Sandboxes[0];
 
     /// <summary>
-    /// Looks through all other network namespaces of this machine for slaves of ours whose parent is a link of this
-    /// host, and gives those that have any. Each is looked into once, by whichever path leads there.
+    /// Returns all other network namespaces that contain ipvland slaves of this host's links. Each namespace is scanned
+    /// once, even if it has several paths.
     /// </summary>
-    /// <param name="but">Inodes of namespaces that need no look.</param>
+    /// <param name="but">Inodes of namespaces to skip.</param>
     ImmutableArray<ObservedSandbox> Survey(IReadOnlySet<ulong> but);
 
-    /// <summary>The namespace that a path leads to now, or why it leads to none.</summary>
+    /// <summary>Resolves a path to the namespace it currently refers to, or returns a fault.</summary>
     (Sandbox? Sandbox, KernelFault? Fault) Identify(string path);
 
     /// <summary>
-    /// What the kernel knows of these hops, in their order. Of one that it takes for known it is made to ask at once,
-    /// so that a later look shows whether it answered: left alone it would find out only seconds after packets went
-    /// astray. A host beyond a router is sent a ping, which its kernel answers; the next look shows whether it did.
+    /// Returns each hop's neighbour state, in order. Also triggers an immediate probe of cached entries, which the
+    /// kernel would otherwise recheck only after seconds of packet loss. Hosts behind a router are pinged instead. A
+    /// later call reports the results.
     /// </summary>
     ImmutableArray<NeighbourState> Neighbours(IReadOnlyList<Hop> hops);
 
     /// <summary>
-    /// Asks on a link of the host who has these addresses, all of one family, without claiming any, and waits a
-    /// fraction of a second.
+    /// Probes a host link for addresses of one family without claiming them. Blocks for a fraction of a second.
     /// </summary>
-    /// <param name="mode">That of the containers which may have them: it decides what they answer.</param>
-    /// <returns>Those that somebody has, and the link address of who answered.</returns>
+    /// <param name="mode">The mode of the containers being probed, which determines the probes they respond to.</param>
+    /// <returns>The addresses in use, with the responders' MAC addresses.</returns>
     /// <remarks>Throws if the probe cannot be sent, so an empty result always means that it ran.</remarks>
     ImmutableDictionary<Ip, string> WhoHas(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses);
 
-    /// <summary>Which of these routes of ours are of no use, since the kernel prefers one of others.</summary>
+    /// <summary>Returns the given routes that are shadowed by third-party routes.</summary>
     ImmutableArray<RouteOverruled> Overruled(ImmutableArray<Route> ours) => [];
 
-    /// <summary>Tries out each kind of link in a throw-away namespace and says what this kernel cannot do.</summary>
+    /// <summary>Detects the supported link types by creating each in a temporary namespace.</summary>
     KernelAbilities Probe();
 
     /// <summary>
-    /// Calls back, on a thread of its own and coalesced, when links, addresses, routes of ours or the default route
-    /// change by whoever's hand, and after an overrun with everything. Ends with <see cref="IDisposable.Dispose"/> of
-    /// what is returned.
+    /// Reports all changes to links, addresses, ipvland routes and the default route. Callbacks are coalesced and run
+    /// on a dedicated thread. After a buffer overrun, everything is reported as changed. Call
+    /// <see cref="IDisposable.Dispose"/> on the result to stop.
     /// </summary>
     IDisposable Watch(Action<KernelChanges> changed);
 }
@@ -80,8 +77,8 @@ public enum KernelChanges : byte
     Routes = 4,
 
     /// <summary>
-    /// A link was told of, and is as it was: so the kernel says that a slave of it came, went or changed, in whatever
-    /// namespace (NETDEV_CHANGEUPPER is told of the lower link).
+    /// A notification arrived for an unchanged link. This means that one of its slaves, in any namespace, was added,
+    /// removed or changed (NETDEV_CHANGEUPPER is reported on the lower link).
     /// </summary>
     Slaves = 8,
 
@@ -90,7 +87,8 @@ public enum KernelChanges : byte
 }
 
 /// <summary>
-/// What this kernel can make. <paramref name="Problems"/> has one sentence, with the way out, per missing ability.
+/// The link types that the kernel supports. <paramref name="Problems"/> describes each missing feature and how to fix
+/// it.
 /// </summary>
 public sealed record KernelAbilities(bool Ipvlan, bool Vlan, bool Dummy, ImmutableArray<string> Problems)
 {

@@ -1,26 +1,24 @@
 namespace IpvlanActors.Domain.Kernel;
 
-/// <summary>Why the kernel did not do it.</summary>
-/// <param name="Class">What a caller can decide by; made from errno, never from text.</param>
-/// <param name="Errno">As the kernel gave it, positive.</param>
-/// <param name="Text">
-/// What was asked, errno's name and the kernel's extended ack text if it sent one: for people.
-/// </param>
+/// <summary>The error from a failed kernel operation.</summary>
+/// <param name="Class">The error category, derived from errno and never from text.</param>
+/// <param name="Errno">The kernel's error number, as a positive value.</param>
+/// <param name="Text">A message with the operation, the errno name and any extended ack text.</param>
 public sealed record KernelFault(FaultClass Class, int Errno, string Text)
 {
-    /// <summary>What helps, where more is known than the class says.</summary>
+    /// <summary>A suggested fix that is more specific than the category's, or null.</summary>
     public string? WayOut { get; init; }
 }
 
 public enum FaultClass : byte
 {
-    /// <summary>EEXIST, EADDRINUSE: something of that name, address or prefix is there.</summary>
+    /// <summary>EEXIST, EADDRINUSE: the name, address or prefix already exists.</summary>
     Exists = 1,
 
-    /// <summary>ENODEV, ESRCH, ENOENT, EADDRNOTAVAIL: what it is about is not there.</summary>
+    /// <summary>ENODEV, ESRCH, ENOENT, EADDRNOTAVAIL: the target does not exist.</summary>
     NotFound,
 
-    /// <summary>EBUSY: the parent is used in a way that excludes this (macvlan, bridge).</summary>
+    /// <summary>EBUSY: the parent has an incompatible use, such as macvlan or a bridge.</summary>
     Busy,
 
     /// <summary>EPERM, EACCES.</summary>
@@ -29,12 +27,14 @@ public enum FaultClass : byte
     /// <summary>EOPNOTSUPP, EAFNOSUPPORT: a module is missing, or this kind of link cannot do it.</summary>
     Unsupported,
 
-    /// <summary>ENETDOWN, ENETUNREACH, EHOSTUNREACH: a link is down or a next hop is not on-link; may pass.</summary>
+    /// <summary>
+    /// ENETDOWN, ENETUNREACH, EHOSTUNREACH: a link is down or a next hop is not on-link. May be temporary.
+    /// </summary>
     Unreachable,
 
-    /// <summary>EINTR, EAGAIN, ENOBUFS, ENOMEM: ask again.</summary>
+    /// <summary>EINTR, EAGAIN, ENOBUFS, ENOMEM: the operation can be retried.</summary>
     Transient,
 
-    /// <summary>EINVAL, ERANGE and all else: asking again will not help.</summary>
+    /// <summary>EINVAL, ERANGE and all other errors: retrying does not help.</summary>
     Invalid,
 }

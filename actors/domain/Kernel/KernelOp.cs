@@ -3,38 +3,38 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
-/// One change to the kernel, whole or not at all: an operation that takes several requests undoes what it did when one
-/// of them fails. Operations of one batch are independent; where one needs another (a slave its parent) it comes later.
+/// An all-or-nothing kernel change. An operation with several requests rolls back if one fails. Operations in a batch
+/// succeed or fail independently, and must follow their dependencies (a slave follows its parent).
 /// </summary>
 public abstract record KernelOp
 {
     private protected KernelOp() { }
 }
 
-/// <summary>Makes a dummy link in the host's namespace, marks it and sets it up.</summary>
+/// <summary>Creates a dummy link in the host namespace, sets its alias and brings it up.</summary>
 public sealed record CreateDummy(LinkName Name, string Alias) : KernelOp;
 
-/// <summary>Makes an 802.1q sub-interface in the host's namespace, marks it and sets it up.</summary>
+/// <summary>Creates an 802.1Q sub-interface in the host namespace, sets its alias and brings it up.</summary>
 public sealed record CreateVlan(LinkName Name, LinkName Base, VlanId Id, string Alias) : KernelOp;
 
-/// <summary>Sets a link of the host's namespace up. Only ever asked of links that we made.</summary>
+/// <summary>Brings up a host link. Used only on links that ipvland created.</summary>
 public sealed record SetLinkUp(LinkName Name) : KernelOp;
 
-/// <summary>Sets the MTU of a link of the host's namespace. Only ever asked of links that we made.</summary>
+/// <summary>Sets a host link's MTU. Used only on links that ipvland created.</summary>
 public sealed record SetLinkMtu(LinkName Name, int Mtu) : KernelOp;
 
 /// <summary>
-/// Deletes a link of the host's namespace if it carries this alias. One that is gone already, or that carries another
-/// alias, is not touched, and the fault says which.
+/// Deletes a host link if it has this alias. Otherwise the fault reports whether the link is missing or has another
+/// alias.
 /// </summary>
 public sealed record DeleteLink(LinkName Name, string Alias) : KernelOp;
 
-/// <summary>Makes a slave straight in its namespace and puts addresses and routes on it.</summary>
+/// <summary>Creates a slave directly in its namespace and configures its addresses and routes.</summary>
 public sealed record PlugSlave(Slave Slave) : KernelOp;
 
 /// <summary>
-/// Puts right what is missing on a slave that exists, found by its alias or its temporary name: name, alias, MTU,
-/// addresses, up, routes. What is there already stays; what others added stays.
+/// Restores the name, alias, MTU, addresses, up state and routes of a slave, found by alias or temporary name. Existing
+/// configuration is kept, including third-party additions.
 /// </summary>
 public sealed record RepairSlave(Slave Slave) : KernelOp;
 
@@ -50,25 +50,23 @@ public sealed record UnplugSlave(NetworkId Network, EndpointId Endpoint, Sandbox
 }
 
 /// <summary>
-/// Makes a slave in the host's own namespace, marked and down, without an address: a container runtime moves it, and
-/// does the rest. It is deleted by <see cref="DeleteLink"/> there, or by <see cref="UnplugSlave"/> where it has been
-/// taken.
+/// Creates a slave in the host namespace for a container runtime to move and configure. It has an alias, is down and
+/// has no addresses. Remove it with <see cref="DeleteLink"/>, or with <see cref="UnplugSlave"/> once it has been moved.
 /// </summary>
 public sealed record CreateRuntimeLink(RuntimeLink Slave) : KernelOp;
 
 /// <summary>
-/// Makes the tunnels to other hosts exactly these, whatever there was of them; none: nothing of them stays. Filters and
-/// queueing disciplines of others stay as they are.
+/// Replaces the tunnel configuration, or removes it if null. Third-party filters and qdiscs are preserved.
 /// </summary>
 public sealed record SetTunnels(HostTunnels? Tunnels) : KernelOp;
 
 /// <summary>
-/// Adds a route of ours to the host's main table. One of the same prefix and metric is <see cref="FaultClass.Exists"/>.
+/// Adds an ipvland route on the host. Fails with <see cref="FaultClass.Exists"/> if one has the same prefix and metric.
 /// </summary>
 public sealed record AddRoute(Route Route) : KernelOp;
 
 /// <summary>
-/// Deletes exactly this route of ours (destination, metric, protocol and kind are all named, so that a route of others
-/// can never match).
+/// Deletes an ipvland route. Matches on destination, metric, protocol and kind, so it cannot delete a third-party
+/// route.
 /// </summary>
 public sealed record DeleteRoute(Route Route) : KernelOp;

@@ -3,13 +3,10 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Kernel;
 
-/// <summary>
-/// What is asked of the kernel, in iproute2's words: the text of faults, of logs and of the tests' kernel. What it says
-/// can be typed at a shell.
-/// </summary>
+/// <summary>Formats kernel operations as runnable iproute2 commands for errors, logs and the fake kernel.</summary>
 public static class KernelText
 {
-    /// <summary>The whole operation in one line.</summary>
+    /// <summary>Summarizes an operation in one line.</summary>
     public static string Of(KernelOp op) =>
         op switch
         {
@@ -37,7 +34,7 @@ public static class KernelText
     public static string AddVlan(LinkName name, LinkName baseLink, VlanId id) =>
         $"ip link add link {baseLink} name {name} type vlan id {id}";
 
-    /// <summary>Where a link is made: under its temporary name, straight in its namespace.</summary>
+    /// <summary>Returns the command that creates a slave in its namespace under its temporary name.</summary>
     public static string AddSlave(Slave slave) =>
         slave.IsParentInSandbox
             ? $"ip{In(slave.Sandbox)} link add link {slave.Parent} name {slave.TemporaryName} type ipvlan mode "
@@ -62,7 +59,7 @@ public static class KernelText
 
     public static string SlaveUp(Slave slave) => $"ip{In(slave.Sandbox)} link set {slave.Name} up";
 
-    /// <summary>All that <see cref="Slave.Bandwidth"/> may ask for.</summary>
+    /// <summary>Returns all commands that <see cref="Slave.Bandwidth"/> may require.</summary>
     public static IEnumerable<string> LimitsOf(Slave slave) =>
         slave.Bandwidth is null ? [] : [LimitEgress(slave), AddIngress(slave), LimitIngress(slave)];
 
@@ -75,7 +72,7 @@ public static class KernelText
         $"tc{In(slave.Sandbox)} filter add dev {slave.Name} ingress matchall action police "
         + $"{Of(slave.Bandwidth?.Ingress)} conform-exceed drop/continue";
 
-    /// <summary>Each kind of limit is a module, and of one that is missing the kernel says "no such file".</summary>
+    /// <summary>Creates the fault for a missing traffic control module, which the kernel reports as ENOENT.</summary>
     public static KernelFault LacksLimits(string words, string? detail) =>
         Errno.Fault(Errno.EOPNOTSUPP, words, detail) with
         {
@@ -87,8 +84,8 @@ public static class KernelText
     public static string AddRoute(Route route, Sandbox? sandbox = null) =>
         $"ip{In(sandbox)}{FamilyOf(route)} route add {route}";
 
-    /// <summary>A container has one route to each destination, and this one is somebody else's.</summary>
-    /// <param name="there">None: it has gone meanwhile.</param>
+    /// <summary>Creates the fault for a container that already has another route to the destination.</summary>
+    /// <param name="there">The conflicting route, or null if it has since been removed.</param>
     public static KernelFault IsTaken(Route route, Route? there, Sandbox sandbox) =>
         Errno.Fault(
             Errno.EEXIST,
@@ -120,7 +117,7 @@ public static class KernelText
             _ => "vepa",
         };
 
-    /// <summary>What <c>ip netns</c> calls it, else its path.</summary>
+    /// <summary>Returns the namespace's <c>ip netns</c> name, or its path if it has none.</summary>
     public static string NameOf(Sandbox sandbox)
     {
         const string named = "/run/netns/";

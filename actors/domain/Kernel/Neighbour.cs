@@ -2,13 +2,13 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Kernel;
 
-/// <summary>Where a route to a peer leads: the peer's address, and the link of this host that it is on.</summary>
+/// <summary>A next hop to a peer: its address and the local link it is on.</summary>
 public readonly record struct Hop(Ip Address, LinkName Link)
 {
-    /// <summary>The peer is not on the link, but beyond routers: packets reach it in a tunnel.</summary>
+    /// <summary>Whether the peer is behind a router and reached through a tunnel.</summary>
     public bool IsBeyond { get; init; }
 
-    /// <summary>None for a route that leads nowhere, or straight to a link.</summary>
+    /// <summary>Returns a route's next hop, or null if it has no gateway.</summary>
     public static Hop? Of(Route? route) =>
         route is { NextHop: { } address, Device: { } link }
             ? new(route.Tunnel ?? address, link) { IsBeyond = route.Tunnel is not null }
@@ -17,24 +17,21 @@ public readonly record struct Hop(Ip Address, LinkName Link)
     public override string ToString() => IsBeyond ? $"{Address} (tunnel)" : $"{Address} dev {Link}";
 }
 
-/// <summary>
-/// What the kernel's own resolution (ARP, neighbour discovery) says of a hop. The other host's kernel answers it
-/// whatever becomes of the daemon there.
-/// </summary>
+/// <summary>The ARP or NDP state of a next hop. The remote kernel responds even if its daemon is down.</summary>
 public enum NeighbourState : byte
 {
-    /// <summary>It knows nothing of it, or nothing that is proven: no entry, NUD_STALE, NUD_DELAY.</summary>
+    /// <summary>No entry, NUD_STALE or NUD_DELAY: reachability is unconfirmed.</summary>
     Unproven,
 
-    /// <summary>NUD_REACHABLE: it answered lately.</summary>
+    /// <summary>NUD_REACHABLE: the neighbour responded recently.</summary>
     Reachable,
 
-    /// <summary>NUD_INCOMPLETE, NUD_PROBE: it has been asked and has not answered yet.</summary>
+    /// <summary>NUD_INCOMPLETE, NUD_PROBE: a probe is outstanding.</summary>
     Asked,
 
-    /// <summary>NUD_FAILED: it did not answer; packets to it are dropped.</summary>
+    /// <summary>NUD_FAILED: the neighbour did not respond, and packets to it are dropped.</summary>
     Failed,
 
-    /// <summary>NUD_PERMANENT, NUD_NOARP: an operator says where it is, or this kind of link asks nobody.</summary>
+    /// <summary>NUD_PERMANENT, NUD_NOARP: the entry is static, or the link does not use address resolution.</summary>
     Fixed,
 }

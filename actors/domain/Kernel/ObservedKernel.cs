@@ -4,9 +4,7 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Kernel;
 
-/// <summary>
-/// What the kernel held when it was asked: the host's own namespace, and the sandboxes that were asked for.
-/// </summary>
+/// <summary>A snapshot of the kernel state in the host namespace and the requested sandboxes.</summary>
 public sealed record ObservedKernel(
     ImmutableArray<ObservedLink> Links,
     ImmutableArray<ObservedAddress> Addresses,
@@ -14,7 +12,7 @@ public sealed record ObservedKernel(
     ImmutableArray<ObservedSandbox> Sandboxes
 )
 {
-    /// <summary>As far as all parts of them are there; none: there is no link for them.</summary>
+    /// <summary>The fully configured tunnels, or null if the tunnel link does not exist.</summary>
     public HostTunnels? Tunnels { get; init; }
 
     public static ObservedKernel Empty { get; } = new([], [], [], []);
@@ -23,20 +21,20 @@ public sealed record ObservedKernel(
 
     public ObservedLink? Link(int index) => Links.FirstOrDefault(l => l.Index == index);
 
-    /// <summary>By its name, or by one of its alternative names.</summary>
+    /// <summary>Finds a link by name or alternative name.</summary>
     public ObservedLink? LinkCalled(string name) =>
         Links.FirstOrDefault(l => l.Name.Value == name)
         ?? Links.FirstOrDefault(l => l.AltNames.Length > 0 && l.AltNames.Split(' ').Contains(name));
 
     /// <summary>
-    /// What takes the packets of a link before ipvlan could: the bridge, bond, team or Open vSwitch that it is a port
-    /// of. A VRF only chooses the routing table.
+    /// Returns the bridge, bond, team or Open vSwitch that intercepts a link's packets before ipvlan, or null. VRFs are
+    /// ignored because they only select a routing table.
     /// </summary>
     public ObservedLink? MasterOf(ObservedLink link) =>
         link.MasterIndex != 0 && Link(link.MasterIndex) is { Kind: not "vrf" } master ? master : null;
 }
 
-/// <summary>A link of any owner.</summary>
+/// <summary>A kernel link, whether or not ipvland manages it.</summary>
 /// <param name="Kind">
 /// IFLA_INFO_KIND (<c>dummy</c>, <c>vlan</c>, <c>ipvlan</c>, <c>veth</c>); empty for a device without one.
 /// </param>
@@ -60,20 +58,20 @@ public sealed record ObservedLink(
 {
     public bool IsLoopback { get; init; }
 
-    /// <summary>The link's own address, as <c>ip link</c> writes it; empty for one without.</summary>
+    /// <summary>The MAC address in <c>ip link</c> format, or empty if there is none.</summary>
     public string Mac { get; init; } = "";
 
-    /// <summary>Its alternative names (<c>ip link property add altname</c>), with a space between.</summary>
+    /// <summary>The alternative names (<c>ip link property add altname</c>), separated by spaces.</summary>
     public string AltNames { get; init; } = "";
 
     /// <summary>IFLA_MASTER: the bridge, bond, team or VRF that it is a port of; 0 for none.</summary>
     public int MasterIndex { get; init; }
 }
 
-/// <summary>An address on a link of the host's own namespace, link-local ones among them.</summary>
+/// <summary>An address in the host namespace, which may be link-local.</summary>
 public sealed record ObservedAddress(int LinkIndex, InterfaceAddress Address)
 {
-    /// <summary>IFA_F_TENTATIVE: duplicate address detection is not over yet, or has found another holder.</summary>
+    /// <summary>IFA_F_TENTATIVE: duplicate address detection is in progress or has failed.</summary>
     public bool Tentative { get; init; }
 
     /// <summary>
@@ -82,30 +80,28 @@ public sealed record ObservedAddress(int LinkIndex, InterfaceAddress Address)
     public bool Secondary { get; init; }
 }
 
-/// <summary>A sandbox, and the links in it that are ours.</summary>
+/// <summary>A sandbox and the ipvland links in it.</summary>
 /// <param name="Exists">
-/// False: the path leads nowhere, or to another namespace. Slaves that are told of all the same are in one of that
-/// number, found by another path: whose link is among them lives on there.
+/// False if the path is missing or now refers to another namespace. Any slaves listed in that case were found through
+/// another path to the same inode, and their endpoints are still alive.
 /// </param>
 public sealed record ObservedSandbox(Sandbox Sandbox, bool Exists, ImmutableArray<ObservedSlave> Slaves)
 {
     /// <summary>The path by which it was found.</summary>
     public string Path { get; init; } = Sandbox.Path;
 
-    /// <summary>Links of others in it, but for the loopback: in most there are none.</summary>
+    /// <summary>Links that ipvland does not manage, excluding loopback. Usually empty.</summary>
     public ImmutableArray<ObservedLink> Others { get; init; } = [];
 
-    /// <summary>
-    /// That of <see cref="Others"/> which its default route leads by, IPv4 before IPv6; none: it has no such route.
-    /// </summary>
+    /// <summary>The link in <see cref="Others"/> that has the default route (IPv4 preferred), or null.</summary>
     public LinkName? DefaultLink { get; init; }
 
     public ObservedLink? Link(LinkName name) =>
         Others.Concat(Slaves.Select(s => s.Link)).FirstOrDefault(l => l.Name == name);
 }
 
-/// <summary>A slave of ours in a sandbox, known by alias or temporary name, with what it carries.</summary>
-/// <param name="Routes">Routes by this link that were not made by the kernel itself, of any table.</param>
+/// <summary>An ipvland slave in a sandbox, identified by alias or temporary name, with its configuration.</summary>
+/// <param name="Routes">The link's routes in all tables, excluding kernel-generated routes.</param>
 /// <param name="Ipv6">False: net.ipv6.conf.LINK.disable_ipv6 is 1.</param>
 public sealed record ObservedSlave(
     ObservedLink Link,
@@ -114,6 +110,6 @@ public sealed record ObservedSlave(
     bool Ipv6
 )
 {
-    /// <summary>Limits that we have set; none: there are none, or they are somebody else's.</summary>
+    /// <summary>The limits set by ipvland, or null. Third-party limits are ignored.</summary>
     public Bandwidth? Bandwidth { get; init; }
 }

@@ -4,8 +4,8 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
-/// How a newborn daemon without memory knows its own objects in the kernel: routes by their protocol number, links by
-/// their alias, dummies and half-made slaves by their name as well. Nothing else is ever changed or deleted.
+/// The markers that identify ipvland's kernel objects without stored state: a protocol number for routes, an alias for
+/// links, and also a name for dummies and partially created slaves. Unmarked objects are never changed or deleted.
 /// </summary>
 public static class Ownership
 {
@@ -15,48 +15,46 @@ public static class Ownership
     public const byte RouteProtocol = 213;
 
     /// <summary>
-    /// Routes from the host to containers of its own, by its own slave; longer than any other route there, so only told
-    /// apart by this.
+    /// The metric of routes to local containers through the host's own slave. They win by prefix length, so it only
+    /// identifies them.
     /// </summary>
     public const uint HostAccessMetric = 4212;
 
     /// <summary>
-    /// Routes to other hosts' blocks; a metric of our own, so that no route of others is ever overwritten.
+    /// The metric of routes to other hosts' blocks. A distinct value avoids overwriting third-party routes.
     /// </summary>
     public const uint PeerMetric = 4213;
 
-    /// <summary>UnreachableRoutes (unreachable routes) for this host's own blocks.</summary>
+    /// <summary>The metric of unreachable routes for this host's own blocks.</summary>
     public const uint BlockUnreachableMetric = 4214;
 
-    /// <summary>UnreachableRoutes for whole subnets of L3 networks.</summary>
+    /// <summary>The metric of unreachable routes for whole L3 subnets.</summary>
     public const uint PoolUnreachableMetric = 4215;
 
     private const string AliasPrefix = "ipvland:";
 
     /// <summary>
-    /// A sub-interface may serve several networks, and goes with the last of them: it is marked as ours, not as one
-    /// network's.
+    /// The alias of VLAN links. It has no network ID, because networks can share a VLAN, which is deleted with the last
+    /// of them.
     /// </summary>
     public const string VlanAlias = AliasPrefix + "vlan";
 
-    /// <summary>
-    /// Of the links of tunnels. Once all is there, the address and the port of this host's end follow it.
-    /// </summary>
+    /// <summary>The alias of tunnel links. The local address and port are appended once setup is complete.</summary>
     public const string TunnelAlias = AliasPrefix + "tunnel";
 
     private const string DummyPrefix = "di-";
     private const string SlavePrefix = "iv-";
     private const string HostPrefix = "ih-";
 
-    /// <summary>RTPROT_BOOT: routes inside a container carry it, as those that Docker makes do.</summary>
+    /// <summary>RTPROT_BOOT, used for routes inside containers to match Docker.</summary>
     public const byte ContainerRouteProtocol = 3;
 
-    /// <summary>Carries packets to hosts of other segments, all of them.</summary>
+    /// <summary>The single VXLAN link for all hosts on other segments.</summary>
     public static LinkName TunnelLink { get; } = LinkName.Parse("ipvland-tunnel");
 
     /// <summary>
-    /// Has the tunnels' link as its only port: only for ports of a bridge the kernel tells a sender that its packet is
-    /// too large for the tunnel.
+    /// A bridge whose only port is the tunnel link. The kernel sends "packet too big" errors for a tunnel only if it is
+    /// a bridge port.
     /// </summary>
     public static LinkName TunnelBridge { get; } = LinkName.Parse("ipvland-bridge");
 
@@ -69,12 +67,12 @@ public static class Ownership
     /// </summary>
     public static LinkName DummyName(NetworkId network) => LinkName.Parse(DummyPrefix + network.Short);
 
-    /// <summary>What the host's own slave in a network is called.</summary>
+    /// <summary>Returns the name of the host's own slave in a network.</summary>
     public static LinkName HostSlaveName(NetworkId network) => LinkName.Parse(HostPrefix + network.Short);
 
     /// <summary>
-    /// The name under which a slave is created in its namespace. It is renamed and given its alias in one step, so a
-    /// crash between the two leaves a link that still tells whose it is.
+    /// Returns a slave's initial name. The final name and the alias are set together later, so the link is identifiable
+    /// after a crash at any point.
     /// </summary>
     public static LinkName TemporaryName(EndpointId endpoint) => LinkName.Parse(SlavePrefix + endpoint.Short);
 

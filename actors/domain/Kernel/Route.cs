@@ -5,14 +5,14 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
-/// A route, in the main table unless it says another. <see cref="ToString"/> gives iproute2's words. For IPv6 the
-/// kernel turns metric 0 into 1024; what is compared with it must say 1024.
+/// A kernel route, by default in the main table. <see cref="ToString"/> uses iproute2 syntax. The kernel changes IPv6
+/// metric 0 to 1024, so desired routes must use 1024 to compare equal.
 /// </summary>
 /// <param name="NextHop">
-/// The gateway; may be of the other family (<c>via inet6</c>). None: the destination is on-link.
+/// The gateway, possibly of the other family (<c>via inet6</c>), or null for an on-link route.
 /// </param>
 /// <param name="Device">
-/// The link that packets leave by; none for <see cref="RouteKind.Unreachable"/> and <see cref="RouteKind.Blackhole"/>.
+/// The egress link, or null for <see cref="RouteKind.Unreachable"/> and <see cref="RouteKind.Blackhole"/>.
 /// </param>
 public sealed record Route(
     Prefix Destination,
@@ -23,25 +23,25 @@ public sealed record Route(
     byte Protocol
 )
 {
-    /// <summary>RTNH_F_ONLINK: the gateway is on the link though no address of it says so.</summary>
+    /// <summary>RTNH_F_ONLINK: treat the gateway as on-link even though it is outside the link's prefixes.</summary>
     public bool OnLink { get; init; }
 
-    /// <summary>The host at whose address the tunnel ends that packets go by; none: they go by none.</summary>
+    /// <summary>The remote tunnel endpoint, or null if the route is not tunnelled.</summary>
     public Ip? Tunnel { get; init; }
 
-    /// <summary>RTA_TABLE; 0: the main one, which alone is looked at where no rule names another.</summary>
+    /// <summary>RTA_TABLE, or 0 for the main table. Other tables apply only if a rule selects them.</summary>
     public uint Table { get; init; }
 
-    /// <summary>Where everything goes that no other route of the main table leads to.</summary>
+    /// <summary>Whether this is a default route in the main table.</summary>
     public bool IsDefault => Destination.IsDefault && Table == 0;
 
-    /// <summary>RTAX_MTU: of packets by this route; 0: the link's.</summary>
+    /// <summary>RTAX_MTU, or 0 to use the link's MTU.</summary>
     public uint Mtu { get; init; }
 
-    /// <summary>RTAX_ADVMSS: the largest TCP segment that is announced by this route; 0: what fits.</summary>
+    /// <summary>RTAX_ADVMSS: the advertised TCP MSS, or 0 to derive it from the MTU.</summary>
     public uint AdvMss { get; init; }
 
-    /// <summary>What the kernel makes of a metric that nobody gave.</summary>
+    /// <summary>Returns the kernel's default metric for a family.</summary>
     public static uint UsualMetric(IpFamily family) => family == IpFamily.V6 ? 1024u : 0u;
 
     public static Route Unreachable(Prefix destination, uint metric) =>
@@ -50,14 +50,14 @@ public sealed record Route(
     public static Route ToPeer(Prefix destination, Ip nextHop, LinkName device) =>
         new(destination, RouteKind.Unicast, nextHop, device, Ownership.PeerMetric, Ownership.RouteProtocol);
 
-    /// <param name="host">Where the tunnel ends.</param>
+    /// <param name="host">The remote tunnel endpoint.</param>
     public static Route ByTunnel(Prefix destination, Ip host, LinkName device)
     {
         var gateway = TunnelHop.GatewayTo(host, destination.Family);
         return ToPeer(destination, gateway, device) with { Tunnel = host, OnLink = gateway.IsV4 };
     }
 
-    /// <summary>A container's default route: by a gateway (L2), or straight to the device (L3).</summary>
+    /// <summary>Creates a container's default route, through a gateway (L2) or on-link (L3).</summary>
     public static Route Default(IpFamily family, Ip? gateway, LinkName device) =>
         InContainer(Prefix.Of(Ip.FromBits(0, 0, family), 0), gateway, device);
 
@@ -71,7 +71,7 @@ public sealed record Route(
             Ownership.ContainerRouteProtocol
         );
 
-    /// <summary>What the kernel tells two routes apart by.</summary>
+    /// <summary>The fields that identify a route in the kernel.</summary>
     public (Prefix Destination, uint Metric, uint Table) Key => (Destination, Metric, Table);
 
     public override string ToString()
@@ -99,10 +99,10 @@ public sealed record Route(
     }
 }
 
-/// <summary>The kernel goes by a route of others, as one that a BGP daemon has learnt, instead of ours.</summary>
+/// <summary>An ipvland route that is shadowed by a third-party route, such as one from a BGP daemon.</summary>
 public sealed record RouteOverruled(Route Ours, Route By)
 {
-    /// <summary>Who made it, by the names of rt_protos and what people call these programs.</summary>
+    /// <summary>The display name of the shadowing route's source, derived from its protocol (rt_protos).</summary>
     public string Maker =>
         By.Protocol switch
         {
@@ -117,7 +117,7 @@ public sealed record RouteOverruled(Route Ours, Route By)
     public override string ToString() => $"a route by {Maker} leads elsewhere: {By}";
 }
 
-/// <summary>RTN_UNICAST, RTN_BLACKHOLE and RTN_UNREACHABLE of linux/rtnetlink.h, under their numbers.</summary>
+/// <summary>The values match RTN_UNICAST, RTN_BLACKHOLE and RTN_UNREACHABLE in linux/rtnetlink.h.</summary>
 public enum RouteKind : byte
 {
     Unicast = 1,

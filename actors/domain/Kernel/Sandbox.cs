@@ -1,10 +1,9 @@
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
-/// A network namespace that an endpoint joined. A path alone does not identify one: after the container is gone the
-/// same path, or the same pid, may lead to another. The inode of the namespace and the boot that it belongs to do, as
-/// long as it lives: the kernel gives the next one the same number. So what is found by the number alone must bear our
-/// mark as well.
+/// A network namespace that an endpoint joined, identified by inode and boot ID because paths and PIDs are reused.
+/// Inodes are also reused once a namespace is destroyed, so a match by inode alone must be confirmed by the link's
+/// alias.
 /// </summary>
 /// <param name="Path">
 /// Where it was found: <c>/run/netns/x</c>, <c>/proc/PID/ns/net</c>, <c>/run/docker/netns/x</c>.

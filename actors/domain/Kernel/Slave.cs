@@ -4,12 +4,12 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Kernel;
 
-/// <summary>One endpoint's ipvlan link as it should stand in its namespace, with everything on it.</summary>
-/// <param name="Name">What the container calls it (<c>eth0</c>).</param>
+/// <summary>The desired configuration of an endpoint's ipvlan link.</summary>
+/// <param name="Name">The interface name inside the container, such as <c>eth0</c>.</param>
 /// <param name="Parent">A link of the host's own namespace, unless <see cref="IsParentInSandbox"/>.</param>
-/// <param name="Mtu">None: the parent's.</param>
-/// <param name="Addresses">In this order. IPv6 addresses are set without duplicate address detection.</param>
-/// <param name="Routes">Default routes; connected ones come with the addresses.</param>
+/// <param name="Mtu">The MTU, or null to inherit the parent's.</param>
+/// <param name="Addresses">The addresses, in assignment order. IPv6 duplicate address detection is disabled.</param>
+/// <param name="Routes">The routes to add. The kernel adds connected routes automatically.</param>
 public sealed record Slave(
     NetworkId Network,
     EndpointId Endpoint,
@@ -24,23 +24,22 @@ public sealed record Slave(
 )
 {
     /// <summary>
-    /// Default routes that led by endpoints which have left the sandbox. It brings each only where there is none,
-    /// whoever's that may be.
+    /// Default routes taken over from endpoints that left the sandbox. Each is added only if no such route exists.
     /// </summary>
     public ImmutableArray<Route> Inherited { get; init; } = [];
 
-    /// <summary>Default routes by other endpoints of the sandbox, which go before it brings its own.</summary>
+    /// <summary>Other endpoints' default routes to delete before adding this endpoint's.</summary>
     public ImmutableArray<Route> Displaced { get; init; } = [];
 
     /// <summary>The parent is a link of the sandbox itself.</summary>
     public bool IsParentInSandbox { get; init; }
 
-    /// <summary>None: no queue and no filter of it is looked after.</summary>
+    /// <summary>The bandwidth limits, or null to leave the link's qdiscs and filters unmanaged.</summary>
     public Bandwidth? Bandwidth { get; init; }
 
     /// <summary>
-    /// Others find it by ARP and NDP, and must hear of it when its addresses come from another host. In L3 nobody looks
-    /// for it so.
+    /// Whether neighbours resolve the link with ARP and NDP (L2 only), and so must be notified when its addresses move
+    /// from another host.
     /// </summary>
     public bool HasNeighbours => Mode == IpvlanMode.L2;
 

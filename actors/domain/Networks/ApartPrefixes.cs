@@ -2,21 +2,18 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Networks;
 
-/// <summary>
-/// Prefixes of which none overlaps another, in the order in which they came. What lies around or inside something is
-/// found without a walk over all.
-/// </summary>
+/// <summary>An insertion-ordered set of disjoint prefixes, indexed for containment queries.</summary>
 internal sealed class ApartPrefixes
 {
     private readonly HashSet<Prefix> _whole = [];
     private readonly HashSet<int> _lengths = [];
 
-    /// <summary>By each of them, and by every prefix around it: the first that came.</summary>
+    /// <summary>Maps each member and each of its supernets to the earliest member it contains.</summary>
     private readonly Dictionary<Prefix, Prefix> _firstIn = [];
 
     public List<Prefix> All { get; } = [];
 
-    /// <param name="prefix">Overlaps none of them.</param>
+    /// <param name="prefix">A prefix that overlaps no existing member.</param>
     public void Add(Prefix prefix)
     {
         All.Add(prefix);
@@ -24,16 +21,16 @@ internal sealed class ApartPrefixes
         _lengths.Add(prefix.Length);
         var length = prefix.Length;
         while (length >= 0 && _firstIn.TryAdd(Prefix.Of(prefix.First, length), prefix))
-            length--; // where one is known, all around it are
+            length--; // If a prefix is already indexed, so are its supernets.
     }
 
-    /// <summary>The first that came of those that overlap it; null: none does.</summary>
+    /// <summary>Returns the earliest member that overlaps the prefix, or null.</summary>
     public Prefix? Overlapping(Prefix prefix) => FirstIn(prefix) ?? Around(prefix);
 
-    /// <summary>The first that came of those that lie in it, itself included.</summary>
+    /// <summary>Returns the earliest member within or equal to the prefix, or null.</summary>
     public Prefix? FirstIn(Prefix prefix) => _firstIn.TryGetValue(prefix, out var first) ? first : null;
 
-    /// <summary>The one that the address lies in.</summary>
+    /// <summary>Returns the member that contains the address, or null.</summary>
     public Prefix? Around(Ip address) => Around(Prefix.Single(address));
 
     private Prefix? Around(Prefix prefix)

@@ -1,14 +1,14 @@
 namespace IpvlanActors.Domain.Networks;
 
-/// <summary>What becomes of packets to hosts that share no segment with this one.</summary>
+/// <summary>Specifies how to handle traffic to hosts on other segments.</summary>
 public enum BetweenRacks : byte
 {
-    /// <summary>They are dropped, and the sender hears so.</summary>
+    /// <summary>Drop packets and report the destination as unreachable.</summary>
     Off,
 
-    /// <summary>They go in a tunnel that ipvland makes.</summary>
+    /// <summary>Send packets through a tunnel managed by ipvland.</summary>
     Tunnel,
 
-    /// <summary>They go to the router, which knows the routes.</summary>
+    /// <summary>Send packets to the router, which must know the routes.</summary>
     Routed,
 }

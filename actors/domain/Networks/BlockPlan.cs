@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>
-/// How a subnet is cut into blocks. One host owns a block at a time and gives out its addresses without asking anybody.
+/// Divides subnets into blocks. Each block has one owner at a time, which allocates from it without coordination.
 /// </summary>
 public static class BlockPlan
 {
@@ -27,13 +27,13 @@ public static class BlockPlan
     public static Prefix BlockOf(Ip address, SubnetSpec subnet, NetworkSettings settings) =>
         Prefix.Of(address, Length(subnet, settings));
 
-    /// <summary>Whether a prefix of ours is no block but a single address that another host lent.</summary>
+    /// <summary>Whether a prefix is a single borrowed address rather than a block.</summary>
     public static bool IsLoan(Prefix prefix, NetworkSpec spec) =>
         prefix.IsSingle && spec.SubnetOf(prefix.First) is { } subnet && Length(subnet, spec.Settings) < prefix.Length;
 
-    /// <summary>The lowest block that nobody owns and that has at least one address to give out by itself.</summary>
+    /// <summary>Returns the lowest unowned block with an address available for automatic allocation, or null.</summary>
     /// <param name="endOfRow">
-    /// Up to where all are owned from an owned one on, for whoever knows it at once; any other ends there itself.
+    /// An optional shortcut that returns the last block in a run of owned blocks, or its argument if that is unowned.
     /// </param>
     public static Prefix? FirstFree(
         SubnetSpec subnet,
@@ -57,7 +57,7 @@ public static class BlockPlan
         return candidate;
     }
 
-    /// <summary>First and last address that may be given out by itself; first after last when there is none.</summary>
+    /// <summary>Returns the inclusive range for automatic allocation. First exceeds Last if it is empty.</summary>
     public static (Ip First, Ip Last) DynamicRange(SubnetSpec subnet)
     {
         if (subnet.Range is not { } range)

@@ -1,6 +1,6 @@
 namespace IpvlanActors.Domain.Networks;
 
-/// <summary>What an ipvlan port does with a packet. It is a property of the parent: all its slaves share it.</summary>
+/// <summary>The ipvlan operating mode, shared by all slaves of a parent link.</summary>
 public enum IpvlanMode : byte
 {
     /// <summary>Slaves switch among themselves and with the wire; broadcast and multicast pass.</summary>
@@ -13,12 +13,12 @@ public enum IpvlanMode : byte
     L3S = 3,
 }
 
-/// <summary>What slaves of one parent may say to each other. A property of the parent as well.</summary>
+/// <summary>Controls traffic between slaves of one parent. Like the mode, it is shared by all of them.</summary>
 public enum IpvlanFlag : byte
 {
     Bridge = 1,
 
-    /// <summary>Slaves never hear each other.</summary>
+    /// <summary>Slaves cannot communicate with each other.</summary>
     Private = 2,
 
     /// <summary>Everything goes to the external switch first.</summary>

@@ -4,19 +4,19 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Domain.Networks;
 
-/// <summary>What somebody takes for granted of a network that they use.</summary>
-/// <param name="Like">How it is to be. What it does not say may be anything.</param>
-/// <param name="Make">If there is none of that name, it is made like this.</param>
+/// <summary>The configuration that a caller expects a network to have.</summary>
+/// <param name="Like">The expected settings. Unspecified settings match any value.</param>
+/// <param name="Make">Whether to create the network with these settings if it does not exist.</param>
 public sealed record ExpectedNetwork(NetworkRequest Like, bool Make);
 
-/// <summary>Whether a network that is there is the one that somebody means.</summary>
+/// <summary>Compares an existing network with a caller's expected configuration.</summary>
 public static class NetworkLikeness
 {
-    /// <summary>Of the subnets that are there, which each difference would name again.</summary>
+    /// <summary>Limits the existing subnets listed in a message, because each mismatch repeats the list.</summary>
     private const int MostNamed = 10;
 
-    /// <param name="host">The host that asks: a network may have another parent on each.</param>
-    /// <returns>Each difference, in words; or what is wrong with the wish itself. Nothing: it is as wished.</returns>
+    /// <param name="host">The calling host's name, since the parent can differ per host.</param>
+    /// <returns>The mismatches or the request's validation errors. Empty if the network matches.</returns>
     public static ImmutableArray<Refusal> Differences(NetworkRequest like, NetworkSpec spec, string host)
     {
         var (wish, refusals) = NetworkSpecReader.Read(like);
@@ -44,7 +44,7 @@ public static class NetworkLikeness
 
         foreach (var option in NetworkOptions.All.Where(o => o.MustAgree && !IsParent(o)))
         {
-            // whoever names a parent means a link of the host, unless they say otherwise
+            // Specifying a parent implies parent_in=host unless parent_in is also set.
             var isSaid =
                 option.Given(like.Options) is not null
                 || (option == NetworkOptions.ParentIn && NetworkOptions.Parent.Given(like.Options) is not null);
@@ -75,7 +75,7 @@ public static class NetworkLikeness
         string.Join(", ", subnets.Take(MostNamed).Select(s => s.Prefix))
         + (subnets.Length > MostNamed ? " and more" : "");
 
-    /// <summary>Compared by the link that a host has.</summary>
+    /// <summary>Parent options are compared separately, by the link they select on the host.</summary>
     private static bool IsParent(NetworkOption option) =>
         option == NetworkOptions.Parent || option == NetworkOptions.ParentAt;
 }

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>One option of a network (<c>-o key=value</c>). <see cref="NetworkOptions"/> lists all of them.</summary>
-/// <param name="key">One that ends in <c>@HOST</c> may be given once for each host.</param>
+/// <param name="key">The option name. A key ending in <c>@HOST</c> can be set once per host.</param>
 /// <param name="help">One sentence for the command line, the README and the description of the API.</param>
 public sealed class NetworkOption(string key, string help)
 {
@@ -18,44 +18,44 @@ public sealed class NetworkOption(string key, string help)
     /// <summary>Names of the same option in Docker or in earlier versions.</summary>
     public ImmutableArray<string> OtherNames { get; init; } = [];
 
-    /// <summary>The words that it takes. Empty: a number or a text.</summary>
+    /// <summary>The allowed values, or empty for a numeric or free-text option.</summary>
     public ImmutableArray<string> Values { get; init; } = [];
 
-    /// <summary>Other spellings of these words.</summary>
+    /// <summary>Alternative spellings of the allowed values.</summary>
     public ImmutableArray<(string Typed, string Usual)> Synonyms { get; init; } = [];
 
-    /// <summary>The least and the greatest number that it takes.</summary>
+    /// <summary>The inclusive range of a numeric option.</summary>
     public (int Min, int Max)? Range { get; init; }
 
-    /// <summary>What stands for a number or a text in the help.</summary>
+    /// <summary>The value placeholder shown in help text.</summary>
     public string Placeholder { get; init; } = "N";
 
-    /// <summary>Its value where it is not given. Empty: none.</summary>
+    /// <summary>The default value, or empty if there is none.</summary>
     public string Default { get; init; } = "";
 
-    /// <summary>For a default that depends on other options.</summary>
+    /// <summary>Computes a default that depends on other options.</summary>
     public Func<ImmutableSortedDictionary<string, string>, string>? DefaultFor { get; init; }
 
-    /// <summary>What people read of the default, where the value alone does not say it.</summary>
+    /// <summary>The description of the default in help text. Falls back to the default value.</summary>
     public string DefaultText
     {
         get => field.Length > 0 ? field : Default;
         init;
     } = "";
 
-    /// <summary>Whoever asks for a network with this option is refused one where it has another value.</summary>
+    /// <summary>Whether a requested value must match the value of an existing network.</summary>
     public bool MustAgree { get; init; } = true;
 
-    /// <summary>What is wrong with a value, in Docker's own words if it has some.</summary>
+    /// <summary>Formats the error for an invalid value, using Docker's wording where it exists.</summary>
     public Func<string, string>? Invalid { get; init; }
 
-    /// <summary>Judges a text, by the name that it was given under and its value.</summary>
+    /// <summary>Validates a free-text option, given its name as typed and its value.</summary>
     public Func<string, string, Refusal?>? CheckText { get; init; }
 
-    /// <summary><c>mtu=N</c>, <c>parent_in=host|container</c></summary>
+    /// <summary>The usage text, such as <c>mtu=N</c> or <c>parent_in=host|container</c>.</summary>
     public string Usage => $"{Key}={(Values.IsEmpty ? Placeholder : string.Join('|', Values))}";
 
-    /// <summary>What a shell offers: <c>mtu=</c>, <c>parent@</c>, <c>parent_in=host</c></summary>
+    /// <summary>The shell completions, such as <c>mtu=</c>, <c>parent@</c> or <c>parent_in=host</c>.</summary>
     public IEnumerable<string> Beginnings =>
         Key.EndsWith(EachHost, StringComparison.Ordinal)
             ? [Key[..^(EachHost.Length - 1)]]
@@ -68,27 +68,27 @@ public sealed class NetworkOption(string key, string help)
             ? name.StartsWith(Key[..^(EachHost.Length - 1)], StringComparison.Ordinal)
             : name == Key || OtherNames.Contains(name);
 
-    /// <returns>As it was typed; null: it was not given.</returns>
+    /// <returns>The raw value, or null if the option is not set.</returns>
     public string? Given(ImmutableSortedDictionary<string, string> options) =>
         options.TryGetValue(Key, out var value)
             ? value
             : OtherNames.Select(name => options.GetValueOrDefault(name)).FirstOrDefault(other => other is not null);
 
-    /// <returns>The value that counts: the given one in its usual spelling, or the default.</returns>
+    /// <returns>The effective value: the normalized input, or the default.</returns>
     public string In(ImmutableSortedDictionary<string, string> options) =>
         Given(options) is { } given ? Usual(given) : DefaultFor?.Invoke(options) ?? Default;
 
-    /// <returns>For people: <c>mtu=1400</c>, or <c>the default mtu (the parent's)</c>.</returns>
+    /// <returns>Display text, such as <c>mtu=1400</c> or <c>the default mtu (the parent's)</c>.</returns>
     public string Shown(ImmutableSortedDictionary<string, string> options) =>
         In(options) is { Length: > 0 } value ? $"{Key}={value}" : $"the default {Key} ({DefaultText})";
 
     public bool IsOn(ImmutableSortedDictionary<string, string> options) => In(options) is "yes" or "true";
 
-    /// <returns>Null: it has none that can be.</returns>
+    /// <returns>The number, or null if the option is unset or invalid.</returns>
     public int? NumberIn(ImmutableSortedDictionary<string, string> options) =>
         Given(options) is { } given && Check(Key, given) is null ? Number(given) : null;
 
-    /// <returns>Why the value cannot be, and what can; null: it can.</returns>
+    /// <returns>An error that lists the allowed values, or null if the value is valid.</returns>
     public Refusal? Check(string name, string value)
     {
         if (CheckText is not null)

@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Domain.Networks;
 
-/// <summary>What is wrong with the options of a request: each by itself, and those that exclude each other.</summary>
+/// <summary>Validates network options individually and in combination.</summary>
 internal static class NetworkOptionRules
 {
     public static IEnumerable<Refusal> Check(ImmutableSortedDictionary<string, string> options, ParentChoice parents) =>

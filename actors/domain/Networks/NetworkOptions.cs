@@ -5,18 +5,18 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>
-/// All options of a network. The parser, <c>ipvlanctl network create --help</c>, completion in the shell, the table in
-/// host/README.md, the description of the API and the comparison of two requests are made from these entries.
-/// None can be changed once the network exists.
+/// Declares all network options. Parsing, <c>ipvlanctl network create --help</c>, shell completion, the documented
+/// option table, the API description and request comparison all derive from these entries. Options cannot be changed
+/// after a network is created.
 /// </summary>
 public static class NetworkOptions
 {
-    /// <summary>64 addresses: a prefix per busy host in the routing tables, and few enough to lie idle.</summary>
+    /// <summary>64 addresses per block: about one route per busy host, with few addresses left unused.</summary>
     public const int BlockLength4 = 26;
 
     public const int BlockLength6 = 122;
 
-    /// <summary>Of <see cref="Gateway"/>, as the next.</summary>
+    /// <summary>This constant and the next are the values of <see cref="Gateway"/>.</summary>
     public const string None = "none";
 
     public const string OnLink = "onlink";
@@ -84,7 +84,7 @@ public static class NetworkOptions
         new("mtu", "The MTU of the containers' links")
         {
             OtherNames = ["com.docker.network.driver.mtu"],
-            Range = (68, 65535), // from the least that the kernel allows for an Ethernet device
+            Range = (68, 65535), // 68 is the kernel's minimum Ethernet MTU.
             DefaultText = "the parent's",
         };
 
@@ -97,7 +97,7 @@ public static class NetworkOptions
         {
             Values = [None, OnLink],
             DefaultText = "the address given by --gateway, or the subnet's first",
-            // the CNI plugin asks for none when an IPAM plugin names no gateway, which concerns that container alone
+            // The CNI plugin requests gateway=none if IPAM returns no gateway, which affects only that container.
             MustAgree = false,
         };
 
@@ -106,7 +106,7 @@ public static class NetworkOptions
         {
             Values = ["yes", "no"],
             Default = "yes",
-            // where the parent was there before, whoever made it has given the container a default route
+            // The tool that created the container's parent link has already added a default route.
             DefaultFor = options => ParentIn!.In(options) == "container" ? "no" : "yes",
             DefaultText = "yes, but no with parent_in=container",
         };
@@ -168,11 +168,11 @@ public static class NetworkOptions
         BlockSize6,
     ];
 
-    /// <summary><c>gateway=none</c>.</summary>
+    /// <summary>Whether <c>gateway=none</c> is set.</summary>
     public static bool AreWithoutGateway(ImmutableSortedDictionary<string, string> options) =>
         Gateway.In(options) == None;
 
-    /// <returns>Null: there is no such option.</returns>
+    /// <returns>The option, or null if the name is unknown.</returns>
     public static NetworkOption? Named(string name) => All.FirstOrDefault(o => o.IsNamed(name));
 
     private static Refusal? CheckLink(string name, string link) =>

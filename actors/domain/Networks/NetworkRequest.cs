@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Domain.Networks;
 
-/// <summary>A network as a person typed it, through whichever API. Nothing in it has been judged.</summary>
+/// <summary>An unvalidated network definition from any API.</summary>
 public sealed record NetworkRequest
 {
     public required string Name { get; init; }
@@ -19,7 +19,7 @@ public sealed record NetworkRequest
 
     public bool Ipv4 { get; init; } = true;
 
-    /// <summary>Where no subnet is an IPv6 one, a default pool gives one.</summary>
+    /// <summary>Whether to allocate an IPv6 subnet from a default pool if none is specified.</summary>
     public bool Ipv6 { get; init; }
 
     public ImmutableSortedDictionary<string, string> Options { get; init; } =

@@ -4,16 +4,16 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>
-/// A network as it was asked for, read and found valid. Built by <see cref="NetworkSpecReader"/> from a
-/// <see cref="NetworkRequest"/>, completed by the registry (a default subnet), and from then on never changed.
+/// A validated network definition, built by <see cref="NetworkSpecReader"/> from a <see cref="NetworkRequest"/>. The
+/// registry may add a default subnet, after which it never changes.
 /// </summary>
 /// <param name="Parents">Which link is the parent, per host.</param>
 /// <param name="Subnets">In the order given, a default subnet first.</param>
 /// <param name="WantsDefaultSubnet">
 /// No IPv4 subnet was given and IPv4 is on: the registry adds one from its pools.
 /// </param>
-/// <param name="Settings">What else was said by options.</param>
-/// <param name="Options">As typed, to be shown.</param>
+/// <param name="Settings">Additional settings parsed from the options.</param>
+/// <param name="Options">The options as the user entered them.</param>
 public sealed record NetworkSpec(
     string Name,
     IpvlanMode Mode,
@@ -31,19 +31,17 @@ public sealed record NetworkSpec(
     public bool IsIsolated => Internal || Parents.IsNone;
 
     /// <summary>
-    /// Each host's blocks are routed to its peers. Where a link inside a container leads, no host can say.
+    /// Whether blocks are advertised to peers. False for a parent inside a container, whose connectivity is unknown.
     /// </summary>
     public bool IsRouted => Mode != IpvlanMode.L2 && !IsIsolated && !Parents.InContainer;
 
-    /// <summary>Containers get their default route from this network, unless another of theirs brings it.</summary>
+    /// <summary>Whether the network provides a container's default route if no other network does.</summary>
     public bool WantsDefaultRoute => NetworkOptions.DefaultRoute.IsOn(Options);
 
-    /// <summary>
-    /// Each host has an endpoint of its own while it has others of this network.
-    /// </summary>
+    /// <summary>Whether each host gets its own endpoint while it has containers on the network.</summary>
     public bool HasHostAccess => NetworkOptions.HostAccess.IsOn(Options);
 
-    /// <summary>None: as each host has it.</summary>
+    /// <summary>The cross-segment mode, or null to use each host's setting.</summary>
     public BetweenRacks? BetweenRacks =>
         Enum.TryParse<BetweenRacks>(NetworkOptions.BetweenRacks.In(Options), ignoreCase: true, out var how)
             ? how
@@ -72,10 +70,10 @@ public sealed record NetworkSpec(
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
 }
 
-/// <param name="Mtu">None: the parent's.</param>
-/// <param name="BlockLength4">Prefix length of a host's blocks; none: chosen by the size of the subnet.</param>
+/// <param name="Mtu">The MTU, or null to inherit the parent's.</param>
+/// <param name="BlockLength4">The prefix length of IPv4 blocks, or null to derive it from the subnet size.</param>
 /// <param name="OriginateAlways">
-/// A host's blocks are routed to its peers while it owns them, not only while it has an endpoint there.
+/// Whether a host advertises its blocks even when it has no endpoints on the network.
 /// </param>
 public sealed record NetworkSettings(
     int? Mtu = null,
@@ -89,11 +87,12 @@ public sealed record NetworkSettings(
 
 /// <summary>One subnet of a network.</summary>
 /// <param name="Gateway">
-/// Reserved always; a next hop in L2 only. None: <c>gateway=none</c>, or too small to have one.
+/// The gateway, which is always reserved but is a next hop only in L2. Null with <c>gateway=none</c> or if the subnet
+/// is too small.
 /// </param>
-/// <param name="Range">Addresses are given out by themselves only from here; none: from all of it.</param>
-/// <param name="Reserved">--aux-address: name to address.</param>
-/// <param name="IsDefault">It came from a default pool.</param>
+/// <param name="Range">The range for automatic allocation, or null for the whole subnet.</param>
+/// <param name="Reserved">The --aux-address reservations by name.</param>
+/// <param name="IsDefault">Whether the subnet was allocated from a default pool.</param>
 public sealed record SubnetSpec(
     Prefix Prefix,
     Ip? Gateway,
@@ -107,12 +106,12 @@ public sealed record SubnetSpec(
     /// </summary>
     public Ip FirstUsable => Prefix.HostBits <= 1 ? Prefix.First : Prefix.First.Offset(1);
 
-    /// <summary>The last one: for IPv4 not the broadcast address.</summary>
+    /// <summary>The last assignable address, which excludes the IPv4 broadcast address.</summary>
     public Ip LastUsable => Prefix.Family == IpFamily.V6 || Prefix.HostBits <= 1 ? Prefix.Last : Prefix.Last.Previous();
 
     public bool IsUsable(Ip address) => address >= FirstUsable && address <= LastUsable;
 
-    /// <summary>What holds an address back from endpoints: its name, or null.</summary>
+    /// <summary>Describes what an address is reserved for, or returns null if it is not reserved.</summary>
     public string? ReservedFor(Ip address)
     {
         if (address == Gateway)
@@ -126,7 +125,7 @@ public sealed record SubnetSpec(
         return null;
     }
 
-    /// <summary>How many addresses from one to another are held back from endpoints.</summary>
+    /// <summary>Counts the reserved addresses in an inclusive range.</summary>
     public int ReservedFrom(Ip first, Ip last)
     {
         var count = Gateway is { } gateway && gateway >= first && gateway <= last ? 1 : 0;

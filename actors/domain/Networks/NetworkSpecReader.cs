@@ -6,8 +6,8 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>
-/// Reads a <see cref="NetworkRequest"/> into a <see cref="NetworkSpec"/>, or says everything that is wrong with it:
-/// each refusal names the input, the rule and the way out.
+/// Parses a <see cref="NetworkRequest"/> into a <see cref="NetworkSpec"/>, or reports all validation errors. Each names
+/// the input, the violated rule and the fix.
 /// </summary>
 public static class NetworkSpecReader
 {
@@ -80,7 +80,7 @@ public static class NetworkSpecReader
             NetworkOptions.Originate.In(options) == "always"
         );
 
-    /// <summary>What is beyond <see cref="InputLimits"/>; null: it may be read.</summary>
+    /// <summary>Returns an error if the request exceeds <see cref="InputLimits"/>, or null otherwise.</summary>
     public static Refusal? TooLarge(NetworkRequest request)
     {
         if (request.Name.Length > InputLimits.Text)
@@ -132,7 +132,7 @@ public static class NetworkSpecReader
             );
     }
 
-    /// <summary>What the registry makes of a spec that wants a default subnet.</summary>
+    /// <summary>Adds the default subnet that the registry allocated.</summary>
     public static NetworkSpec WithDefaultSubnet(this NetworkSpec spec, Prefix pool)
     {
         var subnet = SubnetReader.Default(pool, NetworkOptions.AreWithoutGateway(spec.Options));

@@ -5,18 +5,18 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>
-/// Which link a network's slaves hang on: one name for all hosts, other names for some (<c>parent@HOST</c>), or the
-/// link of the default route (<c>auto</c>).
+/// Selects a network's parent link: a name for all hosts, per-host overrides (<c>parent@HOST</c>), or the default
+/// route's link (<c>auto</c>).
 /// </summary>
-/// <param name="Name">Empty: none, so that each host makes a dummy.</param>
+/// <param name="Name">The default parent name. A network without any parent uses a dummy link on each host.</param>
 /// <param name="ByHost">Host name to link name.</param>
 public sealed record ParentChoice(string Name, ImmutableSortedDictionary<string, string> ByHost)
 {
     public const string Auto = "auto";
 
     /// <summary>
-    /// It is a link of each container, there before the container joins (<c>parent_in=container</c>). Nothing of it is
-    /// made, watched or deleted; <c>auto</c> is the link of the container's default route.
+    /// Whether the parent is an existing link inside each container (<c>parent_in=container</c>). ipvland does not
+    /// create, watch or delete it. <c>auto</c> then refers to the container's default route.
     /// </summary>
     public bool InContainer { get; init; }
 
@@ -25,12 +25,13 @@ public sealed record ParentChoice(string Name, ImmutableSortedDictionary<string,
     public bool IsNone => Name.Length == 0 && ByHost.IsEmpty;
 
     /// <summary>
-    /// The name for a host of this name; may be <see cref="Auto"/>, or empty if only others were named.
+    /// Returns the parent name for a host. It may be <see cref="Auto"/>, or empty if none is configured.
     /// </summary>
     public string For(string host) => ByHost.GetValueOrDefault(host, Name);
 
     /// <summary>
-    /// A slave of a container's own link can be made in that container alone, and a runtime takes links from the host.
+    /// Rejects <c>parent_in=container</c> for runtimes. Such a slave must be created inside the container, but runtimes
+    /// expect it on the host.
     /// </summary>
     public static Refusal NotForRuntimes(string name) =>
         new(
@@ -49,10 +50,10 @@ public sealed record ParentChoice(string Name, ImmutableSortedDictionary<string,
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
 }
 
-/// <summary>The link that is, or is to be, the parent on one host.</summary>
+/// <summary>A network's resolved parent link on one host, which may not exist yet.</summary>
 /// <param name="Made">
-/// How we make it if it is not there; <see cref="ParentKind.Given"/> and <see cref="ParentKind.Container"/> for one
-/// that is not ours to make or delete.
+/// The kind of link to create if it is missing. <see cref="ParentKind.Given"/> and <see cref="ParentKind.Container"/>
+/// links are never created or deleted.
 /// </param>
 /// <param name="Base">The link under a VLAN.</param>
 public sealed record ParentLink(LinkName Name, ParentKind Made, LinkName? Base, VlanId? Vlan)
@@ -73,6 +74,6 @@ public enum ParentKind : byte
     Vlan = 2,
     Dummy = 3,
 
-    /// <summary>Not of the host: one of each container.</summary>
+    /// <summary>A link inside each container instead of on the host.</summary>
     Container = 4,
 }

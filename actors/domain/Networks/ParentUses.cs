@@ -4,9 +4,8 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>
-/// Networks by the parent link that they are on. The kernel has one mode and one flag for each parent, so who wants to
-/// be on it as well must want the same; that is found without a look at all networks. Never changed, only followed by
-/// another.
+/// An immutable index of networks by parent link, used to detect conflicts. The kernel allows only one ipvlan mode and
+/// flag per parent.
 /// </summary>
 public sealed class ParentUses
 {
@@ -32,7 +31,7 @@ public sealed class ParentUses
     }
 
     /// <summary>
-    /// Another network on that parent, in another mode or with another flag than this one wants; null: there is none.
+    /// Returns another network on the parent with a different mode or flag, or null if there is none.
     /// </summary>
     public NetworkSpec? Against(string parent, NetworkId network, NetworkSpec spec)
     {
@@ -50,7 +49,7 @@ public sealed class ParentUses
         return null;
     }
 
-    /// <summary>The same refusal wherever a second mode on one parent is noticed.</summary>
+    /// <summary>Formats the error message for a mode or flag conflict on a parent.</summary>
     public static string Conflict(NetworkSpec spec, string parent, NetworkSpec other) =>
         $"parent {parent} is in use by network {other.Name} in mode {Words(other)}, and the kernel has one mode "
         + "and flag per parent: "

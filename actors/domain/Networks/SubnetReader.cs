@@ -85,7 +85,7 @@ internal static class SubnetReader
     )
     {
         var subnet = new SubnetSpec(prefix, gateway, range, reserved, IsDefault: false);
-        // A point-to-point subnet (/31, /127) and a single address have none to spare (RFC 3021, RFC 6164).
+        // Point-to-point (/31, /127) and single-address subnets have no room for a gateway (RFC 3021, RFC 6164).
         if (gateway is not null || noGateway || prefix.HostBits < 2)
             return subnet;
         var first = subnet.FirstUsable;
@@ -140,8 +140,8 @@ internal static class SubnetReader
 
     private delegate (T Value, Ip Anchor, string? Problem) Reader<T>(string text, ApartPrefixes prefixes);
 
-    /// <summary>Gives each text to the subnet that contains it; one per subnet.</summary>
-    /// <param name="orElse">A further way out where none does.</param>
+    /// <summary>Parses each value and assigns it to the subnet that contains it, allowing one per subnet.</summary>
+    /// <param name="orElse">Additional advice for the error when no subnet matches.</param>
     private static Dictionary<Prefix, T> Assign<T>(
         ImmutableArray<string> texts,
         string flag,
@@ -185,7 +185,8 @@ internal static class SubnetReader
     }
 
     /// <summary>
-    /// A link-local gateway is in no subnet; any other is only if somebody says so, as it may be a slip.
+    /// Whether a gateway is validly outside all subnets. Unless it is IPv6 link-local, this requires
+    /// <c>gateway=onlink</c>, to catch typos.
     /// </summary>
     private static bool IsOutside(
         string text,
@@ -198,7 +199,7 @@ internal static class SubnetReader
             gateway is { IsV6: true, IsLinkLocal: true } || NetworkOptions.Gateway.In(options) == NetworkOptions.OnLink
         );
 
-    /// <summary>Such a gateway is that of every subnet of its family that has none of its own.</summary>
+    /// <summary>Assigns each off-subnet gateway to all subnets of its family that have no gateway.</summary>
     private static void AssignOutside(
         List<string> texts,
         Dictionary<Prefix, Ip> gateways,

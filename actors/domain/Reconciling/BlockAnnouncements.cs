@@ -4,18 +4,20 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Domain.Reconciling;
 
 /// <summary>
-/// The unreachable routes for this host's own blocks are what a BGP daemon here announces to routers. They stand in the
-/// main table, the only one that FRR passes on in both families, and in one of their own, which BIRD can read beside a
-/// configuration that has the main table already.
+/// Places the unreachable routes for local blocks where a BGP daemon can announce them. They go in the main table, the
+/// only one that FRR redistributes for both families, and in a separate table that BIRD can read alongside an existing
+/// main-table configuration.
 /// </summary>
-/// <param name="Table">The second table; 0: there is none.</param>
+/// <param name="Table">The additional table, or 0 for none.</param>
 /// <param name="MayAnnounce">
-/// False: the host is fenced. Others may have its blocks by now, so they stand in neither table; to unused addresses
-/// the routes of whole subnets still answer.
+/// False while the host is fenced. Its blocks may have been reassigned, so their routes are removed from both tables.
+/// The subnet-wide unreachable routes still cover unused addresses.
 /// </param>
 public sealed record BlockAnnouncements(uint Table, bool MayAnnounce)
 {
-    /// <summary>RT_TABLE_DEFAULT, RT_TABLE_MAIN and RT_TABLE_LOCAL, which the kernel looks into by itself.</summary>
+    /// <summary>
+    /// Whether the table is RT_TABLE_DEFAULT, RT_TABLE_MAIN or RT_TABLE_LOCAL, which the kernel consults by default.
+    /// </summary>
     public static bool IsTableOfKernel(uint table) => table is >= 253 and <= 255;
 
     public ImmutableArray<Route> Of(IEnumerable<Route> routes) =>
@@ -27,7 +29,7 @@ public sealed record BlockAnnouncements(uint Table, bool MayAnnounce)
             ),
         ];
 
-    /// <summary>Likewise of what is applied without a look at all other routes.</summary>
+    /// <summary>Applies the same table placement to incremental route operations.</summary>
     public ImmutableArray<KernelOp> Of(IEnumerable<KernelOp> ops) =>
         [
             .. ops.SelectMany(op =>

@@ -8,14 +8,13 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Domain.Reconciling;
 
 /// <summary>
-/// A container's routes beside the connected ones. L2: the default route by the gateway of its own subnet. L3 and L3S:
-/// the default route straight to the device, as there is no ARP and a next hop would mean nothing. Isolated: no default
-/// route; in L3 and L3S the network's other subnets by the device, since those do reach each other. Of several
-/// addresses of a family the first that has a way brings the default route.
+/// Computes a container's routes other than connected routes. In L2 the default route uses the subnet's gateway. In L3
+/// and L3S it is a device route, because there is no ARP. Isolated networks have no default route, but in L3 and L3S
+/// get device routes to their other subnets. The first eligible address of each family determines the default route.
 /// </summary>
 public static class ContainerRoutes
 {
-    /// <summary>Those of an endpoint as it is.</summary>
+    /// <summary>Returns an endpoint's routes based on its own state alone.</summary>
     public static ImmutableArray<Route> Of(EndpointState endpoint, NetworkSpec spec)
     {
         if (endpoint.IsHandedOver)
@@ -34,13 +33,13 @@ public static class ContainerRoutes
         ];
     }
 
-    /// <summary>Those of an endpoint among the others of its container.</summary>
+    /// <summary>Returns an endpoint's routes, taking the container's other endpoints into account.</summary>
     public static ImmutableArray<Route> Of(EndpointState endpoint, NetworkSpec spec, HostView view) =>
         [.. Of(Yielding(endpoint, view), spec), .. Inherited(endpoint, view)];
 
     /// <summary>
-    /// For a runtime that sets a default route only if it prefers this one: with it the way to the network's other
-    /// subnets, which must be there without it.
+    /// Returns the routes to offer a runtime that may choose another network's default route. Includes routes to the
+    /// network's other subnets, which are needed in that case.
     /// </summary>
     public static ImmutableArray<Route> Offer(EndpointState endpoint, NetworkSpec spec) =>
         [
@@ -50,8 +49,8 @@ public static class ContainerRoutes
         ];
 
     /// <summary>
-    /// The endpoint as it is while another of its container has taken the default route from it, since it was said that
-    /// it leads by that one.
+    /// Returns the endpoint's effective state when another endpoint in the container has explicitly requested the
+    /// default route.
     /// </summary>
     public static EndpointState Yielding(EndpointState endpoint, HostView view)
     {
@@ -61,7 +60,7 @@ public static class ContainerRoutes
         return taken == Families.None ? endpoint : endpoint with { OtherDefaults = endpoint.OtherDefaults | taken };
     }
 
-    /// <summary>Default routes by other endpoints of the container that go when this one brings its own.</summary>
+    /// <summary>Returns other endpoints' default routes that this endpoint's default routes replace.</summary>
     public static ImmutableArray<Route> Displaced(EndpointState endpoint, HostView view)
     {
         if (endpoint.BringsDefault != true)
@@ -77,8 +76,8 @@ public static class ContainerRoutes
     }
 
     /// <summary>
-    /// The default routes that a namespace has by endpoints of ours other than this one, and that stay when it joins.
-    /// It is journaled with the join, so that a replay gives the same.
+    /// Returns the families for which other endpoints keep the default route when this one joins. The result is
+    /// persisted with the join so that replay is deterministic.
     /// </summary>
     /// <param name="brings">See <see cref="EndpointJoined.BringsDefault"/>.</param>
     public static Families DefaultsOfOthers(
@@ -96,8 +95,8 @@ public static class ContainerRoutes
             .Aggregate(Families.None, (all, other) => all | FamiliesOf(Defaults(other, view)));
 
     /// <summary>
-    /// The default routes that an endpoint has from those that have left its namespace since it joined. Of the
-    /// endpoints that are still there the first that can bring one does.
+    /// Returns the default routes that an endpoint inherits from endpoints that left its namespace. The eligible
+    /// endpoint that joined first inherits them.
     /// </summary>
     public static ImmutableArray<Route> Inherited(EndpointState endpoint, HostView view)
     {
@@ -116,13 +115,15 @@ public static class ContainerRoutes
     private static IEnumerable<EndpointState> OthersOf(EndpointState endpoint, HostView view) =>
         endpoint.Sandbox is { } sandbox ? view.EndpointsIn(sandbox).Where(e => e.Endpoint != endpoint.Endpoint) : [];
 
-    /// <summary>Whoever was told to bring the default route comes before those that were not.</summary>
+    /// <summary>
+    /// An endpoint that explicitly requested the default route takes precedence over one that did not.
+    /// </summary>
     private static bool ComesBefore(bool? brings, EndpointState other) => brings == true && other.BringsDefault != true;
 
     private static bool IsBefore(EndpointState one, EndpointState other) =>
         (one.Joined, one.Endpoint).CompareTo((other.Joined, other.Endpoint)) < 0;
 
-    /// <summary>Those that it would bring if it were alone.</summary>
+    /// <summary>Returns the default routes the endpoint would have if it were the container's only one.</summary>
     private static IEnumerable<Route> Defaults(EndpointState endpoint, HostView view) =>
         view.Networks.GetValueOrDefault(endpoint.Network)?.Spec is { } spec
             ? Alone(endpoint, spec).Where(r => r.IsDefault)
@@ -146,8 +147,7 @@ public static class ContainerRoutes
         route.Destination.Family == IpFamily.V4 ? Families.V4 : Families.V6;
 
     /// <param name="withDefault">
-    /// False: the container's default route leads by another of its networks, and this one brings its own subnets
-    /// alone.
+    /// False if another network provides the default route, so only this network's subnets are routed.
     /// </param>
     public static ImmutableArray<Route> For(
         NetworkSpec spec,
@@ -181,11 +181,10 @@ public static class ContainerRoutes
         return [.. routes.DistinctBy(r => r.Destination).Select(r => OnLink(r, spec))];
     }
 
-    /// <summary>
-    /// Whether the container runtime that takes this endpoint's link into the sandbox is to set the default route by
-    /// it.
-    /// </summary>
-    /// <param name="isPicked">The runtime is told one by each network, and sets the one that its user prefers.</param>
+    /// <summary>Whether the container runtime should install a default route through this endpoint.</summary>
+    /// <param name="isPicked">
+    /// Whether the runtime chooses among all networks' default routes by user preference.
+    /// </param>
     public static bool BringsDefault(EndpointState endpoint, Sandbox sandbox, bool isPicked, HostView view)
     {
         if (view.Networks.GetValueOrDefault(endpoint.Network)?.Spec is not { } spec)
@@ -200,24 +199,24 @@ public static class ContainerRoutes
             .Select(e => view.Networks.GetValueOrDefault(e.Network)?.Spec)
             .OfType<NetworkSpec>();
         return MayBringDefault(spec, endpoint.BringsDefault, others)
-            // L2 without a gateway has none to bring
+            // An L2 network without a gateway has no default route.
             && For(spec, endpoint.Addresses, endpoint.Interface).Any(r => r.IsDefault);
     }
 
     /// <summary>
-    /// Whether a further network may bring a container's default route. Several by gateways live side by side, as the
-    /// runtime picks one of them; one by a device stands alone, for a second would be refused by the kernel.
+    /// Whether an additional network may provide a container's default route. Several gateway routes can be offered,
+    /// because the runtime picks one. A device route must be the only one, because the kernel would reject a second.
     /// </summary>
-    /// <param name="wish">What was said for this endpoint alone; none: what the network says.</param>
-    /// <param name="others">Networks that bring it to the same container already.</param>
+    /// <param name="wish">The endpoint's override, or null to use the network's setting.</param>
+    /// <param name="others">The networks that already provide the container's default route.</param>
     public static bool MayBringDefault(NetworkSpec spec, bool? wish, IEnumerable<NetworkSpec> others) =>
         (wish ?? spec.WantsDefaultRoute)
         && !spec.IsIsolated
         && others.All(o => spec.Mode == IpvlanMode.L2 && o.Mode == IpvlanMode.L2);
 
     /// <summary>
-    /// What was given for the endpoint, if anything was: in L2 exactly that; in L3 and L3S beside the network's own,
-    /// and all of it straight to the device.
+    /// Applies any custom routes. In L2 they replace the network's routes. In L3 and L3S they are added as device
+    /// routes.
     /// </summary>
     public static ImmutableArray<Route> For(
         NetworkSpec spec,
@@ -259,7 +258,9 @@ public static class ContainerRoutes
         };
     }
 
-    /// <summary>A network's gateway may lie outside its subnets; IPv6 link-local ones are on the link anyway.</summary>
+    /// <summary>
+    /// Sets the onlink flag for a gateway outside its subnet. IPv6 link-local gateways do not need it.
+    /// </summary>
     private static Route OnLink(Route route, NetworkSpec spec) =>
         route.NextHop is { IsLinkLocal: false } hop
         && spec.Subnets.Any(s => s.Gateway == hop && !s.Prefix.Contains(hop))
@@ -269,7 +270,7 @@ public static class ContainerRoutes
             }
             : route;
 
-    /// <summary>The next hop that an endpoint has by its network; none where a next hop would mean nothing.</summary>
+    /// <summary>Returns an endpoint's gateway for a family, or null if the network does not use one.</summary>
     public static Ip? GatewayOf(IpFamily family, NetworkSpec spec, ImmutableArray<InterfaceAddress> addresses)
     {
         foreach (var address in addresses)

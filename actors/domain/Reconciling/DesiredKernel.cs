@@ -8,11 +8,9 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Reconciling;
 
-/// <summary>
-/// What the kernel should hold of ours, given what the journal says. A function of the present state, never of history.
-/// </summary>
-/// <param name="Parents">Links that we make. Several networks may share one.</param>
-/// <param name="Required">Links of others that slaves need.</param>
+/// <summary>The desired kernel state. It depends only on the current journal state, never on history.</summary>
+/// <param name="Parents">Parent links that ipvland creates. Several networks may share one.</param>
+/// <param name="Required">Externally managed parent links that must exist.</param>
 public sealed record DesiredKernel(
     ImmutableSortedDictionary<LinkName, DesiredParent> Parents,
     ImmutableSortedDictionary<LinkName, ImmutableArray<NetworkId>> Required,
@@ -20,16 +18,16 @@ public sealed record DesiredKernel(
     ImmutableArray<Route> Routes
 )
 {
-    /// <summary>Links that others handle: none of them is made here, and none is swept away.</summary>
+    /// <summary>Links managed by container runtimes. Reconciliation neither creates nor deletes them.</summary>
     public ImmutableArray<RuntimeLink> Loose { get; init; } = [];
 
-    /// <summary>Links of containers that the journal does not know: they stay, and so does what they hang on.</summary>
+    /// <summary>Container links that are missing from the journal. They and their parents are preserved.</summary>
     public StrayLinks Strays { get; init; } = StrayLinks.None;
 
-    /// <summary>To hosts that share no segment with this one.</summary>
+    /// <summary>The tunnels to hosts on other segments.</summary>
     public HostTunnels? Tunnels { get; init; }
 
-    /// <summary>As if there had never been a node here.</summary>
+    /// <summary>The state without any ipvland objects.</summary>
     public static DesiredKernel Nothing { get; } = From(HostView.Empty, []);
 
     public static DesiredKernel From(HostView view, IEnumerable<Route> peerRoutes, Fabric? fabric = null) =>
@@ -49,7 +47,7 @@ public sealed record DesiredKernel(
             Loose = [.. view.Endpoints.Values.Select(e => RuntimeLinkOf(e, view)).OfType<RuntimeLink>()],
         };
 
-    /// <summary>An endpoint's link; null if it has none, or its network is not here.</summary>
+    /// <summary>Returns an endpoint's desired link, or null if it has none or its network is not attached.</summary>
     public static Slave? SlaveOf(EndpointState endpoint, HostView view) =>
         view.Networks.TryGetValue(endpoint.Network, out var network)
         && SlaveOf(ContainerRoutes.Yielding(endpoint, view), network) is { } slave
@@ -61,7 +59,8 @@ public sealed record DesiredKernel(
             : null;
 
     /// <summary>
-    /// None for an endpoint whose block was taken from this host either: another may have its address.
+    /// Returns an endpoint's desired link, if any. It has none if its block was revoked, because the address may have
+    /// been reassigned.
     /// </summary>
     public static Slave? SlaveOf(EndpointState endpoint, HostNetworkState network) =>
         endpoint is { IsJoined: true, IsHandedOver: false, Sandbox: { } sandbox }
@@ -86,7 +85,7 @@ public sealed record DesiredKernel(
             : null;
 
     /// <summary>
-    /// The link of an endpoint that is handed over; null if it has none, or its address is not this host's any more.
+    /// Returns a handed-over endpoint's link, or null if it has none or this host no longer owns its address.
     /// </summary>
     public static RuntimeLink? RuntimeLinkOf(EndpointState endpoint, HostView view) =>
         endpoint is { IsJoined: true, IsHandedOver: true }
@@ -96,16 +95,19 @@ public sealed record DesiredKernel(
             : null;
 
     /// <summary>
-    /// Packets to addresses of a routed network that nobody has, or whose owner is not known here, do not wander to the
-    /// default gateway and back. The host's own are answered with "unreachable". Of containers' ipvlan drops the IPv6
-    /// ones; IPv4 ones it sends to the parent's own segment, where nobody answers for the address, since it names that
-    /// link when it looks for a route, and the kernel takes what no route leads to for on-link then. Containers of this
-    /// host are reached before these routes are looked at: ipvlan delivers below the routing table.
+    /// Returns routes that keep traffic to unused or unknown addresses of a routed network from looping through the
+    /// default gateway. The host's own packets get an "unreachable" error, and ipvlan drops containers' IPv6 packets.
+    /// Containers' IPv4 packets go unanswered on the parent's segment, because ipvlan's route lookup specifies the
+    /// parent and the kernel then treats unroutable destinations as on-link. Local containers are unaffected, because
+    /// ipvlan delivers to them before the route lookup.
     /// </summary>
     public static IEnumerable<Route> UnreachableRoutes(HostView view, Fabric? fabric = null) =>
         view.Networks.Values.SelectMany(n => UnreachableRoutesOf(n, fabric));
 
-    /// <summary>Where the router knows the way to other racks, what no route leads to is its to judge.</summary>
+    /// <summary>
+    /// Returns one network's unreachable routes. With <c>between_racks=routed</c>, subnet-wide routes are omitted so
+    /// that traffic reaches the router.
+    /// </summary>
     public static IEnumerable<Route> UnreachableRoutesOf(HostNetworkState network, Fabric? fabric = null) =>
         network.Spec is { IsRouted: true } spec
             ? spec
@@ -116,7 +118,7 @@ public sealed record DesiredKernel(
 
     public static Route UnreachableRouteOf(Prefix block) => Route.Unreachable(block, Ownership.BlockUnreachableMetric);
 
-    /// <summary>What tunnels the routes need.</summary>
+    /// <summary>Returns the tunnels that the routes require.</summary>
     public static HostTunnels? TunnelsOf(Fabric fabric, IEnumerable<Route> routes, HostView view) =>
         fabric.End is { } self
             ? HostTunnels.Of(
@@ -141,10 +143,10 @@ public sealed record DesiredKernel(
     }
 }
 
-/// <summary>A parent link of ours and the networks that hang on it.</summary>
+/// <summary>A parent link managed by ipvland and the networks that use it.</summary>
 public sealed record DesiredParent(ParentLink Link, string Alias, ImmutableArray<NetworkId> Networks)
 {
-    /// <param name="others">That hang on it too.</param>
+    /// <param name="others">Other networks that share the parent.</param>
     public static DesiredParent Of(HostNetworkState network, ImmutableArray<NetworkId> others) =>
         new(
             network.Parent!,

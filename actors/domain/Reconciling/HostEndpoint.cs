@@ -7,20 +7,21 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Domain.Reconciling;
 
 /// <summary>
-/// Option <c>host_access</c>. The kernel lets a parent link and its slaves never speak to each other, so a host reaches
-/// its containers by a slave of its own beside theirs: an endpoint like any other, in the host's own namespace. By it
-/// lead the addresses of containers here, one by one, and nothing else: what else is on the segment the host reaches as
-/// ever.
+/// Implements <c>host_access</c>. The kernel blocks traffic between a parent link and its slaves, so the host gets an
+/// ordinary endpoint in its own namespace. Only host routes to local containers use it; other traffic on the segment is
+/// unaffected.
 /// </summary>
 public static class HostEndpoint
 {
-    /// <summary>Nobody can ask for such a name.</summary>
+    /// <summary>Not a valid endpoint name for users, so it cannot collide.</summary>
     public const string Name = "@host";
 
     public static bool IsJoined(HostNetworkState network, HostView view) =>
         network.HolderNamed(Name) is { } own && view.Endpoints.GetValueOrDefault(own) is { IsJoined: true };
 
-    /// <summary>It is joined while other endpoints are here, and gone without them.</summary>
+    /// <summary>
+    /// Checks that the host endpoint is joined if there are other local endpoints, and absent otherwise.
+    /// </summary>
     public static bool IsAsItShouldBe(HostNetworkState network, HostView view)
     {
         var isThere = network.HolderNamed(Name) is not null;
@@ -28,7 +29,9 @@ public static class HostEndpoint
         return isThere ? hasOthers && IsJoined(network, view) : !hasOthers;
     }
 
-    /// <summary>Without the subnet, or the host would look for all of it there.</summary>
+    /// <summary>
+    /// Converts addresses to /32 or /128 so that the host does not route the whole subnet through this link.
+    /// </summary>
     public static ImmutableArray<InterfaceAddress> Alone(ImmutableArray<InterfaceAddress> addresses) =>
         [.. addresses.Select(a => new InterfaceAddress(a.Address, a.Address.BitWidth))];
 

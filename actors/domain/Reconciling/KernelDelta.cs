@@ -6,11 +6,9 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Reconciling;
 
-/// <summary>
-/// The smallest set of operations that makes the kernel hold what it should, in an order in which they work.
-/// </summary>
-/// <param name="Problems">What no operation of ours can put right.</param>
-/// <param name="Gone">Endpoints whose namespace is no more.</param>
+/// <summary>The minimal operations that bring the kernel to the desired state, in dependency order.</summary>
+/// <param name="Problems">Problems that ipvland cannot fix.</param>
+/// <param name="Gone">Endpoints whose namespace no longer exists.</param>
 public sealed record KernelDelta(
     ImmutableArray<KernelOp> Ops,
     ImmutableArray<KernelProblem> Problems,
@@ -18,8 +16,8 @@ public sealed record KernelDelta(
 )
 {
     /// <summary>
-    /// Make before use: parents, tunnels, then routes and slaves; unmake after use: routes, tunnels, then slaves and
-    /// parents. What is right already is not touched, and what does not bear our mark is not looked at.
+    /// Computes the delta. Creates parents, tunnels, routes and slaves in that order, and deletes routes, tunnels,
+    /// slaves and parents in that order. Objects that are already correct or not owned by ipvland are left alone.
     /// </summary>
     public static KernelDelta Between(DesiredKernel desired, ObservedKernel observed)
     {
@@ -105,15 +103,17 @@ public sealed record KernelDelta(
     }
 
     /// <summary>
-    /// A VLAN follows its base to a smaller MTU, but not back; containers follow the VLAN both ways. On MACsec it has
-    /// to be smaller.
+    /// Returns the MTU to restore on a VLAN, or null. The kernel lowers a VLAN's MTU with its base link's but does not
+    /// raise it again; containers follow the VLAN in both directions. A VLAN on MACsec must stay smaller.
     /// </summary>
     private static int? LostMtu(ObservedLink link, ObservedKernel observed) =>
         link.Kind == "vlan" && observed.Link(link.ParentIndex) is { Kind: not "macsec", Mtu: var mtu } && link.Mtu < mtu
             ? mtu
             : null;
 
-    /// <summary>Whatever it is called: containers hang on it, and a base has each VLAN only once.</summary>
+    /// <summary>
+    /// Matches a parent even if it was renamed. Containers still use it, and a duplicate VLAN cannot be created.
+    /// </summary>
     private static bool IsThat(DesiredParent parent, ObservedLink link, ObservedKernel observed) =>
         link.Alias == parent.Alias
         && (
@@ -125,8 +125,8 @@ public sealed record KernelDelta(
         );
 
     /// <summary>
-    /// Links that slaves can hang on: there already, or made before them. A slave without one waits; its parent's
-    /// problem says why.
+    /// Returns the links that exist or are about to be created. Slaves of other parents are deferred, and the problem
+    /// is reported on the parent.
     /// </summary>
     private static HashSet<LinkName> Available(List<KernelOp> parents, ObservedKernel observed) =>
         [
@@ -137,7 +137,7 @@ public sealed record KernelDelta(
 
     private static IEnumerable<KernelOp> Routes(ImmutableArray<Route> desired, ObservedKernel observed)
     {
-        // a set, not one per key: somebody may have appended a second next hop to a route of ours
+        // Keys may not be unique, because another process can append a second next hop to an ipvland route.
         var held = observed.Routes.ToHashSet();
         var wanted = new Dictionary<(Prefix, uint, uint), Route>();
         foreach (var route in desired)
@@ -175,8 +175,8 @@ public sealed record KernelDelta(
                 plug.AddRange(ForSlave(slave, sandbox, problems));
         }
 
-        // not by the path: two endpoints may have joined one namespace by different ones, and either look shows the
-        // links of both
+        // Match by inode. Endpoints may have joined one namespace through different paths, and each path shows all
+        // their links.
         var known = desired.Slaves.Select(s => (s.Sandbox.Inode, s.Sandbox.BootId, s.Alias)).ToHashSet();
         var loose = desired.Loose.Select(s => s.Alias).ToHashSet(StringComparer.Ordinal);
         foreach (var sandbox in observed.Sandboxes)
@@ -215,10 +215,9 @@ public sealed record KernelDelta(
     }
 
     /// <summary>
-    /// What the host's own namespace lacks for a network that has just come; null: that takes a look at more than its
-    /// parent.
+    /// Returns the host operations for a newly attached network, or null if a full reconciliation is needed.
     /// </summary>
-    /// <param name="parent">As it stands; null: it does not.</param>
+    /// <param name="parent">The observed parent link, or null if it does not exist.</param>
     public static ImmutableArray<KernelOp>? ForNetwork(
         HostNetworkState network,
         ObservedLink? parent,
@@ -234,7 +233,7 @@ public sealed record KernelDelta(
         return parent.Up && parent.Alias == desired.Alias ? [.. unreachable] : null;
     }
 
-    /// <summary>What one slave lacks, if anything.</summary>
+    /// <summary>Returns the operations, if any, needed to create or repair one slave.</summary>
     public static IEnumerable<KernelOp> ForSlave(Slave slave, ObservedSandbox sandbox, List<KernelProblem> problems)
     {
         if (!slave.Inherited.IsEmpty)
@@ -247,7 +246,7 @@ public sealed record KernelDelta(
 
         if (sandbox.Slaves.FirstOrDefault(s => IsOf(s, slave)) is not { } there)
             return [new PlugSlave(slave)];
-        // a link without a mode is no ipvlan link, as where macvlan links take their place
+        // Only ipvlan links have a mode. It is null when macvlan links are substituted.
         if (there.Link.Mode is not null && (there.Link.Mode != slave.Mode || there.Link.Flag != slave.Flag))
         {
             problems.Add(
@@ -262,7 +261,7 @@ public sealed record KernelDelta(
         return IsRight(slave, there) ? [] : [new RepairSlave(slave)];
     }
 
-    /// <summary>By a link of ours, or, as far as default routes are told of, of somebody else.</summary>
+    /// <summary>Whether an ipvland link has a route to the destination, or another link has a default route.</summary>
     private static bool HasRoute(ObservedSandbox sandbox, Prefix destination) =>
         sandbox.DefaultLink is not null
         || sandbox.Slaves.Any(s => s.Routes.Any(r => r.Destination == destination && r.Table == 0));
@@ -282,8 +281,8 @@ public sealed record KernelDelta(
         && slave.Bandwidth?.IsKeptBy(there.Bandwidth) != false;
 
     /// <summary>
-    /// A slave stands in the host's own namespace if it is the host's own, or while it is being handed over: any other
-    /// was left there.
+    /// Deletes unused parents and leftover slaves. A slave belongs in the host namespace only if it is the host's own
+    /// or is being handed over.
     /// </summary>
     private static IEnumerable<KernelOp> Leftovers(DesiredKernel desired, ObservedKernel observed)
     {
@@ -307,11 +306,11 @@ public sealed record KernelDelta(
     }
 }
 
-/// <summary>Something that an operator has to see to.</summary>
+/// <summary>A problem that requires operator action.</summary>
 public sealed record KernelProblem(ImmutableArray<NetworkId> Networks, string Text)
 {
     /// <summary>
-    /// It is this one's alone, and was seen in its namespace; none: it is one of the networks on this host.
+    /// The endpoint in whose namespace the problem was found, or null if it affects whole networks on this host.
     /// </summary>
     public EndpointId? Endpoint { get; init; }
 }

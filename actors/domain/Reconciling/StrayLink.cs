@@ -9,11 +9,10 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Domain.Reconciling;
 
 /// <summary>
-/// A container's link that bears our mark, of an endpoint that the journal has never heard of: it was made by a node
-/// whose data directory is lost, or after the backup was made that this node was started from. Its container may be at
-/// work.
+/// An orphaned container link: it has an ipvland alias, but its endpoint is not in the journal because the data
+/// directory was lost or restored from an older backup. The container may still be running.
 /// </summary>
-/// <param name="ParentThere">The link of its own namespace that it hangs on; none: one of the host's.</param>
+/// <param name="ParentThere">The parent link inside the namespace, or null if the parent is on the host.</param>
 public sealed record StrayLink(
     NetworkId Network,
     EndpointId Endpoint,
@@ -26,13 +25,13 @@ public sealed record StrayLink(
 
     public IEnumerable<Ip> Addresses => Slave.Addresses.Select(a => a.Address);
 
-    /// <summary>Docker moved it there, and names and addresses it by itself.</summary>
+    /// <summary>Whether Docker moved the link and manages its name and addresses.</summary>
     public bool IsOfRuntime => Sandbox.Path.Contains(DockerSandboxes, StringComparison.Ordinal);
 
     /// <summary>
-    /// What the endpoint is called from now on, since its link does not say: like its namespace, if that has a name.
+    /// Chooses a name for the adopted endpoint, since the link does not record one. Prefers the namespace's name.
     /// </summary>
-    /// <param name="isTaken">Whether another endpoint of the network is called so.</param>
+    /// <param name="isTaken">Whether another endpoint in the network has a given name.</param>
     public string NameFor(Func<string, bool> isTaken)
     {
         var name = KernelText.NameOf(Sandbox);
@@ -41,10 +40,8 @@ public sealed record StrayLink(
         return isTaken(name) ? $"{name}-{Endpoint.Short}" : name;
     }
 
-    /// <summary>
-    /// The commands that make an endpoint of it, just as it stands: the kernel need not be asked for anything.
-    /// </summary>
-    /// <param name="addresses">Those that this host holds for it.</param>
+    /// <summary>Returns the commands that adopt the link as an endpoint without changing the kernel.</summary>
+    /// <param name="addresses">The addresses allocated to the endpoint on this host.</param>
     public ImmutableArray<EndpointCommand> Adoption(
         Stamp stamp,
         string name,
@@ -76,8 +73,8 @@ public sealed record StrayLink(
     }
 
     /// <summary>
-    /// What its network would give it and it lacks is a default route that leads by another link of the container; what
-    /// it has beyond that was asked for when it joined.
+    /// Infers the original join options from the link's routes. A missing default route is attributed to another link,
+    /// and additional routes are treated as user-specified.
     /// </summary>
     private (Families OtherDefaults, GivenRoutes? Given) RoutesAsTheyAre(
         ImmutableArray<InterfaceAddress> addresses,
@@ -96,7 +93,7 @@ public sealed record StrayLink(
         var expected = ContainerRoutes.Of(alone with { OtherDefaults = others }, spec);
         if (there.TrueForAll(t => expected.Any(e => IsSame(e, t) && e.NextHop == t.NextHop)))
             return (others, null);
-        var isWhole = spec.Mode == IpvlanMode.L2; // there what is given stands in the place of the network's own
+        var isWhole = spec.Mode == IpvlanMode.L2; // In L2, custom routes replace the network's routes.
         var given = there.Where(t => isWhole || !expected.Any(e => IsSame(e, t)));
         return (others, new([.. given.Select(GivenRoute.Of)]));
     }
@@ -105,7 +102,9 @@ public sealed record StrayLink(
         (one.Destination, one.Table) == (other.Destination, other.Table);
 }
 
-/// <summary>All stray links that were found, and what they keep from being given out or deleted.</summary>
+/// <summary>
+/// All orphaned links, with the addresses and parents that they protect from allocation and deletion.
+/// </summary>
 public sealed class StrayLinks
 {
     private readonly ImmutableHashSet<string> _aliases;
@@ -134,11 +133,11 @@ public sealed class StrayLinks
 
     public ILookup<NetworkId, Ip> ByNetwork { get; }
 
-    /// <summary>Addresses that they have, and in which words to say so.</summary>
+    /// <summary>The links' addresses, each with a description of its holder.</summary>
     public ImmutableDictionary<Ip, string> Addresses { get; }
 
     /// <summary>
-    /// Likewise, but for those of this endpoint: what it has itself does not keep it from being given just that.
+    /// Returns the addresses of all other endpoints' links, so that this endpoint can be allocated its own.
     /// </summary>
     public ImmutableDictionary<Ip, string> AddressesOfOthers(EndpointId endpoint) =>
         All.IsEmpty
@@ -148,9 +147,7 @@ public sealed class StrayLinks
     public static StrayLinks Of(IEnumerable<StrayLink> links) =>
         links.ToImmutableArray() is { IsEmpty: false } all ? new(all) : None;
 
-    /// <summary>
-    /// Links in these namespaces that bear our mark though there is no such endpoint now; it may have been removed.
-    /// </summary>
+    /// <summary>Finds ipvland links that have no current endpoint, including links of removed endpoints.</summary>
     public static IEnumerable<StrayLink> Unknown(HostView view, IEnumerable<ObservedSandbox> sandboxes)
     {
         foreach (var sandbox in sandboxes.Where(s => !s.Sandbox.IsHost))
@@ -168,7 +165,7 @@ public sealed class StrayLinks
                         sandbox.Sandbox with
                         {
                             Path = sandbox.Path,
-                        }, // its number may have been another's before
+                        }, // The inode may have been reused.
                         slave,
                         sandbox.Others.FirstOrDefault(l => l.Index == slave.Link.ParentIndex)?.Name
                     );
@@ -179,6 +176,6 @@ public sealed class StrayLinks
 
     public bool Has(string alias) => _aliases.Contains(alias);
 
-    /// <summary>Deleting this link of the host's would delete a stray one with it.</summary>
+    /// <summary>Whether deleting this host link would also delete an orphaned slave.</summary>
     public bool HangOn(ObservedLink parent) => _parents.Contains(parent.Index) || _dummies.Contains(parent.Alias);
 }

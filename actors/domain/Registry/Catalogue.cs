@@ -5,10 +5,8 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>
-/// What every host knows of the registry: networks, who owns which block, and the hosts.
-/// </summary>
-/// <param name="Version">How many events the registry and all its networks have journaled; never goes back.</param>
+/// <summary>The registry state published to every host: networks, block owners and hosts.</summary>
+/// <param name="Version">The total event count of the registry and its networks. Never decreases.</param>
 public sealed record Catalogue(
     long Version,
     SortedMap<HostId, KnownHost> Hosts,
@@ -18,9 +16,7 @@ public sealed record Catalogue(
     public static Catalogue Empty { get; } =
         new(0, SortedMap<HostId, KnownHost>.Empty, SortedMap<NetworkId, CatalogueEntry>.Empty);
 
-    /// <summary>
-    /// Whose certificates and tokens no host accepts, and since when: see <see cref="AccessRevoked"/>.
-    /// </summary>
+    /// <summary>Revoked credentials and when they were revoked. See <see cref="AccessRevoked"/>.</summary>
     public ImmutableDictionary<string, Stamp> Revoked { get; init; } = [];
 
     /// <summary>The cluster that the version and all epochs belong to, or default if it is unknown.</summary>
@@ -67,15 +63,15 @@ public sealed record Catalogue(
 }
 
 /// <summary>A host as the registry knows it.</summary>
-/// <param name="Incarnation">Its last start that the registry heard of; 0: it never said.</param>
+/// <param name="Incarnation">The latest incarnation reported to the registry, or 0 if none was.</param>
 public sealed record KnownHost(string Name, long Incarnation)
 {
     /// <inheritdoc cref="HostRegistered.Machine"/>
     public string Machine { get; init; } = "";
 }
 
-/// <param name="Blocks">A loan is a longer prefix inside the block that it was lent from.</param>
-/// <param name="LastEpoch">The registry knew of every claim up to this one when it said so; 0: unknown.</param>
+/// <param name="Blocks">Blocks and loans. A loan is a longer prefix inside the lender's block.</param>
+/// <param name="LastEpoch">The latest claim epoch that this entry reflects, or 0 if unknown.</param>
 public sealed record CatalogueEntry(
     NetworkSpec Spec,
     DateTimeOffset Created,
@@ -95,7 +91,7 @@ public sealed record CatalogueEntry(
     public BlockOwner? OwnerOf(Prefix prefix) => Blocks.Around(prefix)?.Value;
 
     /// <summary>
-    /// Dictionaries ask this at each change, so two that follow from each other are compared by what has changed.
+    /// Compares only the changed blocks of related entries, because dictionaries call this on every update.
     /// </summary>
     public bool Equals(CatalogueEntry? other) =>
         other is not null

@@ -17,7 +17,7 @@ public readonly record struct SubnetPool(Prefix Base, int Size)
             && Prefix.TryParseExact(prefix, out var whole)
             && int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var size)
             && size >= whole.Length
-            && size <= whole.First.BitWidth - 2 // a subnet has a gateway, and a container at least
+            && size <= whole.First.BitWidth - 2 // Leaves room for a gateway and one container.
                 ? new(whole, size)
                 : null;
         return pool is not null;
@@ -26,17 +26,19 @@ public readonly record struct SubnetPool(Prefix Base, int Size)
     public override string ToString() => $"{Base} size {Size}";
 }
 
-/// <summary>Subnets for networks that name none.</summary>
+/// <summary>The pools that supply subnets to networks created without one.</summary>
 public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
 {
     /// <summary>
-    /// Nobody's own: Docker takes 172.17.0.0 to 172.31.255.255 and 192.168.0.0/16 for its bridges, its swarms and
-    /// Podman count upwards from 10.0.0.0 and 10.89.0.0, Kubernetes has 10.96.0.0/12 and 10.244.0.0/16.
+    /// The built-in pools. They avoid the defaults of Docker bridges (172.17.0.0 to 172.31.255.255 and 192.168.0.0/16),
+    /// Swarm (from 10.0.0.0), Podman (from 10.89.0.0) and Kubernetes (10.96.0.0/12 and 10.244.0.0/16).
     /// </summary>
     public static DefaultPools Standard { get; } =
         new([new(Prefix.Parse("10.64.0.0/12"), 18), new(Prefix.Parse("172.16.0.0/16"), 20)]);
 
-    /// <summary>These, and for a family that has none the standard ones: for IPv6 a prefix of the host's own.</summary>
+    /// <summary>
+    /// Returns the configured pools plus defaults for any missing family. The IPv6 default is specific to the host.
+    /// </summary>
     public static DefaultPools Of(HostId host, ImmutableArray<SubnetPool> given) =>
         new([
             .. given,
@@ -47,7 +49,7 @@ public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
     /// <summary>
     /// The first subnet that overlaps none of <paramref name="taken"/> (networks, addresses, routes, name servers).
     /// </summary>
-    /// <param name="isTaken">Whether it overlaps anything else.</param>
+    /// <param name="isTaken">An additional overlap check for each candidate.</param>
     public Prefix? FirstFree(IpFamily family, IReadOnlyCollection<Prefix> taken, Func<Prefix, bool>? isTaken = null)
     {
         foreach (var pool in All.Where(p => p.Base.Family == family && !taken.Any(t => t.Contains(p.Base))))
@@ -72,7 +74,8 @@ public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
     public override int GetHashCode() => All.Length;
 
     /// <summary>
-    /// RFC 4193: fd00::/8, and 40 bits that no other site has. The host's id is random, and stays.
+    /// Derives a unique local /48 in fd00::/8 (RFC 4193). The 40-bit global ID comes from the host ID, which is random
+    /// and stable.
     /// </summary>
     private static SubnetPool UniqueLocal(HostId host)
     {

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>What can be asked of one network, cluster-wide.</summary>
+/// <summary>A command for a network's cluster-wide state.</summary>
 public abstract record NetworkCommand
 {
     private protected NetworkCommand(Stamp stamp) => Stamp = stamp;
@@ -15,13 +15,15 @@ public abstract record NetworkCommand
 
 public sealed record CreateNetwork(Stamp Stamp, NetworkId Network, NetworkSpec Spec) : NetworkCommand(Stamp);
 
-/// <summary>The asking host wants a block to give addresses out of.</summary>
-/// <param name="Subnet">Which subnet it ran short of.</param>
-/// <param name="Wanted">An address that the block must hold, and none that the host holds does; none: any.</param>
-/// <param name="Cooldown">How long a block that was another host's waits before it is claimed.</param>
+/// <summary>Requests a block for the calling host.</summary>
+/// <param name="Subnet">The subnet in which the host needs addresses.</param>
+/// <param name="Wanted">
+/// An address outside the host's current blocks that the new block must contain, or null for any block.
+/// </param>
+/// <param name="Cooldown">The delay before a block released by another host can be claimed.</param>
 /// <param name="Seen">
-/// The highest epoch that the host ever held. What it was granted after that is an answer that got lost; and a registry
-/// that has not come so far was restored from an older copy of its journal, and knows nothing of who owns what.
+/// The highest epoch the host has ever held. A later grant to the host means that a reply was lost. A registry that has
+/// not reached this epoch was restored from an older journal, so its ownership data is unreliable.
 /// </param>
 public sealed record ClaimBlock(Stamp Stamp, Prefix Subnet, Ip? Wanted, TimeSpan Cooldown, long Seen = 0)
     : NetworkCommand(Stamp)
@@ -33,26 +35,24 @@ public sealed record ClaimBlock(Stamp Stamp, Prefix Subnet, Ip? Wanted, TimeSpan
 }
 
 /// <summary>
-/// The asking host has no use for these any more and has journaled so. One that was claimed again since, by whomever,
-/// has another epoch and stays.
+/// Releases claims that the calling host has already surrendered in its journal. A block that has since been claimed
+/// again has a new epoch and is unaffected.
 /// </summary>
 public sealed record ReleaseBlocks(Stamp Stamp, ImmutableArray<Claim> Claims) : NetworkCommand(Stamp);
 
-/// <summary>All blocks of a host: it leaves the cluster, if it is the asking one, or was given up for dead.</summary>
+/// <summary>Frees all blocks of a host that is leaving (if it is the caller) or has been declared dead.</summary>
 public sealed record TakeBlocks(Stamp Stamp, HostId Host) : NetworkCommand(Stamp);
 
-/// <summary>
-/// A wanted address lies in another host's block: hold it for the asking host, and then ask that owner.
-/// </summary>
+/// <summary>Reserves an address in another host's block for the caller, pending the owner's consent.</summary>
 public sealed record OfferAddress(Stamp Stamp, ClaimBlock Claim) : NetworkCommand(Stamp);
 
-/// <summary>The owner has journaled that it does not give the address out.</summary>
+/// <summary>Confirms a loan after the owner has persisted it.</summary>
 public sealed record LendAddress(Stamp Stamp, Ip Address, long Epoch) : NetworkCommand(Stamp);
 
-/// <summary>The loan is over, or came to nothing.</summary>
+/// <summary>Ends a loan or cancels a pending offer.</summary>
 public sealed record ReturnAddress(Stamp Stamp, Ip Address, long Epoch) : NetworkCommand(Stamp);
 
-/// <summary>After a restart: who was being asked for these addresses has never heard of them.</summary>
+/// <summary>Cancels all unconfirmed loan offers after a restart.</summary>
 public sealed record CloseOffers(Stamp Stamp) : NetworkCommand(Stamp);
 
 /// <summary>Journals a network's part of a recovery merge. Refused if the network has changed since.</summary>
@@ -60,5 +60,5 @@ public sealed record CloseOffers(Stamp Stamp) : NetworkCommand(Stamp);
 public sealed record ApplyNetworkMerge(Stamp Stamp, NetworkState Basis, ImmutableArray<NetworkEvent> Events)
     : NetworkCommand(Stamp);
 
-/// <summary>Asked when every owner has surrendered its blocks.</summary>
+/// <summary>Removes the network. Sent after all hosts have released their blocks.</summary>
 public sealed record RemoveNetwork(Stamp Stamp) : NetworkCommand(Stamp);

@@ -7,7 +7,7 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>Block ownership. The one place where it is decided which host gives out which addresses.</summary>
+/// <summary>Decides block ownership, which determines the addresses that each host may allocate.</summary>
 public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, NetworkState>
 {
     private NetworkDecider() { }
@@ -23,7 +23,10 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             Removed: false
         );
 
-    /// <summary>A claim is not idempotent: asked again, its answer was lost, and the block is granted anew.</summary>
+    /// <summary>
+    /// Handles a command. Claims are not idempotent: a repeated claim implies a lost reply, so the block is granted
+    /// with a new epoch.
+    /// </summary>
     public static Decision<NetworkEvent> Decide(NetworkCommand command, NetworkState state) =>
         (command, state) switch
         {
@@ -114,7 +117,7 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
     }
 
     /// <summary>
-    /// What is lent to the asker already is lent anew: if it held the address it would not ask, so the answer got lost.
+    /// Renews a loan that the caller already has, since a repeated request means that the reply was lost.
     /// </summary>
     private static Decision<NetworkEvent> ClaimLoan(Loan loan, ClaimBlock claim, long next)
     {
@@ -138,7 +141,10 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         return Accept(new AddressLent(claim.Stamp, loan.Address, loan.From, loan.To, next));
     }
 
-    /// <summary>A block that is the asker's already is granted anew, for the same reason.</summary>
+    /// <summary>
+    /// Claims the block containing an address. If the caller already owns it, the reply was lost and it is granted
+    /// again.
+    /// </summary>
     private static Decision<NetworkEvent> ClaimAround(
         Ip wanted,
         SubnetSpec subnet,
@@ -151,7 +157,7 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             return Refuse(RefusalCodes.AddressElsewhere, Elsewhere(wanted, block, owner.Host));
         if (state.Loans.Values.FirstOrDefault(l => block.Contains(l.Address)) is { } loan)
         {
-            if (owner.Host == claim.Stamp.Host) // which has got it since it asked, or gave it up and was not heard yet
+            if (owner.Host == claim.Stamp.Host) // A grant or release is still in flight.
             {
                 return Refuse(
                     RefusalCodes.NotReady,
@@ -222,8 +228,8 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
     }
 
     /// <summary>
-    /// All that the host has: given back if it says so itself, else taken by force. What it lent to others stays with
-    /// them until they are done, since their containers use it and its block is claimed by nobody until then.
+    /// Releases a host's blocks if it is the caller, and fences them otherwise. Addresses that it lent stay with the
+    /// borrowers, whose containers use them. Their blocks cannot be claimed until they are returned.
     /// </summary>
     private static IEnumerable<NetworkEvent> Taken(TakeBlocks c, NetworkState state)
     {

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>What has happened to one network, cluster-wide. Stored for ever: cases are added, never changed.</summary>
+/// <summary>A persisted cluster-wide network event. Add new event types instead of changing existing ones.</summary>
 public abstract record NetworkEvent
 {
     private protected NetworkEvent(Stamp stamp) => Stamp = stamp;
@@ -19,26 +19,29 @@ public sealed record BlockClaimed(Stamp Stamp, Prefix Block, HostId Owner, long 
 
 public sealed record BlockReleased(Stamp Stamp, Prefix Block, long Epoch) : NetworkEvent(Stamp);
 
-/// <summary>Claims up to this one were made in a history that is lost: their epochs are not given again.</summary>
+/// <summary>Epochs up to this value were used in lost history and must not be reused.</summary>
 public sealed record EpochsSkipped(Stamp Stamp, long To) : NetworkEvent(Stamp);
 
-/// <summary>Taken by force from a host that was given up for dead.</summary>
-/// <param name="Host">Whose it was.</param>
-/// <param name="Epoch">Above that of its claim: whoever knows this one knows that the claim is over.</param>
+/// <summary>The block was revoked from a host that was declared dead.</summary>
+/// <param name="Host">The previous owner.</param>
+/// <param name="Epoch">
+/// An epoch above the revoked claim's, so that any host that sees it knows the claim has ended.
+/// </param>
 public sealed record BlockFenced(Stamp Stamp, Prefix Block, HostId Host, long Epoch) : NetworkEvent(Stamp);
 
 /// <summary>
-/// An address of one host's block is held for another. Written before the owner is asked, so that nobody else gets it
-/// meanwhile.
+/// An address in one host's block was reserved for another host. Persisted before contacting the owner, so that no
+/// third host can take it.
 /// </summary>
 public sealed record LoanOffered(Stamp Stamp, Ip Address, HostId From, HostId To, long Epoch) : NetworkEvent(Stamp);
 
 /// <summary>
-/// The owner agreed. Written before the borrower is told; written again at a new epoch if it may not have heard.
+/// The owner agreed to the loan. Persisted before notifying the borrower, and repeated with a new epoch if the reply
+/// may have been lost.
 /// </summary>
 public sealed record AddressLent(Stamp Stamp, Ip Address, HostId From, HostId To, long Epoch) : NetworkEvent(Stamp);
 
-/// <summary>The loan is over, or came to nothing.</summary>
+/// <summary>A loan ended or an offer was cancelled.</summary>
 public sealed record AddressReturned(Stamp Stamp, Ip Address, long Epoch) : NetworkEvent(Stamp);
 
 public sealed record NetworkRemoved(Stamp Stamp) : NetworkEvent(Stamp);

@@ -6,30 +6,28 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>Who owns a block, and by which claim.</summary>
-/// <param name="IsOffered">A loan that the block's owner has not agreed to yet: nobody is to be reached by it.</param>
+/// <summary>A block's owner and the epoch of its claim.</summary>
+/// <param name="IsOffered">Whether this is a loan awaiting the lender's consent. It must not be routed yet.</param>
 public readonly record struct BlockOwner(HostId Host, long Epoch, bool IsOffered = false);
 
-/// <summary>One claim: epochs rise with every claim in a network, so the two name it for ever.</summary>
+/// <summary>Uniquely identifies a claim. The epoch increases with every claim in a network.</summary>
 public readonly record struct Claim(Prefix Block, long Epoch);
 
-/// <summary>A single address of one host's block in the hands of another.</summary>
-/// <param name="Agreed">
-/// The owner has journaled that it does not give the address out; before that it is only offered.
-/// </param>
+/// <summary>A single address lent from one host's block to another host.</summary>
+/// <param name="Agreed">Whether the owner has persisted the loan. Until then it is only an offer.</param>
 public sealed record Loan(Ip Address, HostId From, HostId To, long Epoch, bool Agreed)
 {
     public Prefix Prefix => Prefix.Single(Address);
 }
 
-/// <summary>A block that cools down after its last owner.</summary>
-/// <param name="Since">By the registry's clock.</param>
-/// <param name="ByForce">Its last owner was given up for dead, and may not know.</param>
+/// <summary>The cooldown of a released or revoked block.</summary>
+/// <param name="Since">The start time, by the registry's clock.</param>
+/// <param name="ByForce">Whether the previous owner was declared dead and may be unaware of the revocation.</param>
 public sealed record BlockCooldown(HostId Last, DateTimeOffset Since, bool ByForce)
 {
     /// <summary>
-    /// An answer to a claim lives no longer than this. A block that was taken by force cools down at least so long: its
-    /// last owner may have been about to hear that it is its own.
+    /// How long a reply to a claim stays valid. Also the minimum cooldown of a revoked block, because a grant to its
+    /// previous owner may still be in flight.
     /// </summary>
     public static TimeSpan AnswerLifetime { get; } = TimeSpan.FromSeconds(30);
 
@@ -37,11 +35,13 @@ public sealed record BlockCooldown(HostId Last, DateTimeOffset Since, bool ByFor
         Since + (ByForce && cooldown < AnswerLifetime ? AnswerLifetime : cooldown);
 }
 
-/// <summary>One network, cluster-wide: what it is, and which host owns which block.</summary>
-/// <param name="Spec">None: it was never created.</param>
-/// <param name="Loans">By address. While one lasts nobody can claim the block around it, whoever owned that.</param>
-/// <param name="CoolingDown">Blocks that nobody owns, and that were somebody's.</param>
-/// <param name="LastEpoch">Never goes back, so that (block, epoch) names one claim for ever.</param>
+/// <summary>A network's cluster-wide state: its specification and block ownership.</summary>
+/// <param name="Spec">The specification, or null if the network was never created.</param>
+/// <param name="Loans">Loans by address. A block with an outstanding loan cannot be claimed by any host.</param>
+/// <param name="CoolingDown">Previously owned blocks that are now free.</param>
+/// <param name="LastEpoch">
+/// The latest epoch. It never decreases, so a block and an epoch uniquely identify a claim.
+/// </param>
 public sealed record NetworkState(
     NetworkSpec? Spec,
     Stamp Created,
@@ -53,13 +53,12 @@ public sealed record NetworkState(
 )
 {
     /// <summary>
-    /// What each host was granted last in each subnet. It may have lost it since: <see cref="Blocks"/> says.
+    /// The latest block granted to each host in each subnet. Check <see cref="Blocks"/> for its current owner.
     /// </summary>
     private ImmutableDictionary<(HostId Host, Prefix Subnet), Prefix> Newest { get; init; } = [];
 
     /// <summary>
-    /// Who had a block before its present owner: containers of that host may still run, whatever its daemon said or did
-    /// not say.
+    /// Each block's previous owner, whose containers may still be running regardless of what its daemon reported.
     /// </summary>
     private ImmutableDictionary<Prefix, HostId> Before { get; init; } = [];
 
@@ -75,27 +74,27 @@ public sealed record NetworkState(
 
     public bool Exists => Spec is not null && !Removed;
 
-    /// <summary>Null: nobody else ever had it.</summary>
+    /// <summary>Returns a block's previous owner, or null if no other host has owned it.</summary>
     public HostId? OwnerBefore(Prefix block) => Before.TryGetValue(block, out var host) ? host : null;
 
     /// <summary>
-    /// Blocks and loans as the catalogue shows them, a loan being a longer prefix. One that is only offered is among
-    /// them: from a catalogue that knows its epoch and lacks the address the owner concludes that it is back. Kept with
-    /// each event and not made of the two when asked for, which each change of any network does of all.
+    /// Blocks and loans as published in the catalogue, where a loan is a longer prefix. Includes pending offers,
+    /// because a lender treats an address as returned if a catalogue covers its epoch but omits it. Maintained
+    /// incrementally, because it is read for every network on every change.
     /// </summary>
     public PrefixMap<BlockOwner> Owners { get; private init; } =
         Blocks.SetItems(Loans.Values.Select(l => KeyValuePair.Create(l.Prefix, Borrower(l))));
 
     /// <summary>
-    /// The block of the asker that it has not heard of: the answer to its last claim got lost. The same of an earlier
-    /// one it gives back, once it compares the catalogue with what it holds.
+    /// Returns the caller's latest block if the reply that granted it was lost. The host releases earlier lost grants
+    /// when it compares its blocks with the catalogue.
     /// </summary>
     public Prefix? UnheardOf(ClaimBlock claim) =>
         NewestOf(claim) is { } newest && newest.Epoch > claim.Seen && !IsLentFrom(newest.Block) ? newest.Block : null;
 
     /// <summary>
-    /// What a claim that was accepted came to. Others may have been decided since and written with it: then it is the
-    /// newest that its host has there, or nothing, if that was given back.
+    /// Returns the result of an accepted claim. If later commands were persisted in the same batch, this is the host's
+    /// newest block in the subnet, or null if that was released.
     /// </summary>
     public Claim? GrantFor(ClaimBlock claim)
     {
@@ -107,8 +106,8 @@ public sealed record NetworkState(
     }
 
     /// <summary>
-    /// Who could lend the address that is wanted: the owner of the block around it, if that is another host and holds
-    /// more than it.
+    /// Returns the host that could lend the requested address, or null. It must be another host, and its block must be
+    /// larger than one address.
     /// </summary>
     public HostId? LenderFor(ClaimBlock claim) =>
         claim.Wanted is { } wanted
@@ -133,7 +132,7 @@ public sealed record NetworkState(
 
     public bool IsLentFrom(Prefix block) => !Loans.IsEmpty && Loans.Keys.Any(block.Contains);
 
-    /// <summary>When a block that nobody owns may be claimed; none: now.</summary>
+    /// <summary>Returns when a free block can be claimed, or null if it can be claimed now.</summary>
     public DateTimeOffset? CooldownUntil(Prefix block, ClaimBlock claim)
     {
         if (!CoolingDown.TryGetValue(block, out var cooldown) || cooldown.Until(claim.Cooldown) <= claim.Stamp.At)

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>What can be asked of the cluster as a whole.</summary>
+/// <summary>A command for the cluster's registry.</summary>
 public abstract record RegistryCommand
 {
     private protected RegistryCommand(Stamp stamp) => Stamp = stamp;
@@ -13,15 +13,15 @@ public abstract record RegistryCommand
     public Stamp Stamp { get; }
 }
 
-/// <summary>Asked by a host for itself, each time it meets the registry.</summary>
-/// <param name="Incarnation">Counts the host's starts; one below that on record changes nothing about it.</param>
+/// <summary>Registers the calling host. Sent each time it connects to the registry.</summary>
+/// <param name="Incarnation">The host's start count. A value below the recorded one is ignored.</param>
 public sealed record RegisterHost(Stamp Stamp, string Name, long Incarnation = 0) : RegistryCommand(Stamp)
 {
     /// <inheritdoc cref="HostRegistered.Machine"/>
     public string Machine { get; init; } = "";
 }
 
-/// <param name="Version">Of the catalogue, as far as this journal goes.</param>
+/// <param name="Version">The catalogue version according to this journal.</param>
 public sealed record DoubtRegistry(Stamp Stamp, string Why, long Version) : RegistryCommand(Stamp);
 
 /// <summary>Journals the registry's part of a recovery merge. Refused if the registry has changed since.</summary>
@@ -38,7 +38,7 @@ public sealed record ApplyRegistryMerge(Stamp Stamp, RegistryState Basis, Immuta
 public sealed record RecoverNetwork(Stamp Stamp, NetworkId Removed, NetworkId Network, NetworkSpec? Spec, long Version)
     : RegistryCommand(Stamp);
 
-/// <summary>The registry starts, on a host that remembers this cluster.</summary>
+/// <summary>Establishes the cluster ID and term at registry startup, based on those stored by its host.</summary>
 /// <param name="New">The id of a new cluster, if there is none yet.</param>
 public sealed record FoundCluster(Stamp Stamp, Guid Remembered, long Term, Guid New) : RegistryCommand(Stamp);
 
@@ -50,16 +50,16 @@ public sealed record RevokeAccess(Stamp Stamp, string Holder) : RegistryCommand(
 /// <param name="Holder">See <see cref="AccessRevoked.Holder"/>.</param>
 public sealed record AllowAccess(Stamp Stamp, string Holder) : RegistryCommand(Stamp);
 
-/// <param name="Network">A new id, chosen by the asker.</param>
+/// <param name="Network">A new ID, chosen by the caller.</param>
 /// <param name="Avoid">
-/// Routes, addresses and name servers of the asking host, which a default subnet must not overlap.
+/// The calling host's routes, addresses and name servers, which a default subnet must not overlap.
 /// </param>
 public sealed record ReserveNetwork(Stamp Stamp, NetworkId Network, NetworkSpec Spec, ImmutableArray<Prefix> Avoid)
     : RegistryCommand(Stamp)
 {
-    /// <summary>Where a default subnet comes from; the asking host says it.</summary>
+    /// <summary>The calling host's pools for default subnets.</summary>
     public DefaultPools Pools { get; init; } = DefaultPools.Standard;
 }
 
-/// <summary>The network itself is gone; its name and subnets are to be had again.</summary>
+/// <summary>Releases a removed network's name and subnets for reuse.</summary>
 public sealed record FreeNetworkName(Stamp Stamp, NetworkId Network, long Events) : RegistryCommand(Stamp);

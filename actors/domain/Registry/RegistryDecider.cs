@@ -6,7 +6,9 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>Unique names, subnets that never overlap, one mode per parent, default pools, known hosts.</summary>
+/// <summary>
+/// Tracks hosts, allocates default subnets, and enforces unique names, disjoint subnets and one mode per parent.
+/// </summary>
 public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, RegistryState>
 {
     private RegistryDecider() { }

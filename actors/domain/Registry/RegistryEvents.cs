@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>What has happened to the cluster as a whole. Stored for ever: cases are added, never changed.</summary>
+/// <summary>A persisted registry event. Add new event types instead of changing existing ones.</summary>
 public abstract record RegistryEvent
 {
     private protected RegistryEvent(Stamp stamp) => Stamp = stamp;
@@ -13,28 +13,25 @@ public abstract record RegistryEvent
     public Stamp Stamp { get; }
 }
 
-/// <summary>
-/// A host said for the first time that it exists, or that it has a new name, or that it has started again.
-/// </summary>
-/// <param name="Incarnation">Counts the host's starts; 0: not told, as by older versions.</param>
+/// <summary>A host registered for the first time, changed its name or restarted.</summary>
+/// <param name="Incarnation">The host's start count, or 0 in events from older versions.</param>
 public sealed record HostRegistered(Stamp Stamp, HostId Id, string Name, long Incarnation = 0) : RegistryEvent(Stamp)
 {
-    /// <summary>
-    /// The machine that it runs on, by a hash of what tells that apart from others; empty: not told, as by older
-    /// versions.
-    /// </summary>
+    /// <summary>A hash of the machine's identity, or empty in events from older versions.</summary>
     public string Machine { get; init; } = "";
 }
 
-/// <summary>The cluster has this id for ever, and this term until another host takes the registry over.</summary>
+/// <summary>
+/// Sets the permanent cluster ID and the term, which lasts until another host takes over the registry.
+/// </summary>
 public sealed record ClusterFounded(Stamp Stamp, Guid Id, long Term) : RegistryEvent(Stamp);
 
-/// <summary>An operator gave a host up, or it left. Written before the networks take its blocks from it.</summary>
+/// <summary>A host left or was removed by an operator. Persisted before its blocks are freed.</summary>
 public sealed record HostForgotten(Stamp Stamp, HostId Id) : RegistryEvent(Stamp);
 
-/// <summary>No host lets this holder of certificates or tokens in any more.</summary>
+/// <summary>The holder's certificates and tokens were revoked on all hosts.</summary>
 /// <param name="Holder">
-/// A name, for all that bear it; or the SHA-256 of a single certificate or token, in hex.
+/// A name, which matches all its credentials, or the hex SHA-256 of one certificate or token.
 /// </param>
 public sealed record AccessRevoked(Stamp Stamp, string Holder) : RegistryEvent(Stamp);
 
@@ -42,27 +39,27 @@ public sealed record AccessRevoked(Stamp Stamp, string Holder) : RegistryEvent(S
 public sealed record AccessAllowed(Stamp Stamp, string Holder) : RegistryEvent(Stamp);
 
 /// <summary>
-/// The registry's journal may lack what has happened since: it was restored from a copy. It grants nothing until every
-/// host that it knows has told it what it has seen.
+/// The registry's journal may be stale, for example after a restore. Grants are suspended until every known host has
+/// reported its state.
 /// </summary>
-/// <param name="Version">Of the catalogue, as far as this journal goes.</param>
+/// <param name="Version">The catalogue version according to this journal.</param>
 public sealed record RegistryDoubted(Stamp Stamp, string Why, long Version) : RegistryEvent(Stamp);
 
 /// <summary>A host report was adopted. Only version 0.9 and older write this event.</summary>
-/// <param name="Version">Of the catalogue that the host had seen.</param>
+/// <param name="Version">The catalogue version that the host had seen.</param>
 public sealed record TestimonyAdopted(Stamp Stamp, HostId From, long Version) : RegistryEvent(Stamp);
 
-/// <summary>Every host has been heard; the registry grants again.</summary>
+/// <summary>All hosts have reported, and the registry resumes granting claims.</summary>
 /// <param name="Lost">
-/// How many events are lost for good, so that the catalogue's version goes on above what anybody has seen.
+/// The number of lost events, added to keep the catalogue version above any that hosts have seen.
 /// </param>
 public sealed record RegistryTrusted(Stamp Stamp, long Lost) : RegistryEvent(Stamp);
 
-/// <summary>A name and its subnets belong to a network from now on, default subnet included.</summary>
+/// <summary>A name and subnets, including any default subnet, were reserved for a network.</summary>
 public sealed record NetworkNameReserved(Stamp Stamp, NetworkId Network, NetworkSpec Spec) : RegistryEvent(Stamp);
 
 /// <param name="Events">
-/// How many events the network's own journal ended with, so that the catalogue's version never goes back.
+/// The network journal's final event count, kept so that the catalogue version never decreases.
 /// </param>
 public sealed record NetworkNameFreed(Stamp Stamp, NetworkId Network, long Events) : RegistryEvent(Stamp);
 

@@ -6,13 +6,11 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>The cluster as a whole: what no single network can know.</summary>
+/// <summary>Cluster-wide state that spans networks.</summary>
 /// <param name="RetiredEvents">
-/// How many events the journals of removed networks hold in all, and how many are lost.
+/// The number of events in removed networks' journals plus the number of lost events.
 /// </param>
-/// <param name="Adopted">
-/// While the registry is doubted: up to which version what hosts have seen is in it. None: it is not.
-/// </param>
+/// <param name="Adopted">The catalogue version recovered so far, or null if the registry is not recovering.</param>
 public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long RetiredEvents, long? Adopted = null)
 {
     /// <summary>Bounds the catalogue's size. An older removal is published again if a host needs it.</summary>
@@ -20,15 +18,14 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
 
     public SortedMap<NetworkId, NetworkSpec> Networks { get; private init; } = SortedMap<NetworkId, NetworkSpec>.Empty;
 
-    /// <summary>Hosts that were given up, and have not registered since: their blocks are taken from them.</summary>
+    /// <summary>Removed hosts that have not registered again. Their blocks are revoked.</summary>
     public ImmutableSortedSet<HostId> Forgotten { get; init; } = [];
 
     /// <inheritdoc cref="Catalogue.Revoked"/>
     public ImmutableDictionary<string, Stamp> Revoked { get; init; } = [];
 
     /// <summary>
-    /// What <see cref="Networks"/> have, to be found without a look at each: names are theirs alone, and subnets never
-    /// overlap.
+    /// An index of <see cref="Networks"/> by name. Names are unique, as are the subnets indexed below.
     /// </summary>
     private ImmutableDictionary<string, NetworkId> Names { get; init; } = [];
 
@@ -37,14 +34,14 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     private ParentUses Parents { get; init; } = ParentUses.None;
 
     /// <summary>
-    /// On which machine each host runs, of those that said so: see <see cref="HostRegistered.Machine"/>.
+    /// The machine identity of each host that reported one. See <see cref="HostRegistered.Machine"/>.
     /// </summary>
     public ImmutableDictionary<HostId, string> Machines { get; init; } = [];
 
-    /// <summary>Default: the registry has not started since there are such ids.</summary>
+    /// <summary>The cluster ID, or default if the registry has not run since cluster IDs were introduced.</summary>
     public Guid Cluster { get; init; }
 
-    /// <summary>Counts the hosts that took the registry over, from 1.</summary>
+    /// <summary>Starts at 1 and increases each time another host takes over the registry.</summary>
     public long Term { get; init; }
 
     [JsonIgnore]
@@ -68,19 +65,18 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
             Conflicts = Conflicts,
         };
 
-    /// <summary>Whether what a host remembers is no later than this.</summary>
+    /// <summary>Whether this state is at least as recent as a host's stored cluster ID and term.</summary>
     public bool IsOf(Guid cluster, long term) =>
         Cluster != default && (cluster == default || (cluster == Cluster && term <= Term));
 
     public bool IsDoubted => Adopted is not null;
 
-    /// <summary>The last start of a host that is on record; 0: none.</summary>
+    /// <summary>Returns a host's latest recorded incarnation, or 0 if there is none.</summary>
     public long IncarnationOf(HostId host) => Hosts.GetValueOrDefault(host)?.Incarnation ?? 0;
 
     /// <summary>
-    /// Those that were this host before its data directory was lost, if they are gone: they have its name and its
-    /// machine. Virtual machines that were cloned may share both, so whoever asks must know that none of them is there
-    /// any more.
+    /// Returns hosts with the same name and machine, which may be this host's identities from before it lost its data
+    /// directory. Cloned VMs can also match, so the caller must verify that they are no longer running.
     /// </summary>
     public IEnumerable<HostId> EarlierIdentities(HostId host) =>
         Machines.TryGetValue(host, out var machine)
@@ -88,16 +84,15 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
             : [];
 
     /// <summary>
-    /// Those that what a lost host had may go to: of its name, and of its machine unless it never said which that is.
+    /// Returns the hosts that may inherit a lost host's blocks: those with the same name and, if recorded, the same
+    /// machine.
     /// </summary>
     public IEnumerable<HostId> Heirs(HostId lost) =>
         Machines.ContainsKey(lost) ? EarlierIdentities(lost) : Namesakes(lost);
 
     public NetworkId? Named(string name) => Names.TryGetValue(name, out var network) ? network : null;
 
-    /// <summary>
-    /// A subnet that has an address in common with this prefix, and whose it is; none: there is none.
-    /// </summary>
+    /// <summary>Returns a subnet that overlaps the prefix and its network, or null if there is none.</summary>
     public (Prefix Subnet, NetworkSpec Network)? SubnetAt(Prefix prefix)
     {
         if (Subnets.Around(prefix) is { } around)
@@ -108,7 +103,7 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     }
 
     /// <summary>
-    /// A network on the same link of the hosts, in another mode or with another flag; null: there is none.
+    /// Returns a network on the same host link with a different mode or flag, or null if there is none.
     /// </summary>
     public NetworkSpec? AgainstParentOf(NetworkId network, NetworkSpec spec) =>
         IsOnHostLink(spec) ? Parents.Against(spec.Parents.Name, network, spec) : null;

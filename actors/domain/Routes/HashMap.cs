@@ -5,13 +5,11 @@ using System.Numerics;
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>
-/// Things by their keys, in no order; never changed, only followed by another. For tables of 100,000 of which thousands
-/// change at once: half of the memory of an ImmutableDictionary, whose entries are a node each of a binary tree, and a
-/// third of its time.
+/// An immutable hash map for tables of about 100,000 entries that change by thousands at a time. It needs half the
+/// memory and a third of the time of ImmutableDictionary, which allocates a tree node per entry.
 /// </summary>
 /// <remarks>
-/// A tree by five bits of the key's hash at each level; a node has its own entries, and children where several keys
-/// fall together.
+/// A hash array mapped trie with five bits per level. Nodes store entries inline and use children for collisions.
 /// </remarks>
 [SuppressMessage(
     "Naming",
@@ -83,7 +81,7 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         }
     }
 
-    /// <summary>Many changes, then one map. Nodes that it has made itself it changes in place.</summary>
+    /// <summary>Batches changes, mutating the nodes that it created in place.</summary>
     public sealed class Builder(HashMap<TKey, T> from)
     {
         private object _owner = new();
@@ -105,7 +103,7 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
             return Count < before;
         }
 
-        /// <summary>The builder may go on: what it has given out it does not touch any more.</summary>
+        /// <summary>Returns a snapshot. Further changes to the builder do not affect it.</summary>
         public HashMap<TKey, T> ToImmutable()
         {
             _owner = new();
@@ -126,7 +124,7 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
             }
             else if (shift < HashBits && (node.HasEntry & bit) != 0)
             {
-                // two in one place: both go a level down
+                // Slot collision: move both entries down a level.
                 var other = mine.TakeEntry(bit);
                 var both = new Node(_owner);
                 both.AddEntry(Node.BitOf((uint)other.Key.GetHashCode(), shift + Bits), other);
@@ -141,7 +139,7 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
             return mine;
         }
 
-        /// <returns>None if nothing is left.</returns>
+        /// <returns>The updated node, or null if it is empty.</returns>
         private Node? Drop(Node node, TKey key, uint hash, int shift)
         {
             var at = node.IndexOf(key, hash, shift);
@@ -168,7 +166,7 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         }
     }
 
-    /// <summary>Below the last bits of the hash a node has entries only, in any number and without places.</summary>
+    /// <summary>A trie node. Once all hash bits are used, it holds a plain list of colliding entries.</summary>
     private sealed class Node(object? owner)
     {
         public uint HasEntry { get; private set; }
@@ -192,7 +190,7 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         public Node? ChildAt(uint hash, int shift) =>
             BitOf(hash, shift) is var bit && (HasChild & bit) != 0 ? Children[Rank(HasChild, bit)] : null;
 
-        /// <summary>This one, or a copy that its owner may change.</summary>
+        /// <summary>Returns this node if the caller owns it, or a mutable copy otherwise.</summary>
         public Node Of(object changer) =>
             ReferenceEquals(owner, changer)
                 ? this

@@ -3,19 +3,19 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>
-/// A host's word for one network and family: my blocks are reached by this address of mine. Which blocks those are is
-/// the registry's to say, so a host needs one word for all of them, and cannot lay claim to another's.
+/// Advertises a host's next hop for one network and address family. Block ownership comes from the registry, so one
+/// advertisement covers all of a host's blocks and cannot claim another host's.
 /// </summary>
-/// <param name="NextHop">On the network's parent link; an IPv6 link-local one serves both families.</param>
+/// <param name="NextHop">
+/// An address on the network's parent link. An IPv6 link-local address serves both families.
+/// </param>
 public readonly record struct HopAd(NetworkId Network, IpFamily Family, Ip NextHop)
 {
-    /// <summary>
-    /// Where hosts that do not share the link send packets for it, in a tunnel; none: it takes none.
-    /// </summary>
+    /// <summary>The tunnel endpoint for peers on other segments, or null if the host does not accept tunnels.</summary>
     public Ip? Tunnel { get; init; }
 
     public HopKey Key => new(Network, Family);
 }
 
-/// <summary>What a host says one thing of: it has one next hop there, or none.</summary>
+/// <summary>Identifies an advertisement. A host has at most one next hop per key.</summary>
 public readonly record struct HopKey(NetworkId Network, IpFamily Family);

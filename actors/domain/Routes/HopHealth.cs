@@ -3,34 +3,36 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>
-/// Whether a hop carries packets, by two independent observers: the echo of the daemon there, and the kernel's own
-/// resolution, which the kernel there answers without the daemon. Only if both are silent is a hop dead; a word of
-/// either brings it back at once.
+/// Tracks a next hop's liveness with two independent signals: echo probes to its daemon, and neighbour resolution,
+/// which works without the daemon. A hop is dead only if both fail, and recovers as soon as either succeeds.
 /// </summary>
-/// <param name="Lost">Echoes in a row that did not come back.</param>
-/// <param name="Deaf">Looks in a row at which the kernel had asked for the hop and had no answer.</param>
-/// <param name="Awaiting">An echo is under way.</param>
-/// <param name="IsDead">Packets to it go nowhere, so its routes are better withdrawn: senders then hear of it.</param>
+/// <param name="Lost">The number of consecutive lost probes.</param>
+/// <param name="Deaf">The number of consecutive checks in which neighbour resolution had no response.</param>
+/// <param name="Awaiting">Whether a probe is outstanding.</param>
+/// <param name="IsDead">Whether the hop is down. Its routes are then withdrawn so that senders get an error.</param>
 public sealed record HopHealth(int Lost, int Deaf, bool Awaiting, bool IsDead)
 {
-    /// <summary>A look that makes the kernel ask, and one that finds no answer.</summary>
+    /// <summary>One check triggers neighbour resolution, and the second observes that it failed.</summary>
     private const int LooksToBeDeaf = 2;
 
-    /// <summary>Counters end here, so that a state that lasts is one state.</summary>
+    /// <summary>Counters saturate at this value so that the state stops changing during a long outage.</summary>
     private const int Many = 1000;
 
     public static HopHealth Fresh { get; } = new(0, 0, false, false);
 
     /// <summary>
-    /// One that is in doubt is asked at every tick until it is clear what to think of it, others only in their turn.
+    /// Whether to probe now. An unresponsive hop is probed every tick until its state is settled, and others only on
+    /// their turn.
     /// </summary>
     public bool IsDue(bool turn, int count) => turn || (Awaiting && Lost < count + LooksToBeDeaf);
 
-    /// <summary>The next echo goes out; the last one, if it has not come back by now, is lost.</summary>
+    /// <summary>Records a new probe, counting the previous one as lost if it is still outstanding.</summary>
     public HopHealth Asked() => this with { Lost = Awaiting ? Math.Min(Lost + 1, Many) : Lost, Awaiting = true };
 
-    /// <summary>The kernel's word counts while echoes are lost: one that it gave before may be old.</summary>
-    /// <param name="count">Echoes that must be lost before anything is concluded.</param>
+    /// <summary>
+    /// Records the neighbour state. It is ignored unless probes are being lost, because an earlier result may be stale.
+    /// </summary>
+    /// <param name="count">The number of lost probes required to declare the hop dead.</param>
     public HopHealth Seen(NeighbourState neighbour, int count)
     {
         if (Lost == 0)

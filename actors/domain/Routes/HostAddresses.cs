@@ -4,16 +4,16 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>
-/// By which addresses other hosts are known, so that no container gets one of them: it would cut that host off. What a
-/// host told last counts until it tells another or is a host of the cluster no more, for its daemon may be stopped
-/// while the machine goes on.
+/// Tracks other hosts' addresses so that they are never assigned to containers, which would make those hosts
+/// unreachable. An address is kept until it is replaced or its host is removed, because the machine may be up while its
+/// daemon is stopped.
 /// </summary>
 public sealed class HostAddresses
 {
-    /// <summary>No hop: its address as a member of the cluster.</summary>
+    /// <summary>The latest addresses. A null hop key denotes the host's cluster address.</summary>
     private readonly Dictionary<(HostId Host, HopKey? Hop), Ip> _told = [];
 
-    /// <summary>Of each address, whose it is.</summary>
+    /// <summary>The owner of each address.</summary>
     public ImmutableDictionary<Ip, HostId> All { get; private set; } = [];
 
     public void Hear(HostId host, IEnumerable<HopAd> told) =>

@@ -3,10 +3,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Routes;
 
-/// <summary>
-/// Which network of the catalogue a prefix lies in, without a look at each. Follows one catalogue after the other by
-/// what differs.
-/// </summary>
+/// <summary>An incrementally updated index that finds the catalogue network containing a prefix.</summary>
 internal sealed class NetworksByPrefix
 {
     private SortedMap<NetworkId, CatalogueEntry> _followed = SortedMap<NetworkId, CatalogueEntry>.Empty;
@@ -21,7 +18,7 @@ internal sealed class NetworksByPrefix
     private void Follow(SortedMap<NetworkId, CatalogueEntry> networks)
     {
         var changed = networks.ChangedSince(_followed);
-        // those that are gone first: a subnet may have gone from one network to another
+        // Process removals first, because a subnet may have moved to another network.
         foreach (var id in changed.Where(id => !networks.ContainsKey(id)))
         {
             foreach (var subnet in _followed[id].Spec.Subnets)

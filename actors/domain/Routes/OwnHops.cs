@@ -7,9 +7,8 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>
-/// What this host tells of, and how it changes. Only networks in which something has happened are looked at; and most
-/// of what happens, each join among it, changes nothing of that, which one look at whether the first endpoint has come
-/// or the last one gone shows.
+/// Tracks this host's next-hop advertisements. Only changed networks are checked, and joins and leaves are skipped
+/// unless they involve the first or last endpoint.
 /// </summary>
 public sealed class OwnHops(Fabric? fabric = null)
 {
@@ -19,7 +18,7 @@ public sealed class OwnHops(Fabric? fabric = null)
 
     public IEnumerable<HopAd> All => _ads.Values.SelectMany(ads => ads);
 
-    /// <returns>What is new or different, and what is no more.</returns>
+    /// <returns>The new or changed advertisements, and the withdrawn ones.</returns>
     public (ImmutableArray<HopAd> Told, ImmutableArray<HopKey> Withdrawn) Follow(HostView view, ObservedKernel kernel)
     {
         var (told, withdrawn) = (ImmutableArray.CreateBuilder<HopAd>(), ImmutableArray.CreateBuilder<HopKey>());

@@ -1,11 +1,12 @@
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>
-/// What is thought of a peer by its membership alone. It never takes a route away: containers run without their daemon.
+/// A peer's state based on cluster membership. It never withdraws routes, because containers keep running without their
+/// daemon.
 /// </summary>
 public enum PeerState : byte
 {
-    /// <summary>Not a member, or not heard of for long: its routes are what it last said.</summary>
+    /// <summary>Not a member, or unreachable for a long time. Its last advertised routes remain.</summary>
     Stale,
 
     /// <summary>A member that cannot be reached.</summary>
@@ -14,13 +15,13 @@ public enum PeerState : byte
     Live,
 }
 
-/// <param name="Since">When it came to be so.</param>
+/// <param name="Since">The time at which the peer entered this state.</param>
 public readonly record struct PeerHealth(PeerState State, DateTimeOffset Since)
 {
-    /// <summary>A peer that is suspect for longer is not coming back by itself.</summary>
+    /// <summary>How long a peer stays suspect before it is considered stale.</summary>
     public static readonly TimeSpan SuspectFor = TimeSpan.FromMinutes(1);
 
-    /// <param name="reachable">Null: it is no member.</param>
+    /// <param name="reachable">Whether the peer is reachable, or null if it is not a member.</param>
     public PeerHealth Next(bool? reachable, DateTimeOffset now)
     {
         var state = reachable switch

@@ -5,10 +5,9 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>
-/// Who is there: peers by their membership, and the hops that lead to them by whether they answer. Membership is what
-/// is shown; only a dead hop withdraws routes.
+/// Tracks peer membership and next-hop liveness. Membership is informational; only a dead hop withdraws routes.
 /// </summary>
-/// <param name="Count">Echoes in a row that must be lost before a hop can be dead.</param>
+/// <param name="Count">The number of consecutive lost probes before a hop can be declared dead.</param>
 public sealed record PeerWatch(
     ImmutableDictionary<HostId, PeerHealth> Peers,
     ImmutableDictionary<Hop, HopHealth> Hops,
@@ -16,18 +15,19 @@ public sealed record PeerWatch(
 )
 {
     /// <summary>
-    /// A hop of which all is known is asked at every n-th tick, and so is one of many that answer; one of few at each.
+    /// The longest probe interval in ticks. It applies to persistently unresponsive hops, and to healthy ones if there
+    /// are many.
     /// </summary>
     public const int TicksPerTurn = 4;
 
-    /// <summary>So many more hops, and each has its turn a tick later.</summary>
+    /// <summary>The probe interval starts at one tick and grows by one for each multiple of this many hops.</summary>
     private const int HopsPerTick = 16;
 
     public static PeerWatch Of(int count) => new([], [], count);
 
     public ImmutableHashSet<Hop> Dead => [.. Hops.Where(h => h.Value.IsDead).Select(h => h.Key)];
 
-    /// <summary>These hops matter now, and no others. What is known of them stays.</summary>
+    /// <summary>Replaces the set of monitored hops, keeping the state of those that remain.</summary>
     public PeerWatch Watch(IReadOnlySet<Hop> hops) =>
         this with
         {
@@ -35,11 +35,9 @@ public sealed record PeerWatch(
                 .AddRange(hops.Where(h => !Hops.ContainsKey(h)).Select(h => KeyValuePair.Create(h, HopHealth.Fresh))),
         };
 
-    /// <param name="members">
-    /// Whether each member can be reached. Peers that are not among them were members once.
-    /// </param>
+    /// <param name="members">The reachability of each current member. Unlisted peers are former members.</param>
     /// <param name="isHost">
-    /// Whether it is a host of the cluster, be it a member or not: what is neither is dropped.
+    /// Whether a host is still registered. Peers that are neither registered nor members are dropped.
     /// </param>
     public PeerWatch Members(IReadOnlyDictionary<HostId, bool> members, Func<HostId, bool> isHost, DateTimeOffset now)
     {
@@ -57,9 +55,9 @@ public sealed record PeerWatch(
         };
     }
 
-    /// <summary>A step of the clock.</summary>
+    /// <summary>Advances the probe schedule by one tick.</summary>
     /// <returns>
-    /// Ask: hops to send an echo to now. Look: those of them of which the kernel should be asked as well.
+    /// The new state, the hops to probe (Ask), and those whose neighbour state to check as well (Look).
     /// </returns>
     public (PeerWatch Next, ImmutableArray<Hop> Ask, ImmutableArray<Hop> Look) Tick(long tick)
     {
@@ -68,7 +66,7 @@ public sealed record PeerWatch(
         var few = Math.Clamp(1 + (Hops.Count / HopsPerTick), 1, TicksPerTurn);
         foreach (var (hop, health) in Hops)
         {
-            // turns differ by address, so that not all are asked in the same instant
+            // Stagger probes by address to avoid bursts.
             var turns = (ulong)(health.Lost == 0 ? few : TicksPerTurn);
             var turn = (ulong)tick % turns == hop.Address.Low % turns;
             if (!health.IsDue(turn, Count))

@@ -5,21 +5,22 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Routes;
 
-/// <summary>What peers' routes are judged by: the registry's word, what is this host's own, and its links.</summary>
+/// <summary>The inputs for validating peer routes: the catalogue, the local state and the kernel's links.</summary>
 public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKernel Kernel)
 {
     public Fabric Fabric { get; init; } = Fabric.None;
 
-    /// <summary>The catalogue is one kept from before this start: what it does not have is not nobody's.</summary>
+    /// <summary>
+    /// Whether the catalogue was cached by a previous run, so a block missing from it may still have an owner.
+    /// </summary>
     public bool IsKept { get; init; }
 
-    /// <summary>Without the registry's word or a look at the kernel nothing can be said.</summary>
+    /// <summary>Whether both the catalogue and the kernel state are available, as validation requires.</summary>
     public bool IsKnown => Catalogue.Version > 0 && Kernel != ObservedKernel.Empty;
 
     /// <summary>
-    /// The block of this host's own that a prefix would take something from; none: it takes nothing, or an address that
-    /// was lent. An address that was lent to this host lies inside the lender's prefix, and is the longer one. No walk
-    /// over all blocks.
+    /// Returns the local block whose traffic a route to the prefix would divert, or null. Lent addresses do not
+    /// conflict, and borrowed ones win as the longer prefix. Does not scan all blocks.
     /// </summary>
     public Prefix? TakenFrom(NetworkId network, Prefix prefix)
     {
@@ -41,7 +42,7 @@ public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKern
         return null;
     }
 
-    /// <summary>What may have changed the judgement of routes; none: of any.</summary>
+    /// <summary>Returns the networks and blocks whose routes need revalidation, or null if all routes do.</summary>
     public IReadOnlyCollection<RouteDoubt>? DoubtsSince(RouteBasis old)
     {
         if (!old.IsKnown || !SameLinks(old.Kernel) || old.Catalogue.Tombstones.Aliases != Catalogue.Tombstones.Aliases)
@@ -80,7 +81,7 @@ public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKern
             return;
         }
 
-        // who holds which address of a block, which changes most, is nothing to the routes of others
+        // Ignore allocations within a block. They are frequent and do not affect peer routes.
         doubts.AddRange(
             now.Blocks.ChangedSince(old.Blocks)
                 .Where(b =>
@@ -93,5 +94,5 @@ public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKern
     }
 }
 
-/// <param name="Block">It and what lies in it; none: all of the network.</param>
+/// <param name="Block">The block to revalidate along with its loans, or null for the whole network.</param>
 public readonly record struct RouteDoubt(NetworkId Network, Prefix? Block);

@@ -4,12 +4,10 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Routes;
 
-/// <summary>
-/// Routed networks of this host that other hosts cannot be told a way to, though its parent link is up.
-/// </summary>
+/// <summary>Finds routed networks that have no next hop to advertise even though their parent link is up.</summary>
 public static class RouteGaps
 {
-    /// <summary>One sentence each, with the way out.</summary>
+    /// <summary>Returns a description of each problem and how to fix it.</summary>
     public static IEnumerable<string> Of(HostView view, ObservedKernel kernel)
     {
         foreach (
@@ -19,7 +17,7 @@ public static class RouteGaps
         )
         {
             if (kernel.Link(network.Parent!.Name) is not { Up: true })
-                continue; // told of already
+                continue; // Reported elsewhere.
             foreach (
                 var family in network
                     .Blocks.Keys.Select(b => b.Family)

@@ -5,12 +5,10 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Routes;
 
-/// <summary>
-/// What this host originates: a next hop for its blocks of each routed network in which it has an endpoint.
-/// </summary>
+/// <summary>Selects the next hops that this host advertises for routed networks in which it has endpoints.</summary>
 public static class RouteOrigin
 {
-    /// <param name="told">What others have been told of this network already.</param>
+    /// <param name="told">The current advertisements for this network.</param>
     public static ImmutableArray<HopAd> Of(
         NetworkId id,
         HostNetworkState network,
@@ -36,36 +34,38 @@ public static class RouteOrigin
     private static Ip? Told(ImmutableArray<HopAd> told, IpFamily family) =>
         told.Where(ad => ad.Family == family).Select(ad => (Ip?)ad.NextHop).FirstOrDefault();
 
-    /// <summary>While it has an endpoint there.</summary>
+    /// <summary>
+    /// Whether to advertise the network: it is routed and has local endpoints or <c>originate=always</c>.
+    /// </summary>
     public static bool Tells(HostNetworkState network) =>
         network.Spec is { IsRouted: true } spec && (!network.Holders.IsEmpty || spec.Settings.OriginateAlways);
 
     /// <summary>
-    /// The host's own address on the network's parent link: container egress over IPv4 obeys only routes by that very
-    /// link (ipvlan looks routes up with the parent as output device), so no address of another link would do. A parent
-    /// that has none of the family, as a VLAN made for its network, has its IPv6 link-local one, which serves both
-    /// families (RFC 5549's idea; Linux: <c>via inet6</c>).
+    /// Returns the host's address on the network's parent link. Addresses on other links do not work, because ipvlan
+    /// looks up IPv4 routes with the parent as the output device. If the parent has no address of the family, as with a
+    /// newly created VLAN, its IPv6 link-local address serves both families (RFC 5549, <c>via inet6</c>).
     /// </summary>
     /// <param name="told">
-    /// The one told of before, which is kept while it stands: an address that comes later may move to another host, as
-    /// those of keepalived do.
+    /// The previously advertised address. It is kept while it exists, because a newer one may be a floating address,
+    /// such as keepalived's.
     /// </param>
     public static Ip? NextHop(HostNetworkState network, IpFamily family, ObservedKernel kernel, Ip? told = null)
     {
         if (network.Parent is not { } parent || kernel.Link(parent.Name) is not { Up: true } link)
             return null;
-        // others may hold an address that is not proven to be unique
+        // Skip tentative addresses, which may be duplicates.
         var own = kernel.Addresses.Where(a => a.LinkIndex == link.Index && !a.Tentative).ToList();
         var usual = own.Where(a => a.Address.Address.Family == family && !a.Address.Address.IsLinkLocal).ToList();
         if (told is { } kept && usual.Exists(a => a.Address.Address == kept))
             return kept;
         if (family == IpFamily.V6)
-            usual.Reverse(); // the kernel names the newest first, and of IPv4 addresses the oldest
+            usual.Reverse(); // The kernel lists IPv6 addresses newest first, but IPv4 oldest first.
         return (usual.Find(IsLasting) ?? usual.FirstOrDefault() ?? own.Find(IsLinkLocal6))?.Address.Address;
     }
 
     /// <summary>
-    /// An address without a subnet is usually a shared one, and a temporary or deprecated one will go.
+    /// Whether an address is likely to be stable. A /32 or /128 is usually shared, and temporary or deprecated
+    /// addresses expire.
     /// </summary>
     private static bool IsLasting(ObservedAddress address) =>
         !address.Secondary && address.Address.PrefixLength < address.Address.Address.BitWidth;

@@ -5,9 +5,9 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Routes;
 
-/// <summary>What a change to the table means for the kernel.</summary>
-/// <param name="Adds">One with the prefix of a removed route takes its place.</param>
-/// <param name="Rejected">What was not rejected before, or for another reason.</param>
+/// <summary>The kernel changes that result from a route table update.</summary>
+/// <param name="Adds">Routes to add. One with the same prefix as a removed route replaces it.</param>
+/// <param name="Rejected">Routes that are newly rejected or whose rejection reason changed.</param>
 public sealed record RouteChanges(
     ImmutableArray<Route> Adds,
     ImmutableArray<Route> Removes,
@@ -18,53 +18,53 @@ public sealed record RouteChanges(
 }
 
 /// <summary>
-/// Routes to the blocks of peers: a block's owner as the registry has it, by the next hop that the owner tells of.
-/// Judges what a change touches and nothing else: a block that comes or goes costs the same whether there are ten
-/// others or ten thousand.
+/// Computes routes to peers' blocks from the registry's ownership data and the owners' advertised next hops. Updates
+/// are incremental, so adding or removing a block does not revalidate the others.
 /// </summary>
 /// <remarks>
-/// A node that was killed or upgraded knows no peer's hops for a while, but the kernel still has the routes and
-/// containers use them. Each stays until its owner has been heard, or the registry says that it is nobody's.
+/// After a crash or upgrade, the node has no advertisements yet, but containers still use the routes in the kernel.
+/// Each is retained until its owner sends an update or the registry reports the block as unowned.
 /// </remarks>
 public sealed class RouteTable(RouteBasis basis)
 {
     private static readonly ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> Nothing =
         ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>>.Empty;
 
-    /// <summary>Of each host that was heard.</summary>
+    /// <summary>The advertisements received from each host.</summary>
     private readonly Dictionary<HostId, Dictionary<HopKey, HopAd>> _hops = [];
 
-    /// <summary>What they are worth, by the basis.</summary>
+    /// <summary>Cached validation results for the advertisements under the current basis.</summary>
     private readonly Dictionary<(HostId, HopKey), HopVerdict> _judged = [];
     private readonly Dictionary<Prefix, Route> _kept = [];
     private readonly Dictionary<Prefix, Route> _desired = [];
     private readonly NetworksByPrefix _byPrefix = new();
 
     /// <summary>
-    /// Hosts whose link-local next hop does not answer on a link, so that their segment is another one: such an address
-    /// alone does not say.
+    /// Hosts assumed to be on another segment because their link-local next hop does not respond. The address alone
+    /// does not reveal the segment.
     /// </summary>
     private readonly HashSet<(LinkName Link, Ip Tunnel)> _beyond = [];
     private IReadOnlyList<Route>? _stillKept;
 
     /// <summary>
-    /// Not whether the basis was known at first: the kernel may have been looked at before this table was made.
+    /// Whether existing kernel routes have been imported. Tracked separately, because the basis may already be known at
+    /// construction.
     /// </summary>
     private bool _hasKept;
 
-    /// <summary>By which everything was judged last.</summary>
+    /// <summary>The inputs used for the latest validation.</summary>
     public RouteBasis Basis { get; private set; } = basis;
 
-    /// <summary>What should stand in the kernel.</summary>
+    /// <summary>The routes that should be installed in the kernel.</summary>
     public IReadOnlyDictionary<Prefix, Route> Desired => _desired;
 
-    /// <summary>Routes that this node found in the kernel, and that stand until their owners are heard.</summary>
+    /// <summary>Routes found in the kernel at startup and retained until their owners send an update.</summary>
     public IReadOnlyList<Route> StillKept => _stillKept ??= [.. _kept.Values];
 
-    /// <summary>Every block of a routed network that is a peer's, by peer.</summary>
+    /// <summary>The validation result for each peer-owned block of a routed network, by peer.</summary>
     public ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> Verdicts { get; private set; } = Nothing;
 
-    /// <summary>Everything may look different now.</summary>
+    /// <summary>Replaces the basis and revalidates the affected routes.</summary>
     public RouteChanges Rebase(RouteBasis next)
     {
         var old = Basis;
@@ -87,8 +87,8 @@ public sealed class RouteTable(RouteBasis basis)
         return Settle(step);
     }
 
-    /// <summary>A peer told of these, and takes those back.</summary>
-    /// <param name="whole">What it does not tell of now, it does not tell of any more.</param>
+    /// <summary>Applies a peer's advertisements and withdrawals.</summary>
+    /// <param name="whole">Whether this is a full update, which withdraws everything it omits.</param>
     public RouteChanges Hear(
         HostId host,
         bool whole,
@@ -127,8 +127,8 @@ public sealed class RouteTable(RouteBasis basis)
     }
 
     /// <summary>
-    /// These next hops are dead. Hosts that take tunnels are reached by one from now on, if nothing else says that they
-    /// share a segment with this one.
+    /// Handles dead next hops. Switches to a tunnel if the host accepts one and nothing else indicates that it is on
+    /// this segment.
     /// </summary>
     public RouteChanges Lose(IReadOnlySet<Hop> dead)
     {
@@ -169,7 +169,7 @@ public sealed class RouteTable(RouteBasis basis)
         Doubt(_desired.Keys, step);
     }
 
-    /// <param name="block">And the addresses that are lent from it; none: all of the network.</param>
+    /// <param name="block">The block to revalidate along with its loans, or null for the whole network.</param>
     private void Look(NetworkId network, Prefix? block, Catalogue old, Step step)
     {
         var (was, now) = (old.Networks.GetValueOrDefault(network), Basis.Catalogue.Networks.GetValueOrDefault(network));
@@ -191,7 +191,9 @@ public sealed class RouteTable(RouteBasis basis)
         }
     }
 
-    /// <summary>An address that is only offered is its lender's still.</summary>
+    /// <summary>
+    /// Whether a peer owns the routed block. An address that is only offered still belongs to its lender.
+    /// </summary>
     private bool IsPeers(CatalogueEntry entry, BlockOwner owner) =>
         entry.Spec.IsRouted && !owner.IsOffered && owner.Host != Basis.View.Host.Id;
 
@@ -253,9 +255,8 @@ public sealed class RouteTable(RouteBasis basis)
     }
 
     /// <summary>
-    /// The route that was found, or one that this node found in the kernel: whose it is now, and whether that host has
-    /// spoken, decides. A catalogue from before this start may be older than the kernel's route, and takes the place of
-    /// none.
+    /// Chooses between the computed route and one retained from startup, based on the current owner and whether it has
+    /// sent an update. A cached catalogue never overrides a retained route, which may be newer.
     /// </summary>
     private Route? Right(Prefix prefix, Route? found)
     {
@@ -299,20 +300,20 @@ public sealed class RouteTable(RouteBasis basis)
         return new(adds.DrainToImmutable(), removes.DrainToImmutable(), step.Rejected.DrainToImmutable());
     }
 
-    /// <summary>One change to the table while it is being worked out.</summary>
+    /// <summary>Accumulates one update to the table.</summary>
     private sealed class Step(ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> verdicts)
     {
         private readonly Dictionary<HostId, HashMap<Prefix, RouteVerdict>.Builder> _touched = [];
 
-        /// <summary>What is in doubt, and which route to it has been found.</summary>
+        /// <summary>The prefixes being revalidated and the route computed for each, if any.</summary>
         public Dictionary<Prefix, Route?> Next { get; } = [];
 
         public ImmutableArray<(HostId Owner, Prefix Block, RouteRejection Why)>.Builder Rejected { get; } =
             ImmutableArray.CreateBuilder<(HostId Owner, Prefix Block, RouteRejection Why)>();
 
         /// <summary>
-        /// A network may have taken the place of another with the same prefixes: what is found counts, whichever is
-        /// looked at first.
+        /// Records a result. A route wins over null in either order, because a network may have replaced another with
+        /// the same prefixes.
         /// </summary>
         public void Lead(Prefix prefix, Route? route)
         {

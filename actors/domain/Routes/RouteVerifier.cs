@@ -5,33 +5,33 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Routes;
 
-/// <summary>What is to become of a route to one block of a peer.</summary>
-/// <param name="Route">As it goes into the kernel; null: none does.</param>
-/// <param name="Why">There is none; null otherwise.</param>
+/// <summary>The result of validating a route to a peer's block.</summary>
+/// <param name="Route">The route to install, or null if there is none.</param>
+/// <param name="Why">The reason there is no route, or null if it was accepted.</param>
 public readonly record struct RouteVerdict(NetworkId Network, Route? Route, RouteRejection? Why)
 {
     public bool IsAccepted => Route is not null;
 
-    /// <summary>Its host says how it is reached.</summary>
+    /// <summary>Whether the owner has advertised a next hop.</summary>
     public bool IsTold => !ReferenceEquals(Why, RouteRejection.Untold);
 
-    /// <summary>None of ours is needed: the router leads there.</summary>
+    /// <summary>Whether the router handles the destination, so no route is needed.</summary>
     public bool IsRouters => Why?.Code == RejectCodes.Routed;
 
-    /// <summary>Of a tunnel its end.</summary>
+    /// <summary>The next hop, or the remote endpoint of a tunnelled route.</summary>
     public Ip? NextHop => Route?.Tunnel ?? Route?.NextHop ?? Why?.NextHop;
 }
 
 /// <param name="Code">One of <see cref="RejectCodes"/>.</param>
-/// <param name="Reason">In a sentence.</param>
-/// <param name="NextHop">As the host told it.</param>
+/// <param name="Reason">A human-readable explanation.</param>
+/// <param name="NextHop">The advertised next hop.</param>
 public sealed record RouteRejection(string Code, string Reason, Ip? NextHop)
 {
-    /// <summary>Nothing is wrong: the host has no endpoint there, or has not been heard.</summary>
+    /// <summary>Not an error: the host has no endpoint on the network or has not sent an update yet.</summary>
     public static RouteRejection Untold { get; } = new("untold", "its host says of no way to it", null);
 }
 
-/// <summary>Why routes and route messages are rejected, in words that can be counted by.</summary>
+/// <summary>Codes by which rejected routes and route messages are counted.</summary>
 public static class RejectCodes
 {
     public const string NotAttached = "not-attached";
@@ -40,35 +40,34 @@ public static class RejectCodes
     public const string NextHop = "next-hop";
     public const string Unreadable = "unreadable";
 
-    /// <summary>
-    /// Nothing is wrong: packets go to the router, as the network's option or the host's setting has it.
-    /// </summary>
+    /// <summary>Not an error: the network or host is configured to send these packets to the router.</summary>
     public const string Routed = "routed";
 
-    /// <summary>This host's own attaching may still be on its way: not wrong before a while has passed.</summary>
+    /// <summary>
+    /// Whether the rejection gets a grace period, because this host may still be attaching the network.
+    /// </summary>
     public static bool MayCome(string code) => code is NotAttached;
 }
 
-/// <summary>What a peer's word for its next hop is worth here, whatever block it is for.</summary>
-/// <param name="Device">The link that the hop is on; null: it is not accepted.</param>
+/// <summary>The result of validating an advertised next hop, independent of any block.</summary>
+/// <param name="Device">The hop's link, or null if the hop was rejected.</param>
 /// <param name="Connected">
-/// Prefixes on links of this host that lie in the network: no block that overlaps one is routed away.
+/// Locally connected prefixes that overlap the network. Blocks that overlap them are rejected.
 /// </param>
 public sealed record HopVerdict(LinkName? Device, ImmutableArray<Prefix> Connected, RouteRejection? Why)
 {
-    /// <summary>The hop is not on the link, so packets go to this address of its host, in a tunnel.</summary>
+    /// <summary>The remote tunnel endpoint, or null if the hop is on-link.</summary>
     public Ip? Tunnel { get; init; }
 }
 
 /// <summary>
-/// A peer's word is a rumour: whose a block is, the registry alone says, and the peer no more than by which address it
-/// is reached. That must be on-link on the network's parent here, or its host take packets in a tunnel; and the route
-/// must take nothing away from this host.
+/// Validates peer advertisements. The registry determines block ownership, and a peer supplies only its next hop. The
+/// hop must be on-link on the network's parent or reachable by tunnel, and the route must not divert local traffic.
 /// </summary>
 public static class RouteVerifier
 {
     /// <param name="beyond">
-    /// On which links link-local next hops do not answer, by where the tunnels to their hosts end.
+    /// The link and tunnel endpoint of each host whose link-local next hop does not respond.
     /// </param>
     public static HopVerdict Judge(HopAd ad, RouteBasis basis, IReadOnlySet<(LinkName, Ip)> beyond)
     {
@@ -109,8 +108,8 @@ public static class RouteVerifier
     }
 
     /// <param name="hop">
-    /// What <see cref="Judge(HopAd, RouteBasis, IReadOnlySet{ValueTuple{LinkName, Ip}})"/> made of <paramref
-    /// name="ad"/>.
+    /// The result of <see cref="Judge(HopAd, RouteBasis, IReadOnlySet{ValueTuple{LinkName, Ip}})"/> for
+    /// <paramref name="ad"/>.
     /// </param>
     public static RouteVerdict Judge(Prefix block, HopAd ad, HopVerdict hop, RouteBasis basis)
     {
@@ -144,7 +143,7 @@ public static class RouteVerifier
     private static HopVerdict Rejected(HopAd ad, string code, string reason) =>
         new(null, [], new(code, reason, ad.NextHop));
 
-    /// <summary>Its host is on another segment, and takes packets in a tunnel.</summary>
+    /// <summary>Whether the advertising host is on another segment and accepts tunnels.</summary>
     private static bool IsBeyond(HopAd ad, ObservedLink link, RouteBasis basis, IReadOnlySet<(LinkName, Ip)> beyond)
     {
         if (basis.Fabric.End is not { Address: var self } || ad.Tunnel is not { } host)
@@ -154,19 +153,21 @@ public static class RouteVerifier
         var here = basis.Kernel.Addresses.Where(a => a.LinkIndex == link.Index).Select(a => a.Address).ToList();
         if (ad.NextHop is not { IsV6: true, IsLinkLocal: true })
         {
-            // without an address of its own the parent may be on that very segment: it may just have lost it
+            // A parent without an address may have just lost it and still be on the peer's segment.
             return here.Exists(a => a.Address.Family == ad.NextHop.Family && !a.Address.IsLinkLocal)
                 && !here.Exists(a => a.Prefix.Contains(ad.NextHop))
                 && !basis.Kernel.Addresses.Any(a => a.Address.Address == ad.NextHop);
         }
 
-        // a link-local one is on every segment, as far as addresses say: on another if it does not answer, or is this
-        // host's own too, unless the other address of its host is on a segment of this one's
+        // A link-local address does not identify a segment. Assume another segment if it does not respond or duplicates
+        // a local address, unless the peer's tunnel endpoint is in a connected subnet.
         return !basis.Kernel.Addresses.Any(a => a.Address.Prefix.Contains(host))
             && (beyond.Contains((link.Name, host)) || here.Exists(a => a.Address == ad.NextHop));
     }
 
-    /// <returns>Elsewhere: it is on another segment, which is no mistake. Null: it is on-link.</returns>
+    /// <returns>
+    /// Null if the hop is on-link. Otherwise the reason, with IsElsewhere set if the hop is merely on another segment.
+    /// </returns>
     private static (bool IsElsewhere, string Reason)? WhyNotOnLink(HopAd ad, ObservedLink link, ObservedKernel kernel)
     {
         var scoped = ad.NextHop is { IsV6: true, IsLinkLocal: true };
