@@ -86,6 +86,9 @@ internal sealed class HostActor(NodeContext node)
                 var replyTo = Sender;
                 Decide(persist.Command, refusal => replyTo.Tell((object?)refusal ?? Done.Instance));
                 break;
+            case PersistMerge merge:
+                Merge(merge, Sender);
+                break;
             case RegistryRefused refused:
                 node.ReadModels.Registration.Current = node.ReadModels.Registration.Current with
                 {
@@ -163,11 +166,23 @@ internal sealed class HostActor(NodeContext node)
     /// </summary>
     private void Remember(Guid cluster, long term)
     {
-        var isTold = _accepted && node.ReadModels.Cluster.Current.Registry is not null;
+        // During a merge, the catalogue still lists the hosts of the previous cluster.
+        var listed = node.ReadModels.Catalogue.Current.Cluster;
+        var isCurrent = listed == default || listed == (cluster == default ? State.Cluster?.Id : cluster);
+        var isTold = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
         var members = isTold ? KnownMembers.Told(node.ReadModels) : State.Cluster?.Members ?? [];
         if (isTold || cluster != default)
             Decide(new RememberCluster(node.Now(), cluster, term, members), static _ => { });
     }
+
+    /// <summary>Writes one batch, so that a crash cannot leave a second registry in the new cluster.</summary>
+    private void Merge(PersistMerge merge, IActorRef replyTo) =>
+        Together(() =>
+        {
+            if (merge.Registry is { } registry)
+                Decide(new RecordPromotion(merge.Cluster.Stamp, registry), static _ => { });
+            Decide(merge.Cluster, refusal => replyTo.Tell((object?)refusal ?? Done.Instance));
+        });
 
     private void ConfirmIfCompared()
     {

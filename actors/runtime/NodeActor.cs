@@ -74,6 +74,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     /// 172 to 193 by 8. By 12 it is 246, but one alone then takes 24 ms instead of 20, and a join 6 instead of 4.
     /// </summary>
     private const int DeleteLanes = 8;
+    private const string CatalogueName = "catalogue";
     private const string NetlinkDispatcher = "ipvland.netlink-dispatcher";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
@@ -90,7 +91,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
                 var host = Context.ActorOf(HostActor.Supervised(node), "host");
                 var catalogue = Context.ActorOf(
                     new Supervised(Props.Create<CatalogueKeeperActor>(node)).Props,
-                    "catalogue"
+                    CatalogueName
                 );
                 Load(host, catalogue)
                     .PipeTo(
@@ -158,7 +159,11 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         _watched = machine.OpenKernel();
         _watch = _watched.Watch(changes => reconciler.Tell(new KernelChanged(changes)));
         cluster.Tell(
-            new ClusterListeners(networks, routes, host) { Commands = machine.ServesClients ? commands : null }
+            new ClusterListeners(networks, routes, host)
+            {
+                Commands = machine.ServesClients ? commands : null,
+                Catalogue = Context.Child(CatalogueName),
+            }
         );
         _log.Info(
             "node {Host} ({HostName}) incarnation {Incarnation}: {Networks} networks, {Endpoints} endpoints from "

@@ -135,6 +135,17 @@ public sealed record LeaveClusterCommand : INodeCommand;
 /// </summary>
 public sealed record FormClusterCommand : INodeCommand;
 
+/// <summary>Merges this host's cluster into another one. The reply is <see cref="MergedReply"/>.</summary>
+/// <param name="Address">A host of the cluster to join, or null for the other cluster that this host sees.</param>
+public sealed record MergeClusterCommand(string? Address = null, bool IsDryRun = false) : INodeCommand;
+
+/// <param name="Hosts">Names of the joining hosts. Empty if the clusters were already merged.</param>
+public sealed record MergedReply(
+    ImmutableArray<string> Imported,
+    ImmutableArray<string> Unified,
+    ImmutableArray<string> Hosts
+);
+
 /// <summary>Moves the registry to this host. The reply is <see cref="PromotedReply"/>.</summary>
 public sealed record PromoteHostCommand : INodeCommand;
 

@@ -138,6 +138,7 @@ public static class Composition
                 akka.remote.dot-netty.tcp.port = {{settings.Port.ToString(CultureInfo.InvariantCulture)}}
                 akka.cluster.seed-nodes = [{{string.Join(", ", seeds.Select(s => $"\"{scheme}://ipvland@{s}\""))}}]
                 ipvland.membership.is-single = {{(settings.Seeds.Count == 0 ? "on" : "off")}}
+                ipvland.membership.auto-merge = {{(settings.AutoMerge ? "on" : "off")}}
                 akka.cluster.roles = [{{string.Join(", ", roles.Select(r => $"\"{r}\""))}}]
                 """
             )

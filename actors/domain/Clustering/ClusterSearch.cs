@@ -193,10 +193,12 @@ public sealed record ClusterSearch(TimeSpan Since)
     }
 
     /// <summary>
-    /// Whether a host may go to that cluster by itself. One that has seen no network loses nothing in another cluster.
+    /// Returns whether a host may join the other's membership without a merge. If a cluster ID is missing, only a host
+    /// that has peers assumes that it has found its own cluster.
     /// </summary>
     public static bool Fits(MembershipReport own, MembershipReport other) =>
-        own.Cluster == default || other.Cluster == default || own.Cluster == other.Cluster || own.IsBare;
+        own.IsBare
+        || (own.Cluster == default || other.Cluster == default ? !own.IsAlone : own.Cluster == other.Cluster);
 
     private TimeSpan HeardAt(string address) => Answers.TryGetValue(address, out var heard) ? heard.At : Since;
 

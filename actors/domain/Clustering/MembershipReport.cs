@@ -31,6 +31,9 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// <summary>It counts the one that it speaks to among its members.</summary>
     public bool CountsYou { get; init; }
 
+    /// <summary>The recipient is one of the host's seeds or remembered peers.</summary>
+    public bool ListsYou { get; init; }
+
     /// <summary>The address of the oldest member that it sees: the same for all members. Empty: it is none.</summary>
     public string Eldest { get; init; } = "";
 
@@ -45,6 +48,12 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// It has seen no network, and no host but itself: nothing is lost if it goes to another cluster.
     /// </summary>
     public bool IsBare { get; init; }
+
+    /// <summary>The host's cluster consists of that host only. False from version 0.9 and older.</summary>
+    public bool IsAlone { get; init; }
+
+    /// <summary>The roles that all members must agree on, space-separated. Empty from version 0.9 and older.</summary>
+    public string Roles { get; init; } = "";
 
     /// <summary>
     /// Of two hosts that look, whether this one has seen more of the cluster; of two memberships, whether this one is
@@ -75,6 +84,15 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
         && (Cluster == other.Cluster || IsBare == other.IsBare ? other.Outranks(this) : IsBare);
 
     /// <summary>All but the array, of which a record would compare only whether it is the very same.</summary>
-    private (HostId, Guid, long, long, int, HostId, int, (bool, string, HostId, bool)) Facts =>
-        (Host, Cluster, Term, Version, Reached, Registry, InstanceId, (CountsYou, Eldest, Promise, IsBare));
+    private (HostId, Guid, long, long, int, HostId, int, (bool, string, HostId, bool, bool, string, bool)) Facts =>
+        (
+            Host,
+            Cluster,
+            Term,
+            Version,
+            Reached,
+            Registry,
+            InstanceId,
+            (CountsYou, Eldest, Promise, IsBare, IsAlone, Roles, ListsYou)
+        );
 }

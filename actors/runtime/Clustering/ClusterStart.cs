@@ -28,8 +28,24 @@ internal sealed class ClusterStart(
     /// <summary>The registry's database, if it answered too late for the last start.</summary>
     private string? _lateDatabase;
 
+    private Func<Task>? _whileClosed;
+
+    /// <summary>Closes the connection, runs a task, and opens the connection again.</summary>
+    public void Reopen(string why, Func<Task> whileClosed)
+    {
+        _whileClosed = whileClosed;
+        connection.Close(why, isWelcome: true);
+    }
+
     public void Begin()
     {
+        if (_whileClosed is { } task)
+        {
+            _whileClosed = null;
+            task().PipeTo(supervisor, success: () => Reconnect.Instance, failure: _ => Reconnect.Instance);
+            return;
+        }
+
         if (database is null)
             Open(config);
         else if (_lateDatabase is { } known)

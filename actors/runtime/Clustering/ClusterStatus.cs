@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using Akka.Cluster;
 using Akka.Event;
 using IpvlanActors.Client.Remoting;
@@ -13,10 +12,8 @@ namespace IpvlanActors.Runtime.Clustering;
 /// </summary>
 internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
 {
-    /// <summary>Two clusters that know of each other report it again and again.</summary>
-    private static readonly TimeSpan OtherLifetime = TimeSpan.FromSeconds(10);
+    private const string Unmerged = "this host sees another cluster. Run 'ipvlanctl status' for details.";
 
-    private (string Text, long At)? _other;
     private string? _search;
 
     /// <summary>This host looks for its cluster.</summary>
@@ -37,20 +34,6 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
     }
 
     public void EndSearch() => _search = null;
-
-    public void Meets(OtherCluster other)
-    {
-        var text =
-            $"{other.Address.HostPort()} is in another cluster ({other.Id:N}) than this host, though each knows "
-            + "the other's address: their registries know nothing of each other, "
-            + "and may give the same addresses out. Name only hosts of one cluster in ipvland.cluster.seeds, or "
-            + "empty the data directories of the one that is to end.";
-        if (_other is null)
-            log.Error("{Meeting}", text);
-        _other = (text, Stopwatch.GetTimestamp());
-    }
-
-    public void JoinsOther() => _other = null;
 
     /// <returns>Whether this host is a full member.</returns>
     public bool Show(Cluster cluster)
@@ -77,12 +60,10 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
                     )?.Role == CertificateRole.None,
             })
             .ToImmutableArray();
-        if (_other is { } other && Stopwatch.GetElapsedTime(other.At) > OtherLifetime)
-            _other = null;
         node.ReadModels.Cluster.Current = new(
             members,
             MemberRoles.RegistryOf(state)?.Address.HostPort(),
-            _search ?? _other?.Text
+            _search ?? (node.ReadModels.ClusterConflicts.Current.IsEmpty ? null : Unmerged)
         );
         return members.Any(m => m is { IsSelf: true, Status: "Up" });
     }

@@ -36,6 +36,8 @@ public sealed class ClusterSupervisor(
     private RegistryRequests _requests = null!;
     private RegistryPlacement _placement = null!;
     private PromotionRequests _promotions = null!;
+    private MergeJournal _mergeJournal = null!;
+    private OtherClusters? _others;
     private OwnRoutes? _own;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -116,6 +118,8 @@ public sealed class ClusterSupervisor(
                 _requests.Flush();
                 if (_connection.IsOpen)
                     ShowMembers(_connection.Cluster!);
+                _others?.Update();
+                _others?.Announce();
                 break;
 
             case FormMembership when _connection.Cluster is { } cluster:
@@ -130,6 +134,9 @@ public sealed class ClusterSupervisor(
             case PromotionPersisted persisted:
                 _promotions.Finish(persisted, Sender);
                 break;
+            case IMergeMessage merge:
+                _others!.Handle(merge, Sender);
+                break;
             case EndMembership:
                 _connection.Leave();
                 break;
@@ -137,6 +144,9 @@ public sealed class ClusterSupervisor(
             case ForgetHostRequest forget when _connection.IsOpen && _status.IsSearching:
                 _listeners.Host.Tell(new MemberGone(forget.Host));
                 Sender.Tell(Disconnected.ForgetLater);
+                break;
+            case RemoveNetworkRequest remove when _others is { IsWaitingAlone: true }:
+                _mergeJournal.Remove(remove).PipeTo(Sender);
                 break;
             case IRegistryRequest request:
                 _requests.Send(request, Sender);
@@ -158,6 +168,8 @@ public sealed class ClusterSupervisor(
         _placement = new(node, _connection, listeners.Host, MembershipSettings.HasSharedRegistry(config));
         _promotions = new(node, _connection, _placement, listeners.Host, Self);
         _start = new(node, config, setup, _database, _connection, _placement, listeners, Self, _log);
+        _mergeJournal = new(node, listeners);
+        _others = new(node, _connection, _start, _mergeJournal, MembershipSettings.AutoMerges(config), Self, _log);
         _start.Begin();
     }
 
@@ -181,10 +193,9 @@ public sealed class ClusterSupervisor(
                     _seeds.Reset();
                 break;
             case OtherCluster other:
-                _status.Meets(other);
+                _others!.Meet(other);
                 break;
             case JoinInstead other:
-                _status.JoinsOther();
                 _start.JoinInstead(other);
                 break;
             case RegistryReplaced replaced:

@@ -131,6 +131,10 @@ public static class MemberRoles
             .WithFallback(config);
     }
 
+    internal static bool MustMatch(string role) =>
+        role.StartsWith(ProtocolPrefix, StringComparison.Ordinal)
+        || role.StartsWith(StorePrefix, StringComparison.Ordinal);
+
     internal static string Promoted(Promotion promotion) =>
         PromotedPrefix + promotion.Term.ToString(CultureInfo.InvariantCulture);
 

@@ -85,6 +85,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
                 Form("an operator said so");
                 Sender.Tell(true);
                 break;
+            case Announce announce:
+                Ask(announce.Addresses.Except([""]).Select(a => MembershipSettings.AddressOf(a, _cluster.SelfAddress)));
+                break;
             case HostProbed probed:
                 _silentHosts.Hear(probed, Now);
                 break;
@@ -121,16 +124,24 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
 
     private void Hear(MembershipReport report, TimeSpan? asked)
     {
-        var address = Sender.Path.Address;
+        var (address, own) = (Sender.Path.Address, Report(null));
+        if (report.IsMember && !ClusterSearch.Fits(own, report) && !(IsMember && ClusterSearch.Fits(report, own)))
+            Meet(address.ToString(), report.Cluster, report.ListsYou || _reports.Others().Contains(address.ToString()));
         if (IsMember)
         {
-            _apart.Compare(address, Report(null), report, isAnswer: asked is not null, Now);
+            // A reinstalled founder whose only seed is itself learns of its cluster from incoming queries.
+            if (asked is null && own.IsBare && report is { IsMember: true, Known.Length: > 1 } && !_settings.IsSingle)
+                Ask([address.ToString()]);
+            _apart.Compare(address, own, report, isAnswer: asked is not null, Now);
             return;
         }
 
         _search = _search.Hear(address.ToString(), report, asked, Now);
         _search = _search.Promise(Facts(), Now);
     }
+
+    private void Meet(string address, Guid cluster, bool isListed) =>
+        supervisor.Tell(new OtherCluster(KnownMembers.HostPort(address), cluster, isListed));
 
     private SearchFacts Facts() =>
         _reports.Facts(_search.PromisedAt(Now)) with
@@ -188,7 +199,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     {
         var mayJoin = _registry.MayJoin(member, _search, Now);
         if (mayJoin == false)
-            supervisor.Tell(new RegistryReplaced(address));
+            supervisor.Tell(new RegistryReplaced(address, _registry.Successor(member)));
         else if (mayJoin == true && Join(address) && member.Cluster != default)
             host.Tell(new ClusterMet(member.Cluster, member.Term));
     }
@@ -213,7 +224,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     /// <summary>A host of an older version is there.</summary>
     private void Follow(string? join, string? joinInstead)
     {
-        if (join is not null)
+        if ((join ?? joinInstead) is { } older && Report(null) is { IsAlone: true, IsBare: false })
+            Meet(older, default, isListed: true);
+        else if (join is not null)
             Join(join);
         else if (joinInstead is not null && IsMember && _apart.IsSettled(joinInstead, Now, OtherMemberships.Settle * 2))
             supervisor.Tell(new JoinInstead(Address.Parse(joinInstead), IsOlder: true));

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering;
 
@@ -7,6 +8,9 @@ public sealed record ClusterListeners(IActorRef Networks, IActorRef Routes, IAct
 {
     /// <summary>Answers services that are clients of the cluster; null: none may.</summary>
     public IActorRef? Commands { get; init; }
+
+    /// <summary>Stores the catalogue for the next start.</summary>
+    public IActorRef Catalogue { get; init; } = ActorRefs.Nobody;
 }
 
 /// <summary>To the host itself: the read model of members has been written anew.</summary>
@@ -61,13 +65,9 @@ internal sealed record CastOut(Address By) : INoSerializationVerificationNeeded;
 internal sealed record JoinInstead(Address Address, bool IsOlder = false) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// To the supervisor: the host at this address is in another cluster, and neither can give way by itself.
-/// </summary>
-internal sealed record OtherCluster(Address Address, Guid Id) : INoSerializationVerificationNeeded;
-
-/// <summary>
 /// To the supervisor: the registry runs elsewhere, or did since this host was last a member, so this host's own is
 /// over.
 /// </summary>
 /// <param name="Seen">Who said so.</param>
-internal sealed record RegistryReplaced(string Seen) : INoSerializationVerificationNeeded;
+/// <param name="Successor">Set if this is expected, because this host is joining from a cluster of its own.</param>
+internal sealed record RegistryReplaced(string Seen, Promotion? Successor) : INoSerializationVerificationNeeded;

@@ -11,6 +11,9 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
 {
     public bool IsMember => cluster.State.Members.Any(m => m.UniqueAddress == cluster.SelfUniqueAddress);
 
+    /// <summary>No seeds are configured, and the registry has never moved to or from this host.</summary>
+    private bool IsStandalone => settings.IsSingle && node.View.Current.Host is { IsReplaced: false, Promotion: null };
+
     private bool IsNew =>
         !node.View.Current.Host.HasHadPeers && KnownMembers.Of(node.ReadModels).All(m => m.Host == node.Host);
 
@@ -29,7 +32,7 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
     {
         var own = Report(promise, null);
         var isAnywhere = settings.HasResolver; // the registry's journal is in a database
-        return new(own, settings.IsSingle ? [] : [.. Others()], MayForm: own.Known.Length > 0)
+        return new(own, IsStandalone ? [] : [.. Others()], MayForm: own.Known.Length > 0)
         {
             IsNew = IsNew,
             IgnoresQuorum = settings.IgnoresQuorum,
@@ -50,9 +53,11 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
         var members = IsMember ? state.Members.Where(m => MemberRoles.HostOf(m) is not null).ToList() : [];
         var remembered = KnownMembers.Of(models);
         var isFounder = settings.IsFounder(cluster.SelfAddress);
-        var mayForm = remembered.IsEmpty ? memory is null && isFounder : !IsNew || isFounder || settings.OwnsRegistry;
+        var mayForm = remembered.IsEmpty ? memory is null && isFounder : !IsNew || isFounder;
         // Counters from standalone use must not outrank those of hosts that are re-forming their cluster.
         var (term, version) = IsNew && !IsMember ? (0, 0) : (memory?.Term ?? 0, catalogue.Version);
+        if (catalogue.Cluster != default && catalogue.Cluster != memory?.Id)
+            version = 0; // a merge is in progress, and the catalogue is still the previous cluster's
         ImmutableArray<HostId> known = [.. remembered.Select(m => m.Host).Append(node.Host).Distinct()];
         return new(node.Host, memory?.Id ?? default, term, version)
         {
@@ -64,8 +69,15 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
                     : default,
             Eldest = members.Count > 0 ? members.Aggregate((a, b) => b.IsOlderThan(a) ? b : a).Address.ToString() : "",
             Promise = promise,
-            IsBare = known.Length == 1 && catalogue.Networks.IsEmpty && models.View.Current.Networks.IsEmpty,
+            IsAlone = known.Length == 1 && members.Count <= 1,
+            Roles = string.Join(' ', cluster.SelfRoles.Where(MemberRoles.MustMatch).Order(StringComparer.Ordinal)),
+            IsBare =
+                known.Length == 1
+                && catalogue.Revoked.IsEmpty
+                && catalogue.Networks.IsEmpty
+                && models.View.Current.Networks.IsEmpty,
             InstanceId = cluster.SelfUniqueAddress.Uid,
+            ListsYou = members.Count > 0 && to is not null && Others().Contains(to.ToString()),
             CountsYou = members.Any(m =>
                 m.Address == to
                 && m.Status != MemberStatus.Down

@@ -58,6 +58,8 @@ internal sealed record MembershipSettings(
             )
             .WithFallback(config);
 
+    public static bool AutoMerges(Config config) => config.GetBoolean("ipvland.membership.auto-merge");
+
     public static bool HasRegistry(Config config) => config.GetStringList(RolesKey).Contains(MemberRoles.Registry);
 
     public static bool HasSharedRegistry(Config config) =>

@@ -49,7 +49,5 @@ internal sealed class OtherMemberships(Cluster cluster, IActorRef supervisor)
             supervisor.Tell(Removed.Instance);
         else if (own.GivesWayTo(other))
             supervisor.Tell(new JoinInstead(address));
-        else if (!ClusterSearch.Fits(own, other) && !ClusterSearch.Fits(other, own))
-            supervisor.Tell(new OtherCluster(address, other.Cluster));
     }
 }

@@ -20,6 +20,14 @@ internal sealed class RegistryClaim(NodeContext node, MembershipSettings setting
     /// <summary>The host that is said to have it while that is in doubt; null: it is not.</summary>
     public HostId? Doubted { get; private set; }
 
+    /// <summary>Returns the member's registry if it belongs to another cluster, or null.</summary>
+    public Promotion? Successor(MembershipReport member) =>
+        member.Cluster != default
+        && node.View.Current.Host is { HasHadPeers: false } host
+        && host.Cluster?.Id != member.Cluster
+            ? new(member.Registry, member.Term)
+            : null;
+
     /// <param name="member">Who lets this host in.</param>
     /// <returns>Null: it is not known yet.</returns>
     public bool? MayJoin(MembershipReport member, ClusterSearch search, TimeSpan now)

@@ -52,7 +52,10 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
     public void GiveUp(RegistryReplaced replaced)
     {
         (_hasSteppedDown, _pending) = (true, null);
-        host.Tell(new RegistryHere(IsAllowed: false));
+        if (replaced.Successor is { } successor)
+            host.Tell(new PersistPromotion(new(node.Now(), successor)), ActorRefs.NoSender);
+        else
+            host.Tell(new RegistryHere(IsAllowed: false));
         connection.Close(
             $"another host has taken the registry over, as {KnownMembers.HostPort(replaced.Seen)} says: "
                 + "joining as a host without it.",

@@ -73,10 +73,8 @@ internal static class SearchText
         + "one joins without the registry within half a minute.";
 
     private static string Elsewhere((string Address, MembershipReport Report) member, NodeContext node) =>
-        $"{Names([member.Address], node)} is in another cluster ({member.Report.Cluster:N}), whose registry knows "
-        + "nothing of this host's networks: "
-        + "name only hosts of one cluster in ipvland.cluster.seeds, or empty this host's data directory if it is "
-        + "to join that one.";
+        $"{Names([member.Address], node)} is in another cluster, which this host has not merged with. Run "
+        + "'ipvlanctl cluster merge --dry-run' for a preview, or correct ipvland.cluster.seeds.";
 
     private static string Names(IEnumerable<string> addresses, NodeContext node)
     {

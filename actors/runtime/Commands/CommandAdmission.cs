@@ -49,7 +49,7 @@ internal sealed class CommandAdmission
         command switch
         {
             ForgetHostCommand or LeaveClusterCommand or ChangeAccessCommand => null,
-            FormClusterCommand or PromoteHostCommand => null,
+            FormClusterCommand or PromoteHostCommand or MergeClusterCommand => null,
             CreateNetworkCommand or BindNetworkCommand or ChooseSubnetCommand => _networks,
             RemoveNetworkCommand or UnbindNetworkCommand or LeaveEndpointCommand or RemoveEndpointCommand => _removals,
             ForgetEndpointCommand or ReleaseReservationCommand => _removals,

@@ -32,6 +32,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
     private readonly ReserveAddressHandler _reserveAddress;
     private readonly ClusterHandler _cluster;
     private readonly PromoteHandler _promote;
+    private readonly MergeHandler _merge;
     private readonly AccessHandler _access;
 
     /// <param name="surroundings">Routes and name servers that a default subnet must not overlap.</param>
@@ -63,6 +64,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
         _reserveAddress = new(node, backend, subnets);
         _cluster = new(node, backend, services.Registry);
         _promote = new(node, services.Registry);
+        _merge = new(node, services.Registry);
         _access = new(node, backend);
         _idempotent = new(node, _createNetwork, _joinEndpoint, details);
     }
@@ -141,6 +143,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
             ForgetHostCommand c => _cluster.Handle(c),
             ChangeAccessCommand c => _access.Handle(c),
             LeaveClusterCommand => _cluster.LeaveCluster(),
+            MergeClusterCommand c => _merge.Handle(c),
             PromoteHostCommand => _promote.Handle(),
             FormClusterCommand => _cluster.FormCluster(),
             _ => throw new ArgumentException($"There is no handler for {command.GetType().Name}."),

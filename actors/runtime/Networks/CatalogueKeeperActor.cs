@@ -22,6 +22,8 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
     /// <summary>Many changes at once are kept once.</summary>
     private static readonly TimeSpan Settle = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan SaveTimeout = TimeSpan.FromSeconds(10);
+
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private TimeSpan _rest = Settle;
 
@@ -60,6 +62,9 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
                 _rest = Settle + TimeSpan.FromSeconds(items / ItemsASecond);
                 SaveSnapshot(catalogue);
                 break;
+            case Amend amend:
+                Save(amend.Change(node.ReadModels.Catalogue.Current), Sender);
+                break;
             case SaveSnapshotFailure failure:
                 _log.Warning("the catalogue could not be kept for the next start: {Cause}", failure.Cause.Message);
                 break;
@@ -70,6 +75,22 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
                 break;
         }
     }
+
+    /// <summary>Publishes the catalogue once it is on disk. Other messages wait until then.</summary>
+    private void Save(Catalogue catalogue, IActorRef replyTo) =>
+        RunTask(async () =>
+        {
+            var metadata = new SnapshotMetadata(SnapshotterId, SnapshotSequenceNr, node.Clock.GetUtcNow().UtcDateTime);
+            if (await SnapshotStore.Ask(new SaveSnapshot(metadata, catalogue), SaveTimeout) is SaveSnapshotFailure e)
+            {
+                var text = $"cannot store the catalogue: {e.Cause.Message} Run 'ipvlanctl doctor', then retry.";
+                replyTo.Tell(new Refusal(RefusalCodes.JournalFailed, text));
+                return;
+            }
+
+            node.ReadModels.Catalogue.Current = catalogue;
+            replyTo.Tell(Done.Instance);
+        });
 
     /// <summary>
     /// Version 0.9 stored the catalogue without its cluster ID. Add the ID before the host can join another cluster.
@@ -86,6 +107,9 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
     {
         public static readonly Load Instance = new();
     }
+
+    /// <summary>Changes the catalogue while no registry runs. The reply is <see cref="Done"/> or a refusal.</summary>
+    internal sealed record Amend(Func<Catalogue, Catalogue> Change) : INoSerializationVerificationNeeded;
 
     private sealed class Keep : INoSerializationVerificationNeeded
     {

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text.Json;
 using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
@@ -14,9 +15,17 @@ internal static class ClusterCommands
     public static Verb Build(Globals globals) =>
         new Verb(
             "cluster",
-            "Show the hosts, leave them, forget one of them, move the registry, or begin the cluster again",
+            "Show the hosts, leave them, forget one of them, move the registry, merge, or begin the cluster again",
             "ipvlanctl cluster status"
-        ).With(Status(globals), List(globals), Leave(globals), Forget(globals), Form(globals), Promote(globals));
+        ).With(
+            Status(globals),
+            List(globals),
+            Leave(globals),
+            Forget(globals),
+            Form(globals),
+            Promote(globals),
+            Merge(globals)
+        );
 
     private static Verb Status(Globals globals) =>
         new Verb("status", "Show this node's view of the hosts", "ipvlanctl cluster status")
@@ -99,6 +108,51 @@ internal static class ClusterCommands
                     + "if it is gone for good."
             );
         }
+    }
+
+    private static Verb Merge(Globals globals)
+    {
+        var address = new Argument<string?>("ADDRESS")
+        {
+            Description = "A host of the cluster to join, as IP[:PORT]. Default: the other cluster that this host sees",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var dryRun = Flags.Switch("--dry-run", "Show the result or the conflicts, and change nothing");
+        return new Verb(
+            "merge",
+            "Join another cluster with all hosts, networks and running containers of this one",
+            "ipvlanctl cluster merge 192.0.2.1 --dry-run",
+            "ipvlanctl cluster merge"
+        )
+            .With(address, dryRun)
+            .Does(globals, s =>
+                s.Ask(
+                    HttpMethod.Post,
+                    $"{Path}/merge",
+                    JsonSerializer.SerializeToUtf8Bytes(
+                        new(s.Parsed.GetValue(address), s.Get(dryRun)),
+                        ContractJson.Default.MergeRequest
+                    ),
+                    body => s.Draw(body, s.Json, c => c.MergeReply, Merged)
+                )
+            );
+    }
+
+    private static void Merged(MergeReply reply, Page page)
+    {
+        if (reply.Hosts.Count == 0)
+        {
+            page.Out.WriteLine("Already merged.");
+            return;
+        }
+
+        page.Out.WriteLine($"Joining hosts:     {Names(reply.Hosts)}");
+        page.Out.WriteLine($"Imported networks: {Names(reply.Imported)}");
+        page.Out.WriteLine($"Unified networks:  {Names(reply.Unified)}");
+        page.Out.WriteLine(reply.DryRun ? "No conflicts. Nothing was changed (dry run)." : "Merged.");
+
+        static string Names(IReadOnlyList<string> names) =>
+            names.Count == 0 ? "none" : string.Join(", ", names.Select(n => Table.Printable(n)));
     }
 
     private static void Text(ClusterStatus cluster, Page page)

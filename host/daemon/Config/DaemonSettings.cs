@@ -46,6 +46,9 @@ public sealed record DaemonSettings(
     /// <summary>Where a BGP daemon finds this host's blocks; 0: in the main table alone.</summary>
     public uint BgpTable { get; private init; }
 
+    /// <summary>A single host merges into the cluster of its seeds without a command.</summary>
+    public bool AutoMerge { get; private init; } = true;
+
     public Fabric Fabric { get; private init; } = Fabric.None;
 
     public string LogFormat { get; init; } = LogLine.Text;
@@ -88,6 +91,7 @@ public sealed record DaemonSettings(
         )
         {
             Probe = ProbeConfig.Read(cluster.Section("probe")),
+            AutoMerge = cluster.IsOn("auto-merge"),
             Web = new(web.Address("bind"), web.Port("port")),
             Pools = ReadPools(ipvland),
             LogFormat = ipvland.Word("log.format", LogLine.Text, LogLine.Json),

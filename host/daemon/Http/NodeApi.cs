@@ -38,6 +38,17 @@ internal static class NodeApi
             .Is("Begin the cluster again on this host, which looks for the others in vain", null);
         app.MapPost("/v1/cluster/promote", () => Promote(facts.Node))
             .Is("Move the registry to this host", typeof(PromoteReply));
+        app.MapPost("/v1/cluster/merge", (MergeRequest request) => Merge(facts.Node, request))
+            .Is(
+                new(
+                    "Merge this host's cluster into another one, or preview the merge",
+                    typeof(MergeReply),
+                    StatusCodes.Status200OK
+                )
+                {
+                    Request = typeof(MergeRequest),
+                }
+            );
         app.MapPost("/v1/cluster/forget/{host}", (string host) => Ask(facts.Node, new ForgetHostCommand(host)))
             .Is("Give a dead host up: its blocks are taken from it", null);
         app.MapGet("/v1/status", () => Results.Json(Status(facts), ContractJson.Default.NodeStatus))
@@ -77,6 +88,17 @@ internal static class NodeApi
         var reply = await node.Ask(new PromoteHostCommand(), Patience);
         return reply is PromotedReply promoted
             ? Results.Json(new PromoteReply(promoted.Host, [.. promoted.WaitingFor]), ContractJson.Default.PromoteReply)
+            : Problems.From((Refused)reply);
+    }
+
+    private static async Task<IResult> Merge(Node node, MergeRequest request)
+    {
+        var reply = await node.Ask(new MergeClusterCommand(request.Address, request.DryRun), Patience);
+        return reply is MergedReply merged
+            ? Results.Json(
+                new MergeReply(request.DryRun, [.. merged.Imported], [.. merged.Unified], [.. merged.Hosts]),
+                ContractJson.Default.MergeReply
+            )
             : Problems.From((Refused)reply);
     }
 

@@ -60,6 +60,7 @@ internal static class Problems
             or RefusalCodes.InterfaceExists
             or RefusalCodes.ReferenceAmbiguous
             or RefusalCodes.HostAlive
+            or RefusalCodes.MergeConflict
             or RefusalCodes.RegistryHere
             or RefusalCodes.KeyReused => StatusCodes.Status409Conflict,
             RefusalCodes.RegistryUnreachable

@@ -55,6 +55,11 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     /// <summary>The registry may run here although this host is not the first seed. Needs a database.</summary>
     public bool IsCandidate { get; init; }
 
+    /// <summary>The setting ipvland.cluster.registry for the next start. Null means auto.</summary>
+    public bool? HasRegistry { get; set; }
+
+    public bool AutoMerge { get; set; } = true;
+
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     public ReadModels ReadModels => _context!.ReadModels;
@@ -213,7 +218,10 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             Credentials is not null ? "vetting"
             : Silent is not null ? "trttl"
             : "";
-        var roles = Port == Seeds[0] || IsCandidate ? $"\"{MemberRoles.Registry}\", " : "";
+        var roles =
+            (HasRegistry ?? (Seeds.Length == 0 || Port == Seeds[0])) || IsCandidate
+                ? $"\"{MemberRoles.Registry}\", "
+                : "";
         return ConfigurationFactory
             .ParseString(
                 string.Create(
@@ -227,6 +235,8 @@ internal sealed class ClusterHost(string name, string address, int port, params 
                         ", ",
                         Seeds.Select(s => $"\"{scheme}://ipvland@127.0.0.1:{s}\"")
                     )}}]
+                    ipvland.membership.is-single = {{(Seeds.Length == 0 ? "on" : "off")}}
+                    ipvland.membership.auto-merge = {{(AutoMerge ? "on" : "off")}}
                     akka.cluster.seed-node-timeout = 500 ms
                     akka.cluster.allow-weakly-up-members = 200 ms
                     akka.cluster.roles = [{{roles}}"{{MemberRoles.Speaks(registry.Kind)}}", "{{MemberRoles.Host(

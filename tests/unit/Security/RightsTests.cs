@@ -64,6 +64,7 @@ public sealed class RightsTests : IAsyncLifetime
         new(Admin, "POST /v1/cluster/forget/{host}", new ForgetHostCommand(Name)),
         new(Admin, "POST /v1/cluster/form", new FormClusterCommand()),
         new(Admin, "POST /v1/cluster/leave", new LeaveClusterCommand()),
+        new(Admin, "POST /v1/cluster/merge", new MergeClusterCommand()),
         new(Admin, "POST /v1/cluster/promote", new PromoteHostCommand()),
         new(Admin, "POST /v1/reload"),
     ];

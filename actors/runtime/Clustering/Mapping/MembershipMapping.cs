@@ -29,8 +29,11 @@ internal static class MembershipMapping
             Eldest = m.Eldest,
             Promise = m.Promise.Value.ToBytes(),
             IsBare = m.IsBare,
+            IsAlone = m.IsAlone,
+            Roles = m.Roles,
             InstanceId = m.InstanceId,
             CountsYou = m.CountsYou,
+            ListsYou = m.ListsYou,
         };
 
     private static MembershipReport ToDomain(Wire.MembershipReport? proto)
@@ -44,8 +47,11 @@ internal static class MembershipMapping
             Eldest = p.Eldest,
             Promise = new(p.Promise.ToGuid()),
             IsBare = p.IsBare,
+            IsAlone = p.IsAlone,
+            Roles = p.Roles,
             InstanceId = p.InstanceId,
             CountsYou = p.CountsYou,
+            ListsYou = p.ListsYou,
         };
     }
 }

@@ -16,6 +16,8 @@ namespace IpvlanActors.Daemon.Http.Contract;
 [JsonSerializable(typeof(NodeStatus))]
 [JsonSerializable(typeof(ReloadReply))]
 [JsonSerializable(typeof(PromoteReply))]
+[JsonSerializable(typeof(MergeRequest))]
+[JsonSerializable(typeof(MergeReply))]
 [JsonSerializable(typeof(BgpDetail))]
 [JsonSerializable(typeof(IReadOnlyList<RevokedAccess>))]
 [JsonSerializable(typeof(IReadOnlyList<RemovedNetworkSummary>))]

@@ -111,6 +111,22 @@ public sealed record ConditionDetail(string Code, string Severity, string Text, 
 /// <param name="WaitingFor">Absent hosts that must return or be forgotten before the registry allocates.</param>
 public sealed record PromoteReply(string Host, IReadOnlyList<string> WaitingFor);
 
+/// <summary>POST /v1/cluster/merge.</summary>
+/// <param name="Address">A host of the cluster to join. Defaults to the other cluster that this host sees.</param>
+/// <param name="DryRun">Only preview the merge.</param>
+public sealed record MergeRequest(string? Address = null, bool DryRun = false);
+
+/// <summary>The result of POST /v1/cluster/merge.</summary>
+/// <param name="Imported">Networks that the other cluster gains.</param>
+/// <param name="Unified">Networks that both clusters have, and that become one.</param>
+/// <param name="Hosts">The joining hosts. Empty if the clusters were already merged.</param>
+public sealed record MergeReply(
+    bool DryRun,
+    IReadOnlyList<string> Imported,
+    IReadOnlyList<string> Unified,
+    IReadOnlyList<string> Hosts
+);
+
 /// <summary>POST /v1/reload.</summary>
 /// <param name="Taken">What counts from now on, a sentence or a setting with its value each.</param>
 /// <param name="Waiting">Settings that were changed, and count from the node's next start.</param>

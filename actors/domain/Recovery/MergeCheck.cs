@@ -1,0 +1,124 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Domain.Recovery;
+
+/// <summary>Decides whether this host's cluster may join another one, and whether that takes a command.</summary>
+/// <param name="Address">The contact: the host through which the other cluster was reached.</param>
+/// <param name="Own">This host's membership.</param>
+/// <param name="Other">The contact's membership.</param>
+/// <param name="Joining">Reports from this host's cluster, starting with its own.</param>
+/// <param name="Target">Reports from the other cluster, starting with the contact's.</param>
+public sealed record MergeCheck(
+    string Address,
+    MembershipReport Own,
+    MembershipReport Other,
+    ImmutableArray<HostReport> Joining,
+    ImmutableArray<HostReport> Target
+)
+{
+    /// <summary>This host's address, in the same form as <see cref="Address"/> and the seeds.</summary>
+    public string Self { get; init; } = "";
+
+    public ImmutableArray<string> Seeds { get; init; } = [];
+
+    /// <summary>This host has the registry role, with the journal in SQLite.</summary>
+    public bool OwnsRegistry { get; init; }
+
+    /// <summary>Why the two hosts' configurations cannot share a cluster, or null if they can.</summary>
+    public string? Incompatibility { get; init; }
+
+    public bool IsSameCluster => Own.Cluster != default && Own.Cluster == Other.Cluster;
+
+    /// <summary>
+    /// The other cluster has already absorbed this one, so this host must join it. If each has absorbed the other, the
+    /// lower ID stays. Data without a cluster ID belongs to the cluster that lists its host.
+    /// </summary>
+    public bool MustFollow =>
+        Own.Cluster == default
+            ? Target[0].Catalogue.Hosts.ContainsKey(Own.Host)
+            : HasAbsorbed(Target, Own.Cluster) && (!HasAbsorbed(Joining, Other.Cluster) || Other.Cluster < Own.Cluster);
+
+    /// <summary>
+    /// This host may merge without a command. A founder gives way only to an established cluster that it belongs to by
+    /// address, so two single hosts never join each other.
+    /// </summary>
+    public bool IsAutomatic =>
+        Own.IsAlone
+        && !Seeds.IsEmpty
+        && (
+            Seeds[0] == Self
+                ? IsEstablished && (Seeds.Contains(Address) || Target[0].Members.Any(m => m.Address == Self))
+                : IsEstablished || !Own.IsMember || Seeds[0] == Address
+        );
+
+    /// <summary>The contact's reports do not describe its cluster yet, so a preview would be wrong.</summary>
+    public bool IsUnsettled =>
+        Target[0] is { IsLegacy: false, Catalogue: var catalogue }
+        && Other.Registry != default
+        && (catalogue.Version == 0 || catalogue.Cluster != Other.Cluster);
+
+    private bool IsEstablished => Other.Known.Length > 1;
+
+    /// <summary>Returns the reasons to refuse the merge. It may proceed if there are none.</summary>
+    public ImmutableArray<Refusal> Evaluate(MergePreview preview) =>
+        Obstacle() is { } obstacle ? [obstacle]
+        : MustFollow ? []
+        : [.. preview.Conflicts.Select(c => new Refusal(RefusalCodes.MergeConflict, $"{c.Text} {c.Advice}"))];
+
+    private Refusal? Obstacle()
+    {
+        var hasRegistry = Other.Registry != default;
+        if (!Other.IsMember)
+            return Refuse(RefusalCodes.NotReady, "that host is not a cluster member. Run 'ipvlanctl status' there.");
+        if (Incompatibility is not null)
+            return Refuse(RefusalCodes.ConfigurationInvalid, Incompatibility);
+        if (IsUnsettled || (hasRegistry && Target.All(r => r.Host != Other.Registry)))
+            return Refuse(RefusalCodes.NotReady, "its registry is not ready. Run 'ipvlanctl status' there.");
+
+        // Only a recorded handover of the registry makes a host without seeds look for its peers.
+        if (Seeds.IsEmpty && !(OwnsRegistry && hasRegistry))
+        {
+            return Refuse(
+                RefusalCodes.ConfigurationInvalid,
+                "this host has no seeds. Add that address to ipvland.cluster.seeds and restart ipvland."
+            );
+        }
+
+        if (MustFollow)
+            return null;
+        if (HasAbsorbed(Joining, Other.Cluster))
+            return Refuse(RefusalCodes.NotReady, "it was merged into this cluster. Its hosts follow automatically.");
+        var hasData = !Own.IsAlone || !Joining[0].Catalogue.Networks.IsEmpty || !Joining[0].Holdings.IsEmpty;
+        if (hasData && Outdated() is { Length: > 0 } outdated)
+        {
+            return Refuse(
+                RefusalCodes.MergeConflict,
+                $"the version of ipvland on {outdated} cannot merge networks. Upgrade every host of both clusters."
+            );
+        }
+
+        return hasRegistry || Own.IsAlone
+            ? null
+            : Refuse(
+                RefusalCodes.RegistryUnreachable,
+                "its registry is not running. Start the registry's host, or run 'ipvlanctl cluster promote' there."
+            );
+    }
+
+    private string Outdated()
+    {
+        var all = Target.AddRange(Joining);
+        var names = string.Join(", ", all.Where(r => r.IsLegacy).Select(r => r.Catalogue.HostName(r.Host)));
+        return names.Length == 0 && all.Any(r => r.Catalogue is { RecordsRemovals: false, Hosts.Count: > 1 })
+            ? "the registry's host"
+            : names;
+    }
+
+    private static bool HasAbsorbed(ImmutableArray<HostReport> side, Guid cluster) =>
+        side.Any(r => r.Catalogue.Tombstones.All.Contains(new MergedCluster(cluster)));
+
+    private Refusal Refuse(string code, string cause) => new(code, $"cannot join the cluster at {Address}: {cause}");
+}

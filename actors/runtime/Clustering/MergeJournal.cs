@@ -1,0 +1,92 @@
+using Akka.Actor;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Networks;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>Writes what a joining host must store before the other cluster's registry takes over.</summary>
+internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// Makes the other cluster the one that this host remembers, so that it looks for it from now on. The cluster
+    /// connection must be closed, or the previous registry could overwrite the change.
+    /// </summary>
+    /// <returns>The failure, or null on success.</returns>
+    public async Task<Refusal?> Commit(StartMerge merge)
+    {
+        var (check, other) = (merge.Check, merge.Check.Other);
+
+        // At the next start, a catalogue without a cluster ID would be attributed to the remembered cluster.
+        if (
+            check is { MustFollow: false, Joining: [var own, ..] }
+            && own.Catalogue.Cluster == default
+            && other.Cluster != default
+            && await Amend(c => c with { Cluster = node.Host.Value }) is { } failure
+        )
+        {
+            return failure;
+        }
+
+        KnownMember[] members =
+        [
+            new(node.Host, node.HostName, check.Self),
+            new(other.Host, check.Target[0].Catalogue.HostName(other.Host), check.Address),
+            .. check.Target[0].Members,
+        ];
+        Promotion? registry =
+            !check.OwnsRegistry ? null
+            : other.Registry != default ? new(other.Registry, other.Term)
+            : node.View.Current.Host.Promotion is not null ? new(node.Host, other.Term + 1)
+            : null;
+        return await Write(
+            listeners.Host,
+            new PersistMerge(
+                new(merge.Stamp, other.Cluster, other.Term, [.. members.DistinctBy(m => m.Host).OrderBy(m => m.Host)]),
+                registry
+            )
+        );
+    }
+
+    /// <summary>Removes an unused network from a single host that waits for a merge, where no registry runs.</summary>
+    public async Task<IClusterMessage> Remove(RemoveNetworkRequest request)
+    {
+        var id = request.Network;
+        var tombstone = new RemovedNetwork(id, node.ReadModels.SpecOf(id)?.Name ?? id.Short, request.Stamp.At);
+        var (_, _, refusal) = await new HostQuestions(node, listeners.Networks).Ask(new SurrenderRequest(id));
+
+        // If this host's own registry runs again, the higher version makes it recover and apply the tombstone.
+        refusal ??= await Amend(c =>
+            c with
+            {
+                Version = c.Version + 1,
+                RecordsRemovals = true,
+                Networks = c.Networks.Remove(id),
+                Tombstones = c.Tombstones.With(tombstone),
+            }
+        );
+        return refusal is null ? new NetworkGone(id) : new RegistryRefused(refusal);
+    }
+
+    private Task<Refusal?> Amend(Func<Catalogue, Catalogue> change) =>
+        Write(listeners.Catalogue, new CatalogueKeeperActor.Amend(change));
+
+    private static async Task<Refusal?> Write(IActorRef actor, object message)
+    {
+        try
+        {
+            return await actor.Ask<object>(message, Timeout) switch
+            {
+                Done => null,
+                var reply => reply as Refusal ?? Unanswered.Interrupted,
+            };
+        }
+        catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
+        {
+            return Unanswered.Interrupted;
+        }
+    }
+}

@@ -1,0 +1,35 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Recovery;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>A message that <see cref="ClusterSupervisor"/> passes to <see cref="OtherClusters"/>.</summary>
+internal interface IMergeMessage : INoSerializationVerificationNeeded;
+
+/// <summary>The host at this address is a member of a cluster that this host cannot join without a merge.</summary>
+/// <param name="Id">Default if that cluster has no ID.</param>
+/// <param name="IsListed">One of the two hosts has the other as a seed or a remembered peer.</param>
+internal sealed record OtherCluster(string Address, Guid Id, bool IsListed) : INoSerializationVerificationNeeded;
+
+/// <summary>Makes the membership actor query these hosts, so that they notice this host's cluster.</summary>
+internal sealed record Announce(ImmutableArray<string> Addresses) : INoSerializationVerificationNeeded;
+
+/// <summary>Requests the <see cref="MergeState"/>.</summary>
+internal sealed record GetMergeState : IMergeMessage;
+
+/// <param name="Survey">Null while the cluster connection is closed.</param>
+/// <param name="Contacts">One address for each other cluster that this host sees.</param>
+internal sealed record MergeState(MergeSurvey? Survey, ImmutableArray<string> Contacts, bool IsMerging)
+    : INoSerializationVerificationNeeded;
+
+/// <summary>Starts an approved merge. The reply is <see cref="Done"/> once it is journaled, or a refusal.</summary>
+internal sealed record StartMerge(MergeCheck Check, ImmutableArray<Prefix> Shared, Stamp Stamp) : IMergeMessage;
+
+/// <summary>Makes the host actor journal its new cluster. The reply is <see cref="Done"/> or a refusal.</summary>
+/// <param name="Registry">Where the registry runs from now on, or null if this host's role does not change.</param>
+internal sealed record PersistMerge(RememberCluster Cluster, Promotion? Registry) : INoSerializationVerificationNeeded;

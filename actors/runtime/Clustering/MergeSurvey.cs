@@ -1,0 +1,124 @@
+using System.Collections.Immutable;
+using System.Runtime.Serialization;
+using Akka.Actor;
+using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Recovery;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>
+/// Fetches the reports that a merge preview needs. It uses plain remoting and changes nothing on either side. All
+/// addresses have the form host:port.
+/// </summary>
+internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
+{
+    private const int MaxRestarts = 5;
+    private const int MaxAttempts = 3;
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    private readonly Cluster _cluster = Cluster.Get(system);
+    private readonly MembershipSettings _settings = MembershipSettings.Of(system.Settings.Config);
+
+    public string Self => KnownMembers.HostPort(_cluster.SelfAddress.ToString());
+
+    public static Refusal Unreachable(string address) =>
+        new(
+            RefusalCodes.HostUnreachable,
+            $"no host report was received from {address}. Check that ipvland runs there with exactly that "
+                + "ipvland.cluster.bind and port, that this host's ipvland.cluster.bind is reachable from there, and "
+                + "that both trust the same CA."
+        );
+
+    /// <summary>Queries only this host and the contact. Returns null if the contact does not respond.</summary>
+    public async Task<MergeCheck?> Contact(string address)
+    {
+        if (await Report(address) is not { } contact || await Report(Self) is not { } self)
+            return null;
+
+        // Query as a non-member, so that the contact does not report a second cluster.
+        var query = new MembershipQuestion(new(node.Host, default, 0, 0), TimeSpan.Zero);
+        var other = (await Ask<MembershipAnswer>(address, MembershipActor.Name, query))?.Report;
+        if (other is null && !contact.IsLegacy)
+            return null;
+        other ??= new(contact.Host, default, 0, 0) { Reached = 1 }; // version 0.1 has no membership actor
+        var own = new MembershipReports(node, _cluster, _settings).Report(default, null);
+        return new(address, own, other, [self], [contact])
+        {
+            Self = Self,
+            Seeds = _settings.IsSingle ? [] : [.. _settings.Seeds.Select(KnownMembers.HostPort)],
+            OwnsRegistry = _settings.OwnsRegistry,
+            Incompatibility =
+                other.Roles.Length == 0 ? null : MemberCompatibility.Why(Facts(Self, own), [Facts(address, other)]),
+        };
+    }
+
+    /// <summary>Adds the reports of all other reachable hosts of both clusters.</summary>
+    public async Task<MergeCheck> Complete(MergeCheck check)
+    {
+        var sides = await Task.WhenAll(WithPeers(check.Joining[0], check), WithPeers(check.Target[0], check));
+
+        // During a merge, a host is listed on both sides. It belongs to the one whose catalogue it has.
+        var joining = sides[0].RemoveAll(r => !r.IsLegacy && r.Catalogue.Cluster != sides[0][0].Catalogue.Cluster);
+        var target = sides[1]
+            .RemoveAll(r => r.Host != check.Target[0].Host && !r.IsLegacy && joining.Any(j => j.Host == r.Host));
+        return check with { Joining = joining, Target = target };
+    }
+
+    /// <summary>Returns a host's report, or null if it does not deliver a readable one.</summary>
+    public async Task<HostReport?> Report(string address)
+    {
+        var assembly = FeedAssembly.Nothing;
+        for (var restarts = 0; restarts < MaxRestarts; )
+        {
+            var request = new HostReportRequest(assembly.Parts.Count) { IsDetailed = true };
+            if (await Ask<HostReportPart>(address, ClusterNodeActor.Name, request) is not var (host, part))
+                return null;
+            (assembly, var whole) = assembly.Add(part, HostReportParts.MaxItems);
+            try
+            {
+                if (whole is not null)
+                    return HostReportParts.Whole(host, whole);
+            }
+            catch (SerializationException)
+            {
+                return null;
+            }
+
+            if (assembly.Parts.Count <= request.Part) // another caller made the host take a new report
+                restarts++;
+        }
+
+        return null;
+    }
+
+    private static MemberFacts Facts(string address, MembershipReport report) =>
+        new(address, [.. report.Roles.Split(' ')]);
+
+    private async Task<ImmutableArray<HostReport>> WithPeers(HostReport first, MergeCheck check)
+    {
+        var reports = await Task.WhenAll(
+            first.Members.Select(m => m.Address).Except(["", Self, check.Address]).Select(Report)
+        );
+        var peers = reports.OfType<HostReport>().Where(r => first.Members.Any(m => m.Host == r.Host));
+        return [.. peers.Prepend(first).DistinctBy(r => r.Host)];
+    }
+
+    /// <summary>Retries, because remoting drops messages for a few seconds after a connection has failed.</summary>
+    private async Task<T?> Ask<T>(string address, string actor, object request)
+        where T : class
+    {
+        var path = $"{MembershipSettings.AddressOf(address, _cluster.SelfAddress)}/user/{actor}";
+        for (var attempt = 0; attempt < MaxAttempts && !_cluster.IsTerminated; attempt++)
+        {
+            var reply = system.ActorSelection(path).Ask<object>(request, Timeout);
+            await ((Task)reply).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (reply.IsCompletedSuccessfully)
+                return await reply as T;
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,157 @@
+using System.Diagnostics;
+using System.Net;
+using Akka.Actor;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Clustering;
+
+namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>Previews a merge into another cluster, starts it, and waits until all reachable hosts have moved.</summary>
+internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
+{
+    private const int DefaultPort = 4053;
+
+    /// <summary>Shorter than the timeout of ipvlanctl.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(50);
+
+    /// <summary>How long a host that has just started may take to reach its seeds.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly MergedReply AlreadyMerged = new([], [], []);
+
+    private ReadModels Models => node.ReadModels;
+
+    private bool IsMember => Models.Cluster.Current.Members.Any(m => m.IsSelf);
+
+    private Guid ClusterId => node.View.Current.Host.Cluster?.Id ?? default;
+
+    public async Task<object> Handle(MergeClusterCommand command)
+    {
+        var address = command.Address is null ? null : Normalize(command.Address);
+        if (command.Address is not null && address is null)
+        {
+            return Refuse(
+                RefusalCodes.AddressInvalid,
+                $"'{command.Address}' is not a host address. Use the ipvland.cluster.bind address of a host in the "
+                    + "other cluster, such as 192.0.2.1, 192.0.2.1:4053 or [2001:db8::1]:4053."
+            );
+        }
+
+        var clock = Stopwatch.StartNew();
+        var state = await State();
+        while (
+            clock.Elapsed < ConnectTimeout
+            && (state.Survey is null || (address is null && state.Contacts.IsEmpty && !IsMember))
+        )
+        {
+            await Task.Delay(PollInterval);
+            state = await State();
+        }
+
+        if (state.Survey is not { } survey)
+            return new Refused(Disconnected.Because(Models.Cluster.Current.Trouble).Reason);
+        var hasMerged = Models.Catalogue.Current.Tombstones.All.OfType<MergedCluster>().Any();
+        if (address is null && (state.IsMerging || (state.Contacts.IsEmpty && hasMerged)))
+            return command.IsDryRun ? AlreadyMerged : await Wait(AlreadyMerged, [], clock);
+        if (address is null && state.Contacts.Length != 1)
+        {
+            var seen = state.Contacts.IsEmpty ? "no other cluster" : $"clusters at {string.Join(", ", state.Contacts)}";
+            return Refuse(
+                RefusalCodes.RequestInvalid,
+                $"this host sees {seen}. Name a host of the cluster to join: 'ipvlanctl cluster merge ADDRESS'."
+            );
+        }
+
+        return await Merge(survey, address ?? state.Contacts[0], command.IsDryRun, clock);
+    }
+
+    private async Task<object> Merge(MergeSurvey survey, string address, bool isDryRun, Stopwatch clock)
+    {
+        if (address == survey.Self)
+        {
+            return Refuse(
+                RefusalCodes.AddressInvalid,
+                $"{address} is this host's own address. Name a host of the cluster to join."
+            );
+        }
+
+        if (await survey.Contact(address) is not { } check)
+            return new Refused(MergeSurvey.Unreachable(address));
+        if (check.IsSameCluster)
+            return isDryRun ? AlreadyMerged : await Wait(AlreadyMerged, [], clock);
+
+        check = await survey.Complete(check);
+        var stamp = node.Now(Asker.Current.Name);
+        var preview = MergePreview.Of(stamp, check.Target, check.Joining);
+        if (check.Evaluate(preview) is { IsEmpty: false } refusals)
+            return new Refused(refusals);
+        var reply = new MergedReply(
+            preview.Imported,
+            preview.Unified,
+            preview.Hosts.IsEmpty ? [node.HostName] : preview.Hosts
+        );
+        if (isDryRun)
+            return reply;
+        if (await cluster.Ask<object>(new StartMerge(check, preview.Shared, stamp), Timeout) is Refusal refusal)
+            return new Refused(refusal);
+        var peers = check.Joining[0].Members.Where(m => check.Joining.Skip(1).Any(r => r.Host == m.Host));
+        return await Wait(reply, new(peers.Select(m => m.Address)), clock);
+    }
+
+    /// <param name="peers">Addresses of the hosts that must follow this one.</param>
+    private async Task<object> Wait(MergedReply reply, Queue<string> peers, Stopwatch clock)
+    {
+        while (clock.Elapsed < Timeout)
+        {
+            if (
+                await State() is { IsMerging: false, Survey: { } survey }
+                && IsMember
+                && Models.Compared.Current.Includes(ClusterId, 1)
+            )
+            {
+                if (!peers.TryPeek(out var peer))
+                    return reply;
+                var hasJoined = Models.Cluster.Current.Members.Any(m => KnownMembers.HostPort(m.Address) == peer);
+                if (hasJoined && (await survey.Report(peer))?.Catalogue.Cluster == ClusterId)
+                {
+                    peers.Dequeue();
+                    continue;
+                }
+            }
+
+            await Task.Delay(PollInterval);
+        }
+
+        var cause = Models.Cluster.Current.Trouble
+            ?? Models.Registration.Current.Refusal?.Text
+            ?? $"it is waiting for {(peers.Count > 0 ? string.Join(", ", peers) : "the registry")}.";
+        return Refuse(
+            RefusalCodes.OutcomeUnknown,
+            $"the merge has not finished after {Timeout.TotalSeconds:0} s: {cause} It continues in the background. "
+                + "Check 'ipvlanctl status'; it is safe to retry."
+        );
+    }
+
+    private Task<MergeState> State() => cluster.Ask<MergeState>(new GetMergeState(), Timeout);
+
+    /// <summary>Returns host:port, or null if the text is not an IP address with an optional port.</summary>
+    private static string? Normalize(string text)
+    {
+        if (!IPEndPoint.TryParse(text, out var endpoint))
+            return null;
+        if (endpoint.Port == 0)
+            endpoint.Port = DefaultPort;
+
+        // The parser also accepts abbreviated and octal IPv4 addresses, such as "4053", and IPv6 zones.
+        var address = endpoint.ToString();
+        var isPlain =
+            address[0] == '['
+                ? !text.Contains('%', StringComparison.Ordinal)
+                : text == address || text == endpoint.Address.ToString();
+        return isPlain ? address : null;
+    }
+
+    private static Refused Refuse(string code, string text) => new(new Refusal(code, text));
+}
