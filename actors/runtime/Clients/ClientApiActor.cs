@@ -12,14 +12,14 @@ using Wire = IpvlanActors.Client.Wire;
 namespace IpvlanActors.Runtime.Clients;
 
 /// <summary>
-/// The API for services, in the cluster, behind its receptionist. Requests for another host go to the same actor there;
-/// those for this host are commands for the dispatcher, or answered from the read models. It keeps nothing, and judges
-/// nothing but whether a request can be understood.
+/// Serves the client API through the cluster receptionist. Forwards requests for another host to that host's instance,
+/// and handles local ones through the dispatcher or the read models. It is stateless and only checks that a request is
+/// well-formed and supported.
 /// </summary>
-/// <param name="commands">The dispatcher of commands, in the host system.</param>
+/// <param name="commands">The command dispatcher in the host actor system.</param>
 internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : UntypedActor
 {
-    /// <summary>Longer than the dispatcher's own, whose refusal says more.</summary>
+    /// <summary>Longer than the dispatcher's timeout, which produces a more specific error.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(110);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -53,7 +53,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
             HandOn(request, host);
     }
 
-    /// <summary>This host by its name even while no catalogue knows it.</summary>
+    /// <summary>Resolves the target host. The local name resolves even if it is not in the catalogue.</summary>
     private (HostId Host, Refusal? Refusal) Whom(Wire.Request request)
     {
         if (request.Needs > ClientProtocol.NodeLevel)
@@ -73,7 +73,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
             : References.Host(request.Host, node.ReadModels);
     }
 
-    /// <summary>The other host answers whoever asked, itself.</summary>
+    /// <summary>Forwards the request to another host, which replies directly to the caller.</summary>
     private void HandOn(Wire.Request request, HostId host)
     {
         if (MemberRoles.Speakers(Cluster.Get(Context.System).State).TryGetValue(host, out var member))
@@ -127,7 +127,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
             : ClientLists.Answer(request, node);
     }
 
-    /// <summary>A trace that cannot be read is none: nobody is refused for what only observers look at.</summary>
+    /// <summary>Attaches the caller and trace context. An invalid traceparent is ignored.</summary>
     private static Traced For(Wire.Request request, INodeCommand command) =>
         new(
             command,
@@ -143,8 +143,8 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         };
 
     /// <summary>
-    /// A client that has shown a certificate was named where its connection ends. Any other is trusted as a host, and
-    /// known by its address: that of its own actor, for which the receptionist names the one that it speaks through.
+    /// Identifies a client without a certificate, which is trusted like a host, by its address. The receptionist names
+    /// its proxy after the client's path. Clients with a certificate were already identified by the transport.
     /// </summary>
     private Wire.Asker Nameless()
     {
@@ -152,7 +152,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         return new() { Name = $"service at {path.Address.HostPort()}", MayChange = true };
     }
 
-    /// <summary>If the answer is too large, a smaller one is asked for: the marks are still where they were.</summary>
+    /// <summary>Runs a watch request. An oversized reply is retried from the same marks with half the limit.</summary>
     private async Task<Wire.Reply> Follow(Wire.Follow follow)
     {
         var command = ClientCommands.Of(follow);

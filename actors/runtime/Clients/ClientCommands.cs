@@ -6,13 +6,13 @@ using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;
 
-/// <summary>What services ask, in this house's words.</summary>
+/// <summary>Maps client protocol requests to node commands.</summary>
 internal static class ClientCommands
 {
-    /// <summary>More events or things would hardly fit into one message.</summary>
+    /// <summary>The maximum number of events or items per reply. More would rarely fit in one message.</summary>
     private const int MaxLimit = 100;
 
-    /// <returns>Null: it is no command.</returns>
+    /// <returns>The command, or null if the request is not a command.</returns>
     public static INodeCommand? Of(Wire.Request request) =>
         request.AskCase switch
         {
@@ -25,7 +25,8 @@ internal static class ClientCommands
         };
 
     /// <summary>
-    /// What begins now does not wait: news that came meanwhile must not be lost with an answer that gets lost.
+    /// Maps a watch request. A watch that starts from now returns immediately: the client has no cursor yet, so if the
+    /// reply were lost, it would miss the events that arrived during the wait.
     /// </summary>
     public static WatchCommand Of(Wire.Follow f) =>
         new()
@@ -79,7 +80,7 @@ internal static class ClientCommands
 
     private static string? OrNone(string text) => text.Length > 0 ? text : null;
 
-    /// <summary>Of two with one key the last counts.</summary>
+    /// <summary>Builds a sorted dictionary. The last value wins for duplicate keys.</summary>
     private static ImmutableSortedDictionary<string, string> Sorted(RepeatedField<Wire.Pair> pairs) =>
         ImmutableSortedDictionary<string, string>
             .Empty.WithComparers(StringComparer.Ordinal)

@@ -6,7 +6,7 @@ using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;
 
-/// <summary>What services ask that is in the read models.</summary>
+/// <summary>Serves client queries from the read models.</summary>
 internal static class ClientLists
 {
     /// <summary>Leaves room for the rest of the message.</summary>
@@ -37,7 +37,7 @@ internal static class ClientLists
             ),
         };
 
-    /// <summary>By key, so that a page goes on where the last one ended, whatever came and went meanwhile.</summary>
+    /// <summary>Lists items in key order, so that paging is stable while items are added and removed.</summary>
     private static Wire.Reply List(Wire.List list, NodeContext node)
     {
         if (All((ShownKind)Math.Min(list.Kind, byte.MaxValue), node) is not { } all)
@@ -76,7 +76,7 @@ internal static class ClientLists
         foreach (var shown in all.OrderBy(s => s.Key, StringComparer.Ordinal))
         {
             var item = ClientReplies.Of(shown.Kind, shown.Key, shown, models);
-            bytes += item.CalculateSize() + 4; // its tag and length
+            bytes += item.CalculateSize() + 4; // protobuf tag and length prefix
             if (page.Items.Count == max || (bytes > MaxPage && page.Items.Count > 0))
             {
                 page.Next = page.Items[^1].Key;

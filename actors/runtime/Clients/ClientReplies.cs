@@ -6,13 +6,15 @@ using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;
 
-/// <summary>This house's answers, as services get them.</summary>
+/// <summary>Maps node replies to the client protocol.</summary>
 internal static class ClientReplies
 {
-    /// <summary>A hundred sentences of a node in trouble could be more than fits.</summary>
+    /// <summary>
+    /// The maximum total length of a node's problem texts, which could otherwise exceed the message size.
+    /// </summary>
     private const int MaxProblems = 32_000;
 
-    /// <summary>Clients ask again at this word, and those of earlier versions at no other.</summary>
+    /// <summary>Maps Busy to NotReady, the only code on which older clients retry.</summary>
     private static string CodeOf(Refusal reason) =>
         reason.Code == RefusalCodes.Busy ? RefusalCodes.NotReady : reason.Code;
 
@@ -50,7 +52,7 @@ internal static class ClientReplies
     }
 
     /// <summary>
-    /// One event alone is too large: whoever follows goes on without what is in it, rather than not at all.
+    /// Drops the JSON of an event that is too large for a message, so that the watcher can get past it.
     /// </summary>
     public static Wire.Reply Shortened(Wire.Reply reply)
     {
@@ -59,7 +61,7 @@ internal static class ClientReplies
         return reply;
     }
 
-    /// <param name="shown">Null: it is no more.</param>
+    /// <param name="shown">The item, or null if it was removed.</param>
     public static Wire.Item Of(ShownKind kind, string key, Shown? shown, ReadModels models)
     {
         var item = new Wire.Item { Kind = (uint)kind, Key = key };
@@ -154,7 +156,7 @@ internal static class ClientReplies
     public static IEnumerable<Wire.Pair> Pairs(IEnumerable<KeyValuePair<string, string>> pairs) =>
         pairs.Select(p => new Wire.Pair { Key = p.Key, Value = p.Value });
 
-    /// <summary>As a contact is written; the actor system's name is for this house.</summary>
+    /// <summary>Strips the protocol and actor system name, leaving the address format of a contact point.</summary>
     public static string WithoutSystem(string address) =>
         address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
 

@@ -12,8 +12,8 @@ using IpvlanActors.Runtime.Networks;
 namespace IpvlanActors.Runtime.Endpoints;
 
 /// <summary>
-/// One endpoint: keeps its journal, and does one thing at a time. What comes meanwhile waits. The work is done by <see
-/// cref="EndpointJoining"/> and <see cref="EndpointRemoval"/>.
+/// Owns one endpoint's journal and runs one operation at a time, stashing other requests. Delegates the work to
+/// <see cref="EndpointJoining"/> and <see cref="EndpointRemoval"/>.
 /// </summary>
 internal sealed class EndpointActor
     : DeciderActor<EndpointDecider, EndpointCommand, EndpointEvent, EndpointState>,
@@ -28,7 +28,7 @@ internal sealed class EndpointActor
     private readonly EndpointRemoval _removal;
     private bool _isBusy;
 
-    /// <summary>Its addresses are being released, so nobody may join with them any more.</summary>
+    /// <summary>Set once the addresses are being released. Further joins are rejected.</summary>
     private bool _hasEnded;
 
     public EndpointActor(NodeContext node, EndpointId endpoint, IActorRef reconciler)
@@ -65,7 +65,7 @@ internal sealed class EndpointActor
 
     protected override void Happened(EndpointEvent @event) => _node.View.Update(view => view.With(_endpoint, State));
 
-    /// <summary>A write that was said to have failed may be on disk all the same.</summary>
+    /// <summary>Refreshes the view on recovery: a write reported as failed may still have been persisted.</summary>
     protected override void OnRecover(object message)
     {
         base.OnRecover(message);
@@ -88,7 +88,7 @@ internal sealed class EndpointActor
             case Stop when !_isBusy || !Decided.Exists:
                 Context.Stop(Self);
                 break;
-            case not ReceiveTimeout when _isBusy: // also a stop: something came when it had just been found idle
+            case not ReceiveTimeout when _isBusy: // includes Stop: a request may arrive just after Passivate
                 Stash.Stash();
                 break;
 
@@ -134,7 +134,7 @@ internal sealed class EndpointActor
                 _removal.End(LeaveReason.SandboxGone, ActorRefs.Nobody, null);
                 break;
             case FenceEndpoint or SandboxGone:
-                break; // it has left meanwhile
+                break; // stale notification
             default:
                 Unhandled(message);
                 break;
@@ -157,7 +157,7 @@ internal sealed class EndpointActor
         Together(() =>
         {
             foreach (var command in commands.SkipLast(1))
-                Decide(command, static _ => { }); // a refusal is that of the last as well
+                Decide(command, static _ => { }); // a rejection here also rejects the last command
             Decide(commands[^1], refusal =>
             {
                 _node.CrashPoint("endpoint-adopt.journaled");
@@ -180,7 +180,7 @@ internal sealed class EndpointActor
     {
         (_hasEnded, _isBusy) = (true, false);
         Context.Parent.Tell(new EndpointEnded(_endpoint, asker, answer));
-        Stash.UnstashAll(); // whoever asked for something meanwhile is answered too; and it is told to stop only once
+        Stash.UnstashAll(); // stashed callers still need replies, and Stop is sent only once
     }
 
     private void Warn(string what) => Log.Warning("endpoint {Endpoint} ({Name}): {What}", _endpoint, State.Name, what);

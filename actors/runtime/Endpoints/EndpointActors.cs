@@ -5,8 +5,8 @@ using IpvlanActors.Runtime.Networks;
 namespace IpvlanActors.Runtime.Endpoints;
 
 /// <summary>
-/// The actors of a network's endpoints, its children. Each is started when it is needed, and stopped when it is idle or
-/// its endpoint is removed; what comes for an endpoint while its actor stops is for the next one.
+/// Manages a network's endpoint actors. Each starts on demand and stops when it is idle or its endpoint is removed.
+/// Messages that arrive while an actor is stopping are buffered for its next instance.
 /// </summary>
 internal sealed class EndpointActors(
     IHostNetwork network,
@@ -41,14 +41,14 @@ internal sealed class EndpointActors(
             context.Child(endpoint.Value).Tell(EndpointActor.Stop.Instance);
     }
 
-    /// <returns>Whether it was asked to stop. Otherwise it has failed.</returns>
+    /// <returns>True if the stop was requested, or false if the actor failed.</returns>
     public bool Stopped(EndpointId endpoint)
     {
         if (!_stopping.Remove(endpoint, out var waiting))
             return false;
         foreach (var (message, sender) in waiting)
         {
-            // the addresses for these were released when the last actor stopped
+            // The addresses in these requests were released when the previous actor stopped.
             if (message is JoinAt or CreateAt or AdoptAt && !network.Decided.Holders.ContainsKey(endpoint))
                 sender.Tell(EndpointActor.JustRemoved);
             else

@@ -10,8 +10,8 @@ using IpvlanActors.Runtime.Telemetry;
 namespace IpvlanActors.Runtime.Endpoints;
 
 /// <summary>
-/// Brings the endpoint into a container. The join is journaled before the kernel is asked for the link, and taken back
-/// if the kernel refuses it.
+/// Joins the endpoint to a container. The join is persisted before the link is created, and rolled back if the kernel
+/// rejects it.
 /// </summary>
 internal sealed class EndpointJoining(IEndpoint endpoint, NodeContext node, EndpointLink link, EndpointRemoval removal)
 {
@@ -43,8 +43,8 @@ internal sealed class EndpointJoining(IEndpoint endpoint, NodeContext node, Endp
     }
 
     /// <summary>
-    /// Makes the link for a container runtime, which takes it into the sandbox. What the runtime was given before, it
-    /// may have taken away already: then there is nothing to make.
+    /// Creates the link for a container runtime, which moves it into the sandbox. On a repeated request the runtime may
+    /// already have moved the link, in which case nothing is created.
     /// </summary>
     public void HandOver(HandOver handOver, IActorRef asker)
     {
@@ -70,8 +70,8 @@ internal sealed class EndpointJoining(IEndpoint endpoint, NodeContext node, Endp
     }
 
     /// <summary>
-    /// What was allocated for an endpoint that is not to be is released; but if the journal cannot write, nothing can
-    /// be said of it.
+    /// Rejects the join and releases a new endpoint's addresses. After a journal failure the outcome is unknown, so the
+    /// addresses stay allocated.
     /// </summary>
     private void RefuseJoin(Attempt attempt, Refusal refusal)
     {
@@ -90,7 +90,7 @@ internal sealed class EndpointJoining(IEndpoint endpoint, NodeContext node, Endp
             node.CrashPoint("endpoint-join.plugged");
             if (fault is null)
                 endpoint.Finish(attempt.Asker, null);
-            else if (fault.Class == FaultClass.Transient && attempt.IsFresh) // it may have been made all the same
+            else if (fault.Class == FaultClass.Transient && attempt.IsFresh) // the link may exist anyway
                 endpoint.Then(link.Delete(endpoint.State), _ => Undo(attempt, KernelRefusal.Of(fault)));
             else
                 Undo(attempt, KernelRefusal.Of(fault));
@@ -108,8 +108,8 @@ internal sealed class EndpointJoining(IEndpoint endpoint, NodeContext node, Endp
         });
 
     /// <summary>
-    /// A new endpoint is removed, and an old one keeps its addresses. One that was joined before stays so, since its
-    /// container may be at work.
+    /// Rolls back a failed join. A new endpoint is removed, and an existing one keeps its addresses. An endpoint that
+    /// was already joined stays joined, because its container may be running.
     /// </summary>
     private void Undo(Attempt attempt, Refusal why)
     {
@@ -128,7 +128,7 @@ internal sealed class EndpointJoining(IEndpoint endpoint, NodeContext node, Endp
         });
     }
 
-    /// <param name="IsNew">The endpoint did not exist before it was asked to join.</param>
-    /// <param name="IsFresh">It was not joined there before.</param>
+    /// <param name="IsNew">Whether this join creates the endpoint.</param>
+    /// <param name="IsFresh">Whether the endpoint was not yet joined to this sandbox.</param>
     private sealed record Attempt(IActorRef Asker, bool IsNew, bool IsFresh);
 }

@@ -8,28 +8,28 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Endpoints;
 
 /// <summary>
-/// The endpoint's link in the kernel, which the reconciler makes and deletes. Each answer is what the kernel refused it
-/// with, or null.
+/// Creates and deletes the endpoint's link through the reconciler. Operations return the kernel error, or null on
+/// success.
 /// </summary>
 internal sealed class EndpointLink(EndpointId endpoint, IActorRef reconciler)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    /// <param name="fresh">It cannot be there yet; otherwise the reconciler looks first.</param>
+    /// <param name="fresh">True if the link cannot exist yet. Otherwise the reconciler checks first.</param>
     public Task<KernelFault?> Make(Slave slave, bool fresh, ActivityContext trace) =>
         Ask(new PlugEndpoint(slave, fresh) { Trace = trace });
 
-    /// <summary>In the host's own namespace, from which a container runtime takes it into the sandbox.</summary>
+    /// <summary>Creates the link in the host namespace, for a container runtime to move into the sandbox.</summary>
     public Task<KernelFault?> MakeForRuntime(RuntimeLink link, Sandbox sandbox, bool fresh) =>
         Ask(new MakeRuntimeLink(link, sandbox, fresh));
 
     public Task<KernelFault?> Delete(EndpointState joined) =>
         Ask(new UnplugEndpoint(joined.Network, endpoint, joined.Sandbox!, joined.IsHandedOver));
 
-    /// <summary>It does not leave after all: a link that was deleted, or is about to be, comes back.</summary>
+    /// <summary>Cancels a leave. The link is re-created if it was, or is being, deleted.</summary>
     public void Keep() => reconciler.Tell(new KeepEndpoint(endpoint));
 
-    /// <summary>Nobody knows whether it is there: it is to be as the journal says.</summary>
+    /// <summary>Reconciles the link with the journal when its state is unknown.</summary>
     public void Restore()
     {
         Keep();

@@ -7,22 +7,20 @@ using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Runtime.Endpoints;
 
-/// <summary>Create if need be, and join. The addresses are allocated.</summary>
+/// <summary>Joins the endpoint, creating it if necessary. Its addresses are already allocated.</summary>
 internal sealed record JoinAt(JoinEndpoint Command) : INoSerializationVerificationNeeded
 {
     public ActivityContext Trace { get; init; }
 }
 
-/// <summary>Create if need be. The addresses are allocated.</summary>
+/// <summary>Creates the endpoint if it does not exist. Its addresses are already allocated.</summary>
 internal sealed record CreateAt(CreateEndpoint Command) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// Take a link that stands already for the endpoint's, as these commands say. The addresses are allocated.
-/// </summary>
+/// <summary>Adopts an existing link by running the commands. Its addresses are already allocated.</summary>
 internal sealed record AdoptAt(ImmutableArray<EndpointCommand> Commands) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// To the network: the endpoint exists no more, so its addresses may go; whoever asked is answered after that.
+/// Notifies the network that the endpoint was removed. The network releases the addresses, then replies to the caller.
 /// </summary>
 /// <param name="Answer">An <see cref="EndpointState"/> or a <see cref="Refusal"/>.</param>
 internal sealed record EndpointEnded(EndpointId Endpoint, IActorRef Asker, object Answer)

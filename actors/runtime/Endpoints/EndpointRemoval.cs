@@ -6,16 +6,16 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Runtime.Endpoints;
 
 /// <summary>
-/// Takes the endpoint out of its container, and removes it. Its link is deleted first, and that it has left is
-/// journaled when the kernel agreed: so at any crash the journal knows of every link that may be there.
+/// Detaches the endpoint from its container and removes it. The link is deleted before the leave is persisted, so after
+/// a crash the journal still records every link that may exist.
 /// </summary>
 internal sealed class EndpointRemoval(IEndpoint endpoint, NodeContext node, EndpointLink link)
 {
-    /// <summary>The endpoint keeps its addresses, and may join again.</summary>
+    /// <summary>Detaches the endpoint. It keeps its addresses and can join again.</summary>
     public void Leave(string by, IActorRef asker) =>
         DeleteLink(asker, () => JournalLeave(LeaveReason.Asked, by, asker));
 
-    /// <summary>Another host owns an address of the endpoint now.</summary>
+    /// <summary>Detaches the endpoint because another host now owns one of its addresses.</summary>
     public void Fence() =>
         DeleteLink(ActorRefs.Nobody, () => JournalLeave(LeaveReason.Fenced, Stamp.Node, ActorRefs.Nobody));
 
@@ -23,7 +23,7 @@ internal sealed class EndpointRemoval(IEndpoint endpoint, NodeContext node, Endp
         DeleteLink(asker, () => End(reason, asker, null, by));
 
     /// <summary>Removes an endpoint that has no link.</summary>
-    /// <param name="why">What the asker hears; null: the endpoint as it was.</param>
+    /// <param name="why">The error for the caller, or null to reply with the endpoint's state.</param>
     /// <param name="by">See <see cref="Stamp.Asker"/>.</param>
     public void End(LeaveReason reason, IActorRef asker, Refusal? why, string by = Stamp.Node)
     {
@@ -32,7 +32,7 @@ internal sealed class EndpointRemoval(IEndpoint endpoint, NodeContext node, Endp
         {
             node.CrashPoint("endpoint-rm.journaled");
             if (RefusalCodes.HasStopped(refusal?.Code))
-                FinishLeaving(asker, refusal); // it is still there, and so are its addresses
+                FinishLeaving(asker, refusal); // the endpoint and its addresses remain
             else
                 endpoint.End(asker, (object?)why ?? (object?)refusal ?? endpoint.State);
         });
@@ -64,9 +64,7 @@ internal sealed class EndpointRemoval(IEndpoint endpoint, NodeContext node, Endp
             FinishLeaving(asker, refusal);
         });
 
-    /// <summary>
-    /// If the journal still says that it is joined, its link must come back, which may be gone already.
-    /// </summary>
+    /// <summary>Completes a leave, and restores the link if the journal still records the endpoint as joined.</summary>
     private void FinishLeaving(IActorRef asker, Refusal? refusal)
     {
         if (endpoint.State.IsJoined)

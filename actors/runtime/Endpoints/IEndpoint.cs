@@ -6,18 +6,18 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Runtime.Endpoints;
 
-/// <summary><see cref="EndpointActor"/>, as the classes see it that do its work inside the actor.</summary>
+/// <summary>The operations that <see cref="EndpointActor"/> exposes to the helpers that run inside it.</summary>
 internal interface IEndpoint
 {
     EndpointId Id { get; }
 
-    /// <summary>What is on disk.</summary>
+    /// <summary>The persisted state.</summary>
     EndpointState State { get; }
 
-    /// <summary>What is on disk, and what is on its way there: commands are decided against this.</summary>
+    /// <summary>The state including pending writes. Commands are validated against it.</summary>
     EndpointState Decided { get; }
 
-    /// <summary>What comes in from now on waits until <see cref="Finish"/> or <see cref="End"/>.</summary>
+    /// <summary>Starts an operation. Requests are stashed until <see cref="Finish"/> or <see cref="End"/>.</summary>
     void Begin();
 
     /// <summary>
@@ -25,12 +25,12 @@ internal interface IEndpoint
     /// </summary>
     void Decide(EndpointCommand command, Action<Refusal?> then);
 
-    /// <summary>Goes on in the actor when the kernel has answered, and does not block until then.</summary>
+    /// <summary>Runs the continuation inside the actor when the kernel task completes. Does not block.</summary>
     void Then(Task<KernelFault?> kernel, Action<KernelFault?> next);
 
-    /// <summary>Answers with the refusal, or with the endpoint as it is now.</summary>
+    /// <summary>Replies with the error, or with the endpoint's current state if there is none.</summary>
     void Finish(IActorRef asker, Refusal? refusal);
 
-    /// <summary>The endpoint exists no more. Its addresses are released, and then the asker is answered.</summary>
+    /// <summary>Completes a removal: releases the endpoint's addresses, then replies to the caller.</summary>
     void End(IActorRef asker, object answer);
 }

@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Runtime.Endpoints;
 
-/// <summary>What the kernel refused an endpoint's link with, as whoever asked for the link is to read it.</summary>
+/// <summary>Maps a kernel error on an endpoint's link to an error for the caller.</summary>
 internal static class KernelRefusal
 {
     public static Refusal Of(KernelFault fault) =>

@@ -8,9 +8,9 @@ using IpvlanActors.Runtime.Telemetry;
 namespace IpvlanActors.Runtime.EventSourcing;
 
 /// <summary>
-/// The one shell around a decider: recovers a state by folding events, decides commands, journals what was decided, and
-/// lets nobody hear of it before it is on disk. What is asked while a write is under way is decided against the state
-/// as it will be and goes to disk as one write after it, so a busy actor is not bound to one fsync per command.
+/// Hosts a decider: recovers its state from events, decides commands, and replies only after the resulting events are
+/// persisted. Commands that arrive during a write are decided against the pending state and batched into the next
+/// write, so a busy actor does not need one fsync per command.
 /// </summary>
 public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string persistenceId)
     : SnapshottingActor<TState>(persistenceId)
@@ -22,41 +22,40 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     private readonly long _started = Stopwatch.GetTimestamp();
     private readonly PendingAnswers<TEvent> _pending = new();
 
-    /// <summary>What each event that is not on disk yet leads to.</summary>
+    /// <summary>The state after each event that is not yet persisted.</summary>
     private readonly Queue<TState> _ahead = [];
     private TState _decided = TDecider.Initial;
     private bool _together;
     private IActorRef? _answered;
 
-    /// <summary>Why nothing is decided here any more; null while all is well.</summary>
+    /// <summary>The error for all further commands once the actor has failed or stopped; otherwise null.</summary>
     private Refusal? _ended;
 
-    /// <summary>What is on disk.</summary>
+    /// <summary>The persisted state.</summary>
     protected TState State { get; private set; } = TDecider.Initial;
 
-    /// <summary>What is on disk, and what is on its way there.</summary>
+    /// <summary>The state including pending writes.</summary>
     protected TState Decided => _decided;
 
     /// <summary>
-    /// Who waits for what is being done now. Steps that are done later are sent in his name, so that he hears if they
-    /// fail.
+    /// The caller of the current operation. Continuations use it as their sender, so it is notified if they fail.
     /// </summary>
     protected IActorRef Asker => _answered ?? Sender;
 
-    /// <summary>A refusal as whoever asks this actor understands it.</summary>
+    /// <summary>Converts an error to the reply type that this actor's callers expect.</summary>
     protected virtual object AsAnswer(Refusal why) => Unanswered.InHost(why);
 
     /// <summary>
-    /// A child that throws is stopped, and made anew from its journal when it is next needed. Restarted in its place it
-    /// would be handed what its last instance had under way, and its parent would not hear that this is lost.
+    /// Stops a failed child, which is recovered from its journal on next use. A restart would deliver the old
+    /// instance's continuations to the new one, and the parent would not learn that work was lost.
     /// </summary>
     protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.StoppingStrategy;
 
     /// <summary>
-    /// Puts a command to the decider. <paramref name="then"/> runs once everything that the answer rests on is on disk,
-    /// with the refusal, or null; never inside this call if something must be written first.
+    /// Decides a command. <paramref name="then"/> receives the error, or null, once all events that the result depends
+    /// on are persisted. It runs synchronously only if there is nothing to write.
     /// </summary>
-    /// <returns>Whether it was accepted.</returns>
+    /// <returns>Whether the command was accepted.</returns>
     protected bool Decide(TCommand command, Action<Refusal?> then)
     {
         if (_ended is not null)
@@ -80,9 +79,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
         }
     }
 
-    /// <summary>
-    /// What is decided in here goes to disk as one write, and its answers come when all of it is there.
-    /// </summary>
+    /// <summary>Persists all commands decided in the callback as one write. Their replies follow that write.</summary>
     protected void Together(Action decide)
     {
         _together = true;
@@ -99,7 +96,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
             Write();
     }
 
-    /// <summary>Runs for each event once it is on disk, before any answer; never in recovery.</summary>
+    /// <summary>Called for each event after it is persisted and before any reply. Not called in recovery.</summary>
     protected virtual void Happened(TEvent @event) { }
 
     protected override void OnRecover(object message)
@@ -121,7 +118,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     }
 
     /// <summary>
-    /// The journal could not write: all that waits is refused, and the actor stops, as its state is in doubt.
+    /// Fails all pending commands after a write error. The actor then stops, because its state is uncertain.
     /// </summary>
     protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr)
     {
@@ -135,7 +132,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
         End(JournalFault.Of(cause));
     }
 
-    /// <summary>An event that cannot be stored would leave the state ahead of the journal for ever.</summary>
+    /// <summary>Fails the actor, since a rejected event would leave its state ahead of the journal.</summary>
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
         base.OnPersistRejected(cause, @event, sequenceNr);
@@ -143,11 +140,11 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     }
 
     /// <summary>
-    /// Something here threw, and this instance is over: whoever can finish what it has left half done is told so now.
+    /// Called after an unhandled exception, so that a subclass can request cleanup of unfinished work.
     /// </summary>
     protected virtual void OnFault() { }
 
-    /// <summary>Whoever is the reason for a failure hears of it, and all who wait.</summary>
+    /// <summary>On an exception, notifies the current sender and all pending callers.</summary>
     protected override bool AroundReceive(Receive receive, object message)
     {
         try
@@ -163,7 +160,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
         }
     }
 
-    /// <summary>Whoever still waits here would wait for ever.</summary>
+    /// <summary>Fails pending commands, whose callers would otherwise never get a reply.</summary>
     protected override void PostStop()
     {
         End(JournalFault.Interrupted);
@@ -179,7 +176,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
             {
                 pending.Then(refusal);
             }
-            catch (Exception e) // the others are to hear all the same
+            catch (Exception e) // keep notifying the remaining callers
             {
                 Log.Warning(e, "{PersistenceId} could not say that it has ended", PersistenceId);
                 Unanswered.Tell(pending.Asker, AsAnswer(refusal));
@@ -200,7 +197,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
             Write();
     }
 
-    /// <summary>All that waits, as one write.</summary>
+    /// <summary>Persists all queued events in one write.</summary>
     private void Write()
     {
         var events = _pending.BeginWrite();

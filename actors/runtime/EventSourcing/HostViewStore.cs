@@ -4,9 +4,9 @@ using IpvlanActors.Domain.Hosts;
 namespace IpvlanActors.Runtime.EventSourcing;
 
 /// <summary>
-/// Holds the <see cref="HostView"/>: each shell puts in what its event has made before it tells anybody, everybody
-/// reads. A plain object, not an actor, so that whoever acts on an event finds it in the view already, whatever the
-/// order of messages.
+/// Holds the shared <see cref="HostView"/>. Each persistent actor updates it before announcing an event. It is a plain
+/// object rather than an actor, so code that reacts to an event always finds it in the view, regardless of message
+/// order.
 /// </summary>
 public sealed class HostViewStore(HostView loaded)
 {

@@ -2,12 +2,12 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime.EventSourcing;
 
-/// <summary>What a write that failed means to those who wait for an answer.</summary>
-/// <param name="Written">To those whose events may be on disk.</param>
-/// <param name="NotWritten">To those whose events nobody has tried to write.</param>
+/// <summary>The errors returned to pending callers after a failed write.</summary>
+/// <param name="Written">The error for callers whose events may have been persisted.</param>
+/// <param name="NotWritten">The error for callers whose write never started.</param>
 internal sealed record JournalFault(Refusal Written, Refusal NotWritten)
 {
-    /// <summary>In the data of an exception: the write was undone. The journal plug-ins put it there.</summary>
+    /// <summary>The Exception.Data key that journal plugins set when a write was rolled back.</summary>
     private const string Undone = "IpvlanActors.Undone";
 
     public static JournalFault Interrupted { get; } = new(Unanswered.Interrupted, Unanswered.NotBegun);
@@ -28,7 +28,10 @@ internal sealed record JournalFault(Refusal Written, Refusal NotWritten)
             );
     }
 
-    /// <summary>Otherwise it may be on disk, as when only the answer to the write is lost.</summary>
+    /// <summary>
+    /// Checks for a confirmed rollback. Without one the write may have committed, for example if only its
+    /// acknowledgement was lost.
+    /// </summary>
     private static bool IsUndone(Exception? cause)
     {
         for (; cause is not null; cause = cause.InnerException)

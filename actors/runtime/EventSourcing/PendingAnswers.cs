@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime.EventSourcing;
 
-/// <summary>A command that was decided, and what follows when everything that its answer rests on is on disk.</summary>
+/// <summary>A decided command, and the callback to run once the events it depends on are persisted.</summary>
 internal sealed record PendingAnswer<TEvent>(
     ImmutableArray<TEvent> Events,
     Refusal? Refusal,
@@ -13,17 +13,17 @@ internal sealed record PendingAnswer<TEvent>(
 );
 
 /// <summary>
-/// Commands that are decided and not answered yet, in their order. Those that wait are written together as soon as the
-/// write before them has ended.
+/// Queues decided commands until their replies are sent. Waiting commands are written as one batch as soon as the
+/// previous write completes.
 /// </summary>
 internal sealed class PendingAnswers<TEvent>
 {
     private readonly List<PendingAnswer<TEvent>> _writing = [];
 
-    /// <summary>What is on disk and is being answered.</summary>
+    /// <summary>Persisted commands whose replies are being sent.</summary>
     private readonly Queue<PendingAnswer<TEvent>> _answering = [];
 
-    /// <summary>What its answer failed at: whoever asked may have heard nothing.</summary>
+    /// <summary>Commands whose callback threw. Their callers may not have received a reply.</summary>
     private readonly List<PendingAnswer<TEvent>> _failed = [];
     private readonly List<PendingAnswer<TEvent>> _waiting = [];
 
@@ -52,7 +52,7 @@ internal sealed class PendingAnswers<TEvent>
 
     public void HasFailed(PendingAnswer<TEvent> pending) => _failed.Add(pending);
 
-    /// <summary>Nothing more is written: what each of them hears.</summary>
+    /// <summary>Removes all pending commands and returns each with the error for its caller.</summary>
     public List<(PendingAnswer<TEvent> Pending, Refusal Refusal)> End(JournalFault fault)
     {
         List<(PendingAnswer<TEvent>, Refusal)> left =

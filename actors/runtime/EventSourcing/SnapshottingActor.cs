@@ -4,8 +4,8 @@ using Akka.Persistence;
 namespace IpvlanActors.Runtime.EventSourcing;
 
 /// <summary>
-/// A persistent actor that keeps its state beside its events now and then, so that a recovery need not read them all.
-/// What becomes of a snapshot concerns nobody else: the events are there in any case.
+/// A persistent actor that takes periodic snapshots to shorten recovery. Snapshot failures do not affect callers,
+/// because the events are retained.
 /// </summary>
 public abstract class SnapshottingActor<TState>(string persistenceId) : UntypedPersistentActor
 {
@@ -15,9 +15,7 @@ public abstract class SnapshottingActor<TState>(string persistenceId) : UntypedP
 
     protected new ILoggingAdapter Log { get; } = Context.GetLogger();
 
-    /// <summary>
-    /// After so many events the state is kept beside them, so that a recovery reads no more than these; 0: never.
-    /// </summary>
+    /// <summary>The number of events between snapshots, or 0 to disable snapshots.</summary>
     protected virtual int SnapshotEvery => 0;
 
     protected void Recovered(SnapshotOffer offer) => _kept = offer.Metadata.SequenceNr;

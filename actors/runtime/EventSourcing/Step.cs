@@ -2,11 +2,11 @@ using Akka.Actor;
 
 namespace IpvlanActors.Runtime.EventSourcing;
 
-/// <summary>From an actor to itself: a task has ended, and this follows.</summary>
+/// <summary>A continuation that an actor sends to itself when a task completes.</summary>
 internal sealed record Step(Action Next) : INoSerializationVerificationNeeded
 {
-    /// <param name="asker">Who waits for it, and hears if the next step fails.</param>
-    /// <param name="failed">Null: the task never fails.</param>
+    /// <param name="asker">The caller to notify if the continuation throws.</param>
+    /// <param name="failed">The error handler, or null if the task never fails.</param>
     public static void After<T>(
         Task<T> task,
         IActorRef actor,

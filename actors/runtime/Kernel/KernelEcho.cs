@@ -3,19 +3,19 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Runtime.Kernel;
 
-/// <summary>To the reconciler itself: compare the kernel with the journal.</summary>
+/// <summary>Sent by the reconciler to itself to request a run.</summary>
 internal sealed record WantRun(bool WithSandboxes) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// The kernel reports our own changes like any others, and a run for each would cost a look at all links, containers or
-/// routes. For a second after a change of ours such reports are taken for its echo. What somebody else does in just
-/// that moment is found by the next periodic run.
+/// Suppresses kernel notifications caused by our own changes, each of which would otherwise trigger a scan of all
+/// links, containers or routes. Notifications within one second of our change are attributed to it. The next periodic
+/// run detects any external change made in that window.
 /// </summary>
 internal sealed class KernelEcho(ITimerScheduler timers)
 {
     private static readonly TimeSpan Lasts = TimeSpan.FromSeconds(1);
 
-    /// <summary>One change raises several reports.</summary>
+    /// <summary>The debounce delay. A single change raises several notifications.</summary>
     private static readonly TimeSpan Settle = TimeSpan.FromMilliseconds(20);
 
     private const string Links = "links";
@@ -24,12 +24,12 @@ internal sealed class KernelEcho(ITimerScheduler timers)
     private const string Run = "run";
 
     /// <summary>
-    /// How long to wait for more reports before a run. One run confirms a parent link that we made; where one such
-    /// network comes after the other, a run each second is enough.
+    /// The delay before the next run. A run verifies each parent link that we create; when many are created in a row,
+    /// runs are limited to one per second.
     /// </summary>
     public TimeSpan RunDelay => timers.IsTimerActive(Parent) && timers.IsTimerActive(Run) ? Lasts : Settle;
 
-    /// <summary>Each link of a container is reported once more by its parent.</summary>
+    /// <summary>Records a change to a container link, which also raises a notification for its parent.</summary>
     public void OfLink() => Begin(Links);
 
     public void OfParent() => Begin(Parent);
@@ -37,15 +37,15 @@ internal sealed class KernelEcho(ITimerScheduler timers)
     public void OfRun() => Begin(Run);
 
     /// <summary>
-    /// When no route has come or gone for a second, one run confirms them all, and repairs what others did.
+    /// Schedules a run for one second after the last route change, to verify routes and repair external changes.
     /// </summary>
     public void OfRoutes() => timers.StartSingleTimer(Routes, new WantRun(WithSandboxes: false), Lasts);
 
     /// <summary>
-    /// What need not be our own change. The link of a join and the route of its block are often reported together;
-    /// after an overrun nothing is explained.
+    /// Returns the changes that may be external. A join's link and its block's route are often reported together. After
+    /// a buffer overrun, nothing is filtered out.
     /// </summary>
-    /// <param name="linksUnderWay">Links are being made or deleted now.</param>
+    /// <param name="linksUnderWay">Whether links are currently being created or deleted.</param>
     public KernelChanges Unexplained(KernelChanges changes, bool linksUnderWay)
     {
         if (changes == KernelChanges.All)

@@ -7,12 +7,12 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// The ways into the kernel: one lane for all that is quick, several for deletes of links, since the kernel lets each
-/// wait some 18 ms for RCU; deletes overlap, and nothing else waits behind them.
+/// Dispatches requests to the netlink workers (lanes): one for fast requests and several for link deletions. Each
+/// deletion waits about 18 ms for RCU, so deletions run concurrently and do not delay other requests.
 /// </summary>
 public sealed class KernelLanes(IActorRef requests, ImmutableArray<IActorRef> deletes)
 {
-    /// <summary>So many containers are looked into by one lane alone; of more, all lanes take their share.</summary>
+    /// <summary>The most sandboxes that one worker scans. Larger scans are split across the workers.</summary>
     private const int FewSandboxes = 200;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -50,7 +50,7 @@ public sealed class KernelLanes(IActorRef requests, ImmutableArray<IActorRef> de
     public Task<SandboxIdentified> Identify(string path) =>
         requests.Ask<SandboxIdentified>(new IdentifySandbox(path), Patience);
 
-    /// <summary>In parts, between which others have their turn: each route costs a question.</summary>
+    /// <summary>Finds shadowed routes. Each needs a kernel query, so chunking lets other requests interleave.</summary>
     public async Task<ImmutableArray<RouteOverruled>> Overruled(IEnumerable<Route> ours)
     {
         const int Part = 200;
@@ -60,7 +60,7 @@ public sealed class KernelLanes(IActorRef requests, ImmutableArray<IActorRef> de
         return all.DrainToImmutable();
     }
 
-    /// <summary>The namespace that ipvland is in; it stays there.</summary>
+    /// <summary>Identifies ipvland's own namespace. It never changes, so the result is cached.</summary>
     public async Task<SandboxIdentified> IdentifyHost()
     {
         if (_host is { } known)
@@ -70,7 +70,7 @@ public sealed class KernelLanes(IActorRef requests, ImmutableArray<IActorRef> de
     }
 
     /// <summary>
-    /// What this kernel can make. One that could make ipvlan links is not tried again, for each try makes some.
+    /// Probes the kernel's capabilities. Probing creates links, so the result is cached if ipvlan is supported.
     /// </summary>
     public async Task<KernelAbilities> Probe()
     {
@@ -84,7 +84,7 @@ public sealed class KernelLanes(IActorRef requests, ImmutableArray<IActorRef> de
         ops.IsEmpty ? Task.FromResult(new OpsApplied([], [])) : requests.Ask<OpsApplied>(new ApplyOps(ops), Patience);
 
     /// <summary>
-    /// Takes a fraction of a second, for which nothing else should wait: so it goes where links are deleted.
+    /// Probes for addresses in use. This takes a fraction of a second, so it runs on a deletion worker.
     /// </summary>
     public Task<AddressesAnswered> WhoHas(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses) =>
         NextDelete().Ask<AddressesAnswered>(new AskForAddresses(link, mode, addresses), Patience);

@@ -5,8 +5,8 @@ namespace IpvlanActors.Runtime.Kernel;
 internal static class KernelReports
 {
     /// <summary>
-    /// Sends an actor each report of the reconciler, and first the newest that there is: the next may come a minute
-    /// later, and actors start side by side.
+    /// Subscribes the actor to reconciler reports and sends it the latest one. Actors start concurrently, and one that
+    /// missed a report could wait a minute for the next.
     /// </summary>
     public static void FollowReports(this IActorContext context, NodeContext node)
     {

@@ -9,14 +9,14 @@ using IpvlanActors.Runtime.Telemetry;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Makes and deletes the links of single endpoints, without a look at anything else. Lives inside <see
-/// cref="ReconcilerActor"/>, which hears of each that is done by a <see cref="SlaveHandled"/>.
+/// Creates and deletes individual endpoint links without a full scan. Runs inside <see cref="ReconcilerActor"/>, which
+/// receives a <see cref="SlaveHandled"/> for each completed request.
 /// </summary>
 internal sealed class LinkRequests(NodeContext node, KernelLanes lanes, IActorRef reconciler)
 {
     private readonly Dictionary<EndpointId, IActorRef> _askers = [];
 
-    /// <summary>Their links are deleted, or about to be, though the journal does not say so yet.</summary>
+    /// <summary>Endpoints whose link is deleted or being deleted, but whose leave is not yet persisted.</summary>
     private readonly HashSet<EndpointId> _leaving = [];
 
     public bool AreUnderWay => _askers.Count > 0;
@@ -55,13 +55,13 @@ internal sealed class LinkRequests(NodeContext node, KernelLanes lanes, IActorRe
         );
     }
 
-    /// <returns>Whether its link was deleted, or is about to be: then a run is to bring it back.</returns>
+    /// <returns>True if the link was or is being deleted, so a run must re-create it.</returns>
     public bool Keep(EndpointId endpoint) => _leaving.Remove(endpoint);
 
     public void Handled(SlaveHandled handled)
     {
         if (handled.Fault is { Class: not FaultClass.NotFound })
-            // whoever asked is refused, so the journal will go on to say that it is there
+            // The request failed, so the journal still records the endpoint as joined.
             _leaving.Remove(handled.Endpoint);
         if (_askers.Remove(handled.Endpoint, out var asker))
             asker.Tell(handled);
@@ -73,7 +73,9 @@ internal sealed class LinkRequests(NodeContext node, KernelLanes lanes, IActorRe
         return [.. _leaving];
     }
 
-    /// <summary>Runs wait for each that is under way, so each comes to an end here, whatever became of it.</summary>
+    /// <summary>
+    /// Tracks a request. Runs wait for all active requests, so even a faulted task reports completion.
+    /// </summary>
     private void Begin(EndpointId endpoint, IActorRef asker, Task<OpsApplied> applying)
     {
         _askers[endpoint] = asker;
@@ -88,8 +90,9 @@ internal sealed class LinkRequests(NodeContext node, KernelLanes lanes, IActorRe
     }
 
     /// <summary>
-    /// The journal says so before a link is asked for. If it says otherwise by now, the request has waited for longer
-    /// than whoever sent it: the address may be another's, and no run looks for the link of an endpoint that is gone.
+    /// Checks that the endpoint is still joined. A join is persisted before its link is requested, so a mismatch means
+    /// that the caller timed out. The address may have been reallocated, and no run cleans up a removed endpoint's
+    /// link.
     /// </summary>
     private bool IsJoined(Slave slave) =>
         node.View.Current.Endpoints.GetValueOrDefault(slave.Endpoint) is { IsJoined: true } endpoint
@@ -100,8 +103,8 @@ internal sealed class LinkRequests(NodeContext node, KernelLanes lanes, IActorRe
         using var span = Spans.Start("kernel", trace);
         var applied = fresh ? await lanes.Apply([new PlugSlave(slave)]) : await LookAndMake(slave);
         if (fresh && applied.Faults is [{ Class: FaultClass.Exists }])
-            applied = await LookAndMake(slave); // by a run that came between the journal and this request
-        if (!IsJoined(slave)) // whoever asked gave up while the kernel was at it
+            applied = await LookAndMake(slave); // a run created it after the join was persisted
+        if (!IsJoined(slave)) // the caller gave up while the link was being created
             await lanes.Unplug([new UnplugSlave(slave.Network, slave.Endpoint, slave.Sandbox)]);
         return applied;
     }

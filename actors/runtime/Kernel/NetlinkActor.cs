@@ -8,10 +8,10 @@ using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Kernel;
 
-/// <summary>Apply these; answered by <see cref="OpsApplied"/>.</summary>
+/// <summary>Applies kernel operations. The reply is <see cref="OpsApplied"/>.</summary>
 public sealed record ApplyOps(ImmutableArray<KernelOp> Ops) : INoSerializationVerificationNeeded;
 
-/// <param name="Faults">For each operation, in order: null if done.</param>
+/// <param name="Faults">The error of each operation, in order, or null where it succeeded.</param>
 public sealed record OpsApplied(ImmutableArray<KernelOp> Ops, ImmutableArray<KernelFault?> Faults)
     : INoSerializationVerificationNeeded;
 
@@ -27,7 +27,7 @@ public sealed class ObserveLinks : INoSerializationVerificationNeeded
 /// <summary>Look for one link of the host; answered by <see cref="LinkFound"/>.</summary>
 public sealed record FindLink(LinkName Name) : INoSerializationVerificationNeeded;
 
-/// <param name="Link">Null: there is none.</param>
+/// <param name="Link">The link, or null if it does not exist.</param>
 public sealed record LinkFound(ObservedLink? Link) : INoSerializationVerificationNeeded;
 
 /// <summary>Read this sandbox alone; answered by <see cref="ObservedSandbox"/>.</summary>
@@ -38,25 +38,25 @@ public sealed record LookIntoSandboxes(ImmutableArray<Sandbox> Sandboxes) : INoS
 
 public sealed record SandboxesSeen(ImmutableArray<ObservedSandbox> Sandboxes) : INoSerializationVerificationNeeded;
 
-/// <summary>Look through all namespaces for slaves of ours; answered by <see cref="SandboxesFound"/>.</summary>
+/// <summary>Scans all namespaces for our slaves. The reply is <see cref="SandboxesFound"/>.</summary>
 public sealed record SurveySandboxes(ImmutableHashSet<ulong> But) : INoSerializationVerificationNeeded;
 
 public sealed record SandboxesFound(ImmutableArray<ObservedSandbox> Sandboxes) : INoSerializationVerificationNeeded;
 
-/// <summary>Ask the kernel about these hops; answered by <see cref="NeighboursSeen"/>.</summary>
+/// <summary>Reads the neighbour state of next hops. The reply is <see cref="NeighboursSeen"/>.</summary>
 public sealed record LookAtNeighbours(ImmutableArray<Hop> Hops) : INoSerializationVerificationNeeded;
 
 public sealed record NeighboursSeen(ImmutableArray<(Hop Hop, NeighbourState State)> Neighbours)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Ask on this link who has these addresses; answered by <see cref="AddressesAnswered"/>.</summary>
+/// <summary>Probes a link for addresses in use. The reply is <see cref="AddressesAnswered"/>.</summary>
 public sealed record AskForAddresses(LinkName Link, IpvlanMode Mode, ImmutableArray<Ip> Addresses)
     : INoSerializationVerificationNeeded;
 
-/// <param name="By">The link address of who answered, by address.</param>
+/// <param name="By">The MAC address that responded for each IP address.</param>
 public sealed record AddressesAnswered(ImmutableDictionary<Ip, string> By) : INoSerializationVerificationNeeded;
 
-/// <summary>Look which of these the kernel does not go by; answered by <see cref="RoutesOverruled"/>.</summary>
+/// <summary>Finds which of these routes are shadowed. The reply is <see cref="RoutesOverruled"/>.</summary>
 public sealed record LookForOverruled(ImmutableArray<Route> Ours) : INoSerializationVerificationNeeded;
 
 public sealed record RoutesOverruled(ImmutableArray<RouteOverruled> Routes) : INoSerializationVerificationNeeded;
@@ -66,15 +66,15 @@ public sealed record IdentifySandbox(string Path) : INoSerializationVerification
 
 public sealed record SandboxIdentified(Sandbox? Sandbox, KernelFault? Fault) : INoSerializationVerificationNeeded;
 
-/// <summary>Try what the kernel can make; answered by <see cref="KernelAbilities"/>.</summary>
+/// <summary>Probes for supported link types. The reply is <see cref="KernelAbilities"/>.</summary>
 public sealed class ProbeKernel : INoSerializationVerificationNeeded
 {
     public static readonly ProbeKernel Instance = new();
 }
 
 /// <summary>
-/// One lane into the kernel: the only caller of its <see cref="IKernel"/>, on a thread of its own. Takes whatever
-/// operations wait and applies them as one batch.
+/// A netlink worker with a dedicated thread, and the only user of its <see cref="IKernel"/>. Applies all queued
+/// operations as one batch.
 /// </summary>
 public sealed class NetlinkActor(Func<IKernel> open) : UntypedActor
 {
@@ -86,7 +86,7 @@ public sealed class NetlinkActor(Func<IKernel> open) : UntypedActor
         switch (message)
         {
             case ApplyOps apply:
-                // whatever came in meanwhile is before the Flush in the mailbox
+                // Requests already in the mailbox precede the Flush and so join this batch.
                 if (_waiting.Count == 0)
                     Self.Tell(Flush.Instance);
                 _waiting.Add((Sender, apply));
@@ -140,9 +140,7 @@ public sealed class NetlinkActor(Func<IKernel> open) : UntypedActor
         }
     }
 
-    /// <summary>
-    /// Restarted in its place: it has nothing to remember, and whoever waits hears that nothing will come.
-    /// </summary>
+    /// <summary>Fails pending requests before a restart. The actor has no other state to preserve.</summary>
     protected override void PreRestart(Exception reason, object message)
     {
         foreach (var asker in _waiting.Select(w => w.Asker).Append(Sender))
@@ -152,7 +150,7 @@ public sealed class NetlinkActor(Func<IKernel> open) : UntypedActor
 
     protected override void PostStop() => _kernel.Dispose();
 
-    /// <summary>The kernel could not be read: whoever asked hears why, and the lane goes on.</summary>
+    /// <summary>Runs a read and returns an I/O error to the caller instead of failing the actor.</summary>
     private static object Read(Func<object> read)
     {
         try

@@ -5,17 +5,19 @@ using IpvlanActors.Domain.Reconciling;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// The host's own namespace follows one network that has come or gone, by a look at its parent alone: however many
-/// others there are. What is not as simple as that is left to a run, which finds out why, and says so.
+/// The fast path for attaching or detaching one network in the host namespace. It reads only the parent link, so its
+/// cost does not depend on the number of networks. Other cases fall back to a full run, which reports any problem.
 /// </summary>
 internal static class NetworkLinks
 {
-    /// <returns>False: it takes a run.</returns>
+    /// <returns>False if a full run is required.</returns>
     public static async Task<bool> Make(KernelLanes lanes, HostNetworkState network, NodeContext node) =>
         KernelDelta.ForNetwork(network, await lanes.Find(network.Parent!.Name), node.Fabric) is { } ops
         && IsDone(await lanes.Apply(node.Announcements.Of(ops)));
 
-    /// <summary>Of one that has no parent of ours, which others may use as well.</summary>
+    /// <summary>
+    /// Deletes a detached network's routes. Not used if we own its parent, which other networks may share.
+    /// </summary>
     public static async Task<bool> Drop(KernelLanes lanes, HostNetworkState network, NodeContext node) =>
         IsDone(
             await lanes.Apply(

@@ -3,19 +3,19 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Lets the kernel follow single networks that come to this host or leave it. Lives inside <see
-/// cref="ReconcilerActor"/>.
+/// Updates the kernel when a single network is attached or detached. Runs inside <see cref="ReconcilerActor"/>.
 /// </summary>
 internal sealed class NetworkRequests(NodeContext node, KernelLanes lanes, KernelEcho echo)
 {
     /// <summary>
-    /// Networks that have come since the last run, each once: whoever made one asks for it, and so does the catalogue.
+    /// Networks attached since the last run. Deduplicates the requests from the create command and the catalogue
+    /// update.
     /// </summary>
     private readonly Dictionary<NetworkId, Task<bool>> _come = [];
 
     public void RunBegins() => _come.Clear();
 
-    /// <returns>Whether the kernel has followed; null: it takes a run.</returns>
+    /// <returns>A task that reports whether the update succeeded, or null if a full run is required.</returns>
     public Task<bool>? Follow(FollowNetwork follow)
     {
         var network = follow.Gone ?? node.View.Current.Networks.GetValueOrDefault(follow.Network);

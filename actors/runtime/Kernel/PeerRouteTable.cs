@@ -5,21 +5,21 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// The routes to peers that should stand. One whose next hop is dead is withdrawn: without it senders hear
-/// "unreachable" from the route below, while packets to a dead hop go nowhere.
+/// The desired routes to peers. A route with a dead next hop is withdrawn, so that senders get an error from the
+/// fallback unreachable route instead of silently losing packets.
 /// </summary>
 internal sealed class PeerRouteTable(NodeContext node)
 {
-    /// <summary>By how many routes each hop is the next.</summary>
+    /// <summary>The number of routes through each next hop.</summary>
     private readonly Dictionary<Hop, int> _hops = [];
 
-    /// <summary>By how many routes lead into each tunnel, by a link and in a family.</summary>
+    /// <summary>The number of routes through each tunnel, per link and address family.</summary>
     private readonly Dictionary<TunnelHop, int> _tunnels = [];
 
     private Dictionary<Prefix, Route>? _routes;
     private ImmutableHashSet<Hop> _dead = [];
 
-    /// <summary>Null until the routes to peers are known: what the kernel has of them stays.</summary>
+    /// <summary>The routes to install, or null until they are known. Until then, installed routes are kept.</summary>
     public IEnumerable<Route>? Standing => _routes?.Values.Where(Stands);
 
     /// <returns>Whether any hop has died or come back.</returns>
@@ -32,15 +32,15 @@ internal sealed class PeerRouteTable(NodeContext node)
     }
 
     /// <summary>
-    /// All of them: a tunnel stays while its host is dead, so that nothing has to be made when it returns.
+    /// All routes, including withdrawn ones, so that a dead host's tunnel is still in place when it returns.
     /// </summary>
     public IEnumerable<Route>? All => _routes?.Values;
 
-    /// <summary>The routes lead into a tunnel that none led into before.</summary>
+    /// <summary>Returns whether the change adds the first route through a tunnel.</summary>
     public bool NeedTunnel(PeerRoutes change) =>
         change.Adds.Any(r => TunnelHop.Of(r) is { } tunnel && !_tunnels.ContainsKey(tunnel));
 
-    /// <returns>What follows for the kernel; null: all routes must be known before a change of some.</returns>
+    /// <returns>The kernel operations to apply, or null if a delta arrives before the full table.</returns>
     public ImmutableArray<KernelOp>? Change(PeerRoutes change)
     {
         if (change.IsWhole)

@@ -9,9 +9,9 @@ using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Kernel;
 
-/// <summary>One comparison of desired and observed, and what follows from it.</summary>
-/// <param name="peerRoutes">While they are not known, those that stand are left alone.</param>
-/// <param name="leaving">Endpoints whose slaves are being deleted, though the journal does not say so yet.</param>
+/// <summary>One reconciliation run: compares desired and observed state and applies the difference.</summary>
+/// <param name="peerRoutes">The routes to peers. Installed routes are kept until these are known.</param>
+/// <param name="leaving">Endpoints whose slaves are being deleted, but whose leave is not yet persisted.</param>
 internal sealed class ReconcileRun(
     KernelLanes lanes,
     NodeContext node,
@@ -39,8 +39,8 @@ internal sealed class ReconcileRun(
 
         var found = await StraySearch.Look(lanes, node, observed.Sandboxes, withSandboxes);
 
-        // The view is read after the kernel: a slave that was seen has its event in the view, so none is taken for a
-        // leftover.
+        // Read the view after the kernel. Every observed slave then has its event in the view, so none is mistaken for
+        // an orphan.
         var view = node.View.Current;
         observed = observed with { Sandboxes = [.. observed.Sandboxes, .. StraySearch.Unexpected(found, view)] };
         var standing = observed.Routes.Where(r => r.Metric == Ownership.PeerMetric);
@@ -73,27 +73,26 @@ internal sealed class ReconcileRun(
         };
     }
 
-    /// <summary>
-    /// Of routes to other hosts, and of those for this host's blocks, which another host may announce as well.
-    /// </summary>
+    /// <summary>Finds shadowed routes to peers and to local blocks, which another host may also advertise.</summary>
     private async Task<ImmutableDictionary<Prefix, RouteOverruled>> Overruled(IEnumerable<Route> desired) =>
         (
             await lanes.Overruled(
                 desired.Where(r => r is { Table: 0, Metric: Ownership.PeerMetric or Ownership.BlockUnreachableMetric })
             )
         )
-            .DistinctBy(o => o.Ours.Destination) // a block that changes its owner may have both for a moment
+            .DistinctBy(o => o.Ours.Destination) // a block changing owner may briefly have both routes
             .ToImmutableDictionary(o => o.Ours.Destination);
 
-    /// <summary>What the last look into containers found, of endpoints that are still in theirs.</summary>
+    /// <summary>Returns the problems from the last sandbox scan for endpoints that are still joined.</summary>
     private IEnumerable<KernelProblem> Kept(HostView view) =>
         node.ReadModels.Kernel.Current.Problems.Where(p =>
             p.Endpoint is { } endpoint && view.Endpoints.GetValueOrDefault(endpoint) is { IsJoined: true }
         );
 
     /// <summary>
-    /// Where something of ours may be. Whoever left a namespace is looked for there too, until it has ended: each
-    /// search for one that has goes through all of /proc, and an endpoint that left may be known for years.
+    /// Returns the sandboxes that may contain our links. One that an endpoint has left is included only until it is
+    /// known to be destroyed: searching for a destroyed namespace scans all of /proc, and the endpoint may exist for
+    /// years.
     /// </summary>
     private static IEnumerable<Sandbox> Sandboxes(HostView view, ImmutableHashSet<Sandbox> ended) =>
         view
@@ -104,8 +103,8 @@ internal sealed class ReconcileRun(
             .Distinct();
 
     /// <summary>
-    /// Those that were known to have ended and were not looked for, and those that this run did not find and had
-    /// nothing to delete in.
+    /// Returns the destroyed sandboxes: those already known and skipped, and those that this run did not find and that
+    /// needed no cleanup.
     /// </summary>
     private static ImmutableHashSet<Sandbox> Ended(
         HostView view,

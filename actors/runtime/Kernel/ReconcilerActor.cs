@@ -7,14 +7,13 @@ using IpvlanActors.Runtime.Routes;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Makes the kernel agree with the journal. A run (<see cref="ReconcileRun"/>) reads the kernel, compares it with what
-/// should be there and applies the difference: at start, when something changed on either side, and every minute with a
-/// look into every container. Links of single endpoints, single networks and single routes are made and deleted between
-/// runs, without a look at anything else.
+/// Reconciles the kernel with the journal. A <see cref="ReconcileRun"/> reads the kernel and applies the difference
+/// from the desired state: at startup, when either side changes, and every minute including all containers. Between
+/// runs, individual links, networks and routes are updated without a full scan.
 /// </summary>
 /// <remarks>
-/// A run and single requests never overlap: a run that read the kernel before a link was made, and compares after it,
-/// would see the link as missing. Requests wait for the run; a run waits for the requests under way.
+/// Runs and individual requests never overlap, because a run that read the kernel before a link was created would
+/// consider it missing. Requests wait for the current run, and a run waits for active requests.
 /// </remarks>
 public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
 {
@@ -29,7 +28,7 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
     private NetworkRequests _networks = null!;
     private KernelEcho _echo = null!;
 
-    /// <summary>Requests for routes and networks that the kernel has not answered yet.</summary>
+    /// <summary>The number of route and network requests in progress.</summary>
     private int _underWay;
 
     private List<(IActorRef Asker, bool WithSandboxes)> _wanted = [];
@@ -38,8 +37,7 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
     private bool _isRunning;
 
     /// <summary>
-    /// What waited for a run comes before the next one, for others may change links so often that there always is a
-    /// next one.
+    /// Gives stashed requests priority over the next run, so that frequent external link changes cannot starve them.
     /// </summary>
     private bool _requestsFirst;
 
@@ -68,18 +66,18 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
         Timers.StartPeriodicTimer("period", new WantRun(WithSandboxes: true), Period);
         Context.System.EventStream.Subscribe(Self, typeof(PeersChanged));
         Context.System.EventStream.Subscribe(Self, typeof(FenceChanged));
-        // after the subscription, so that nothing between the two is missed
+        // Read after subscribing, so that no update is missed.
         _peerRoutes.Follow(_node.ReadModels.Peers.Current.Dead);
         if (_node.ReadModels.Kernel.Current == KernelReport.Empty)
             return;
 
-        // an earlier instance has failed, perhaps at half of something
+        // A previous instance failed, possibly in the middle of an operation.
         Context.System.EventStream.Publish(AllPeerRoutes.Instance);
         RunSoon(withSandboxes: true);
     }
 
     /// <summary>
-    /// What is under way goes on in the kernel, and the next instance's first run finds what came of it.
+    /// Fails pending requests. Started kernel operations continue, and the next instance's first run sees the result.
     /// </summary>
     protected override void PostStop()
     {
@@ -106,7 +104,7 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
                 break;
             case KeepEndpoint keep:
                 if (_links.Keep(keep.Endpoint))
-                    RunSoon(withSandboxes: true); // a run waits for the link's deletion, should that be under way
+                    RunSoon(withSandboxes: true); // the run waits for any deletion in progress
                 break;
             case SlaveHandled handled:
                 _node.CrashPoint("kernel-link.handled");
@@ -132,7 +130,7 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
             case Applied applied:
                 _underWay--;
                 if (applied.HasFailed)
-                    RunSoon(withSandboxes: false); // it tries again, and reports what cannot be
+                    RunSoon(withSandboxes: false); // the run retries and reports persistent errors
                 RunIfWanted();
                 break;
 
@@ -199,7 +197,7 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
         if (_peerRoutes.Change(routes) is not { } ops)
             asker.Tell(AllPeerRoutes.Instance);
         else if (routes.IsWhole || needTunnel)
-            RunSoon(withSandboxes: false); // only a look at the kernel says what an earlier instance has left there
+            RunSoon(withSandboxes: false); // only a scan finds what a previous instance left behind
         else if (!ops.IsEmpty)
             Apply(ops);
     }
@@ -250,11 +248,11 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
             RunAgain();
         _node.ReadModels.Kernel.Current = report;
         Context.System.EventStream.Publish(report);
-        foreach (var (asker, _) in _served) // who is answered finds the report in the read model
+        foreach (var (asker, _) in _served) // reply only after updating the read model
             asker.Tell(report);
         _served = [];
         _requestsFirst = true;
-        Stash.UnstashAll(); // before all that is in the mailbox, and so before this:
+        Stash.UnstashAll(); // prepends to the mailbox, so these precede RequestsTaken
         Self.Tell(RequestsTaken.Instance);
     }
 

@@ -9,66 +9,60 @@ using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime.Kernel;
 
-/// <summary>A request for one link, network or route, which waits while a run is under way.</summary>
+/// <summary>A request for one link, network or route. It is stashed while a run is in progress.</summary>
 public interface IKernelRequest : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// Make this slave; answered by <see cref="SlaveHandled"/>. The journal says already that it should be there.
-/// </summary>
-/// <param name="Fresh">It cannot be there yet; otherwise look first, and make or repair what is missing.</param>
+/// <summary>Creates a slave whose join is already persisted. The reply is <see cref="SlaveHandled"/>.</summary>
+/// <param name="Fresh">True if the link cannot exist yet. Otherwise it is read first, then created or repaired.</param>
 public sealed record PlugEndpoint(Slave Slave, bool Fresh) : IKernelRequest
 {
     public ActivityContext Trace { get; init; }
 }
 
 /// <summary>
-/// Delete this slave; answered by <see cref="SlaveHandled"/>. Until the journal says so too, no run brings it back.
+/// Deletes a slave. Runs do not re-create it while the leave is being persisted. The reply is
+/// <see cref="SlaveHandled"/>.
 /// </summary>
-/// <param name="IsHandedOver">It may stand in the host's own namespace as well as in the sandbox.</param>
+/// <param name="IsHandedOver">Whether the link may be in either the host namespace or the sandbox.</param>
 public sealed record UnplugEndpoint(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool IsHandedOver = false)
     : IKernelRequest;
 
-/// <summary>
-/// It does not leave after all: what <see cref="UnplugEndpoint"/> deleted, or still will, comes back. Not answered.
-/// </summary>
+/// <summary>Cancels a leave and restores the link deleted by <see cref="UnplugEndpoint"/>. There is no reply.</summary>
 public sealed record KeepEndpoint(EndpointId Endpoint) : IKernelRequest;
 
 /// <summary>
-/// Make this slave for a container runtime to take; answered by <see cref="SlaveHandled"/>. The journal says already
-/// that it may be there.
+/// Creates a slave for a container runtime after the handover is persisted. The reply is <see cref="SlaveHandled"/>.
 /// </summary>
-/// <param name="Fresh">It cannot be there yet; otherwise look first, in both places.</param>
+/// <param name="Fresh">True if the link cannot exist yet. Otherwise both namespaces are checked first.</param>
 public sealed record MakeRuntimeLink(RuntimeLink Slave, Sandbox Sandbox, bool Fresh) : IKernelRequest;
 
 public sealed record SlaveHandled(EndpointId Endpoint, KernelFault? Fault) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// The desired state of the host's own namespace changed; answered by <see cref="KernelReport"/> after a run that saw
-/// it.
+/// Requests a run after the desired state changed. The reply is the <see cref="KernelReport"/> of a run that includes
+/// the change.
 /// </summary>
-/// <param name="WithSandboxes">Look into every container as well.</param>
+/// <param name="WithSandboxes">Whether to scan all containers in addition to the host namespace.</param>
 public sealed record Reconcile(bool WithSandboxes) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// A network has come to this host, or gone from it: the host's own namespace is to follow. Answered by
-/// <see cref="NetworkFollowed"/>.
+/// Updates the host namespace after a network is attached or detached. The reply is <see cref="NetworkFollowed"/>.
 /// </summary>
-/// <param name="Gone">What it was here; null: it has come.</param>
+/// <param name="Gone">The last state of a detached network, or null if the network was attached.</param>
 public sealed record FollowNetwork(NetworkId Network, HostNetworkState? Gone = null) : IKernelRequest;
 
-/// <param name="IsDone">False: it takes a run, which says why; ask for one.</param>
+/// <param name="IsDone">False if the caller must request a full run, which reports any problem.</param>
 public sealed record NetworkFollowed(bool IsDone) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Routes to peers that should stand: all of them, which is followed by a run; or what has changed since this was last
-/// said, and that alone is applied.
+/// The desired routes to peers: either the full table, which triggers a run, or a delta, which is applied directly.
 /// </summary>
 public sealed record PeerRoutes(bool IsWhole, ImmutableArray<Route> Adds, ImmutableArray<Route> Removes)
     : IKernelRequest;
 
 /// <summary>
-/// From a reconciler that was started again, to whoever tells it what has changed: tell all. Published, too, when it
-/// starts again.
+/// Requests the full peer route table. A restarted reconciler publishes this on start, and sends it in reply to deltas
+/// until it has the table.
 /// </summary>
 public sealed class AllPeerRoutes : INoSerializationVerificationNeeded
 {
@@ -77,13 +71,10 @@ public sealed class AllPeerRoutes : INoSerializationVerificationNeeded
     public static AllPeerRoutes Instance { get; } = new();
 }
 
-/// <summary>
-/// Of routes that follow from the host's own journal, those that one event has changed: they need no look at the whole
-/// table.
-/// </summary>
+/// <summary>Adds or removes one local route after a journal event, without scanning the routing table.</summary>
 public sealed record OwnRoute(Route Route, bool Stands = true) : IKernelRequest;
 
-/// <summary>This host is fenced, or is no more: what it announces to routers follows. Published.</summary>
+/// <summary>Published when the host is fenced or unfenced, so that its announcements to routers are updated.</summary>
 public sealed class FenceChanged : INoSerializationVerificationNeeded
 {
     private FenceChanged() { }
@@ -91,13 +82,13 @@ public sealed class FenceChanged : INoSerializationVerificationNeeded
     public static FenceChanged Instance { get; } = new();
 }
 
-/// <summary>Somebody changed the kernel.</summary>
+/// <summary>Signals that netlink change notifications were received.</summary>
 public sealed record KernelChanged(KernelChanges Changes) : INoSerializationVerificationNeeded;
 
-/// <summary>What a run found and did. Published after each.</summary>
-/// <param name="Observed">Before the run.</param>
-/// <param name="Failed">Operations that the kernel refused.</param>
-/// <param name="Writes">How many operations were applied; zero when nothing had changed.</param>
+/// <summary>The result of a reconciliation run. Published after every run.</summary>
+/// <param name="Observed">The kernel state before the run.</param>
+/// <param name="Failed">Operations that the kernel rejected.</param>
+/// <param name="Writes">The number of operations applied; zero if nothing had changed.</param>
 public sealed record KernelReport(
     ObservedKernel Observed,
     ImmutableArray<KernelProblem> Problems,
@@ -105,19 +96,18 @@ public sealed record KernelReport(
     int Writes
 ) : INoSerializationVerificationNeeded
 {
-    /// <summary>Endpoints whose namespace is no more.</summary>
+    /// <summary>Endpoints whose namespace no longer exists.</summary>
     public ImmutableArray<EndpointId> Gone { get; init; } = [];
 
     /// <summary>
-    /// Namespaces that are no more, with nothing of ours left: they are looked for again only if an endpoint is joined
-    /// to them.
+    /// Destroyed namespaces that need no cleanup. They are scanned again only if an endpoint is joined to them.
     /// </summary>
     public ImmutableHashSet<Sandbox> Ended { get; init; } = [];
 
-    /// <summary>Links of containers that the journal does not know.</summary>
+    /// <summary>Container links that are not recorded in the journal.</summary>
     public StrayLinks Strays { get; init; } = StrayLinks.None;
 
-    /// <summary>All namespaces of the machine have been looked through since this node started.</summary>
+    /// <summary>Whether all namespaces on the machine have been scanned since the node started.</summary>
     public bool IsSurveyed { get; init; }
 
     /// <summary>Why the last run was aborted, or null if it completed.</summary>
@@ -133,10 +123,10 @@ public sealed record KernelReport(
                     + "See 'journalctl -u ipvland'. The node retries automatically."
             );
 
-    /// <summary>Routes of ours, to other hosts or for this host's own blocks, that the kernel does not go by.</summary>
+    /// <summary>Our routes to peers or local blocks that are shadowed by another route.</summary>
     public ImmutableDictionary<Prefix, RouteOverruled> Overruled { get; init; } = [];
 
-    /// <summary>What is wrong with a network on this host, and so with each endpoint of it; null: nothing.</summary>
+    /// <summary>Returns a problem that affects the whole network on this host, or null if there is none.</summary>
     public KernelProblem? Of(NetworkId network) =>
         Problems.FirstOrDefault(p => p.Endpoint is null && p.Networks.Contains(network));
 

@@ -4,7 +4,8 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Links that a container runtime handles: made in the host's namespace, and deleted wherever they stand by then.
+/// Manages links that a container runtime moves. They are created in the host namespace and deleted from whichever
+/// namespace holds them.
 /// </summary>
 internal static class RuntimeLinks
 {
@@ -16,8 +17,8 @@ internal static class RuntimeLinks
     }
 
     /// <summary>
-    /// By its name first, which is one look less; then by its alias, since a runtime that died may have left it under
-    /// another.
+    /// Deletes the link by name, which saves a scan. Falls back to the alias, because a runtime that crashed may have
+    /// left the link renamed.
     /// </summary>
     public static async Task<OpsApplied> Delete(KernelLanes lanes, UnplugEndpoint unplug)
     {
@@ -30,7 +31,7 @@ internal static class RuntimeLinks
         var found = await lanes.Identify(unplug.Sandbox.Path);
         if (found.Sandbox is { } sandbox)
             return await lanes.Unplug([new UnplugSlave(unplug.Network, unplug.Endpoint, sandbox)]);
-        // who could not look has not seen that it is gone
+        // A transient failure does not prove that the namespace is gone.
         return found.Fault is { Class: FaultClass.Transient } fault ? new([], [fault]) : new([], []);
     }
 

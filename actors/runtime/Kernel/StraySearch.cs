@@ -6,15 +6,14 @@ using IpvlanActors.Domain.Reconciling;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Finds the links of containers that the journal does not know. The first run looks through all namespaces of the
-/// machine, since only a journal that was lost or restored while no node ran can lack any; later ones look where there
-/// were some.
+/// Finds orphaned container links, which the journal does not record. They arise only if the journal was lost or
+/// restored while the node was stopped, so the first run scans all namespaces and later runs only those with orphans.
 /// </summary>
 internal static class StraySearch
 {
-    /// <param name="seen">Where this run has looked already.</param>
-    /// <param name="isWhole">It looks into every container.</param>
-    /// <returns>What there is beyond that.</returns>
+    /// <param name="seen">The sandboxes that this run has already scanned.</param>
+    /// <param name="isWhole">Whether this run scans all containers.</param>
+    /// <returns>The additional sandboxes found.</returns>
     public static async Task<ImmutableArray<ObservedSandbox>> Look(
         KernelLanes lanes,
         NodeContext node,
@@ -39,7 +38,7 @@ internal static class StraySearch
         return found.ToImmutable();
     }
 
-    /// <summary>Links of endpoints that there are now are looked after where the journal says that these are.</summary>
+    /// <summary>Filters out the links of existing endpoints, which are reconciled in their recorded sandbox.</summary>
     public static IEnumerable<ObservedSandbox> Unexpected(ImmutableArray<ObservedSandbox> found, HostView view) =>
         found.Select(sandbox =>
             sandbox with
@@ -48,9 +47,8 @@ internal static class StraySearch
             }
         );
 
-    /// <summary>What the journal knows was removed, and a crash left its link: that is no stray.</summary>
-    /// <param name="isWhole">Every container was looked into; otherwise what was a stray link before is one
-    /// still.</param>
+    /// <summary>Selects the orphans. Links that a crash left behind after a recorded removal are excluded.</summary>
+    /// <param name="isWhole">Whether all containers were scanned. If not, previous orphans are carried over.</param>
     public static async Task<StrayLinks> Among(
         ImmutableArray<ObservedSandbox> sandboxes,
         NodeContext node,
@@ -71,7 +69,7 @@ internal static class StraySearch
     private static bool IsUnexpected(ObservedSlave slave, HostView view) =>
         Ownership.IsSlaveAlias(slave.Link.Alias, out _, out var endpoint) && !view.Endpoints.ContainsKey(endpoint);
 
-    /// <summary>Runs look there anyway.</summary>
+    /// <summary>Returns the inodes of the namespaces that regular runs already scan.</summary>
     private static ImmutableHashSet<ulong> Known(NodeContext node)
     {
         var joined = node.View.Current.Endpoints.Values.Where(e => e is { IsJoined: true, IsHandedOver: false });

@@ -4,8 +4,8 @@ using Akka.Dispatch;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// A dispatcher that gives each actor a thread of its own, which sleeps while nothing comes. That of Akka's
-/// PinnedDispatcher looks for work over and over before it sleeps, which had 7 to 8 % of a busy host's processor time.
+/// A dispatcher that gives each actor a dedicated thread, which blocks when idle. Akka's PinnedDispatcher spins before
+/// it blocks, which cost 7 to 8% of CPU time on a busy host.
 /// </summary>
 public sealed class ThreadPerActor(Config config, IDispatcherPrerequisites prerequisites)
     : MessageDispatcherConfigurator(config, prerequisites)

@@ -5,23 +5,24 @@ using IpvlanActors.Runtime.Telemetry;
 namespace IpvlanActors.Runtime.Load;
 
 /// <summary>
-/// Lets a number of requests of one kind run at the same time, and some more wait in order, but not for long. All
-/// others are refused before anything of them was begun. Each kind has a limit of its own, so that none starves
-/// another.
+/// Limits concurrent requests of one kind, with a bounded queue and a queue timeout. Excess requests are rejected
+/// before any work starts. Each kind has its own limit, so that one cannot starve another.
 /// </summary>
-/// <param name="what">The kind, in the plural: for people, and in metrics.</param>
-/// <param name="atOnce">How many may run at the same time.</param>
-/// <param name="waiting">How many more may wait.</param>
-/// <param name="most">The share of its memory that ipvland may use while it still accepts these.</param>
+/// <param name="what">The plural name of the request kind, for messages and metrics.</param>
+/// <param name="atOnce">The maximum number of concurrent requests.</param>
+/// <param name="waiting">The maximum number of queued requests.</param>
+/// <param name="most">The fraction of the memory limit above which requests are rejected.</param>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle has nothing to free.")]
 public sealed class ConcurrencyLimit(string what, int atOnce, int waiting, double most)
 {
-    /// <summary>Lists are refused first when memory runs short, since they can be asked for again.</summary>
+    /// <summary>List requests are shed first under memory pressure, because they are safe to retry.</summary>
     public const double MostForLists = 0.7;
 
     public const double MostForCommands = 0.85;
 
-    /// <summary>Shorter than any client waits: services ask again after 12 s, others after 50 s and more.</summary>
+    /// <summary>
+    /// The queue timeout. Shorter than all client timeouts: 12 s for services, at least 50 s for others.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     private const string HasGone = "Whoever asked has gone before its turn came.";
@@ -30,11 +31,11 @@ public sealed class ConcurrencyLimit(string what, int atOnce, int waiting, doubl
     private readonly SemaphoreSlim _free = new(atOnce);
     private int _waiting;
 
-    /// <summary>How many wait now.</summary>
+    /// <summary>The number of queued requests.</summary>
     public int Waiting => Volatile.Read(ref _waiting);
 
-    /// <param name="gone">Cancelled when the client has gone: then the request is not begun.</param>
-    /// <returns>Null: the request may run, and ends with <see cref="Leave"/>. Otherwise why it may not.</returns>
+    /// <param name="gone">Cancelled when the client disconnects, which drops a queued request.</param>
+    /// <returns>The error, or null if the request may run. It must then call <see cref="Leave"/>.</returns>
     public async Task<Refusal?> Enter(CancellationToken gone)
     {
         if (MemoryShare.IsAbove(most))

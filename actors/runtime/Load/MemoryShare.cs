@@ -1,12 +1,9 @@
 namespace IpvlanActors.Runtime.Load;
 
-/// <summary>
-/// How much of the memory that it may use this process does use: of the machine's, or of what its control group leaves
-/// it.
-/// </summary>
+/// <summary>Compares this process's memory use with its limit: physical memory or the cgroup limit.</summary>
 internal static class MemoryShare
 {
-    /// <summary>Between two requests to collect what is garbage.</summary>
+    /// <summary>The minimum interval between forced garbage collections.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(2);
 
     private static long _collected = -(long)Pause.TotalMilliseconds;
@@ -20,7 +17,7 @@ internal static class MemoryShare
         return GC.GetTotalMemory(forceFullCollection: false) > limit * share;
     }
 
-    /// <summary>What is counted has garbage in it, and nobody is to be turned away for that.</summary>
+    /// <summary>Forces a collection, so that uncollected garbage does not cause requests to be rejected.</summary>
     private static void Collect()
     {
         var (last, now) = (Volatile.Read(ref _collected), Environment.TickCount64);

@@ -9,37 +9,37 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Routes;
 
-/// <summary>How hops are probed.</summary>
+/// <summary>Settings for probing next hops.</summary>
 /// <param name="Interval">
-/// Between two echoes to a hop; of many, those that are not in doubt are asked at every fourth.
+/// The probe interval. With many hops, healthy ones are probed only every fourth interval.
 /// </param>
-/// <param name="Count">Echoes in a row that must be lost before a hop can be dead.</param>
+/// <param name="Count">The number of consecutive lost probes before a hop can be considered dead.</param>
 /// <param name="Open">
-/// Opens the echo; it calls back with the number of each answer. Null: nothing is probed, and no hop ever dead.
+/// Opens the echo socket with a callback for each reply's number. If null, no hop is probed or considered dead.
 /// </param>
 public sealed record ProbeSettings(TimeSpan Interval, int Count, Func<Action<ulong>, IEcho>? Open)
 {
     public static ProbeSettings Off { get; } = new(TimeSpan.FromMilliseconds(200), 3, null);
 }
 
-/// <summary>What is thought of peers and hops has changed. Published; the read model has it too.</summary>
+/// <summary>Published when the health of peers or next hops changes, after the read model is updated.</summary>
 public sealed record PeersChanged(PeerReadModel Peers) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Who is there: keeps the pure watch, sends the echoes and asks the kernel as it says, and tells what has changed.
+/// Monitors peer liveness. Runs the probes and neighbour queries that PeerWatch requests, and publishes changes.
 /// </summary>
 internal sealed class PeerWatchActor(NodeContext node, KernelLanes lanes, ProbeSettings settings)
     : UntypedActor,
         IWithTimers
 {
-    /// <summary>An answer that comes later than this many ticks after its question is none.</summary>
+    /// <summary>The probe timeout, in ticks. Later replies are ignored.</summary>
     private const int AnswerWithin = 8;
 
     private const int OpenEvery = 40;
 
     /// <summary>
-    /// So often the kernels of hosts beyond routers are asked though their daemons answer: only one that was heard
-    /// before can fall silent.
+    /// The ticks between pings to hosts behind routers, even healthy ones. A lost ping indicates failure only if the
+    /// host has responded to one before.
     /// </summary>
     private const int AskBeyondEvery = 150;
 

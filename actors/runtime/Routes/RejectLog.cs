@@ -7,17 +7,15 @@ using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Runtime.Routes;
 
-/// <summary>Something that a peer told was rejected. Published once for each; it changed nothing.</summary>
-/// <param name="What">The prefix, or the message.</param>
-/// <param name="Code">
-/// One of <see cref="RejectCodes"/>, or a <see cref="Domain.Feeds.FeedOutcome"/> in small letters.
-/// </param>
+/// <summary>Published once for each rejected peer route or message. A rejection changes no state.</summary>
+/// <param name="What">The prefix or message.</param>
+/// <param name="Code">One of <see cref="RejectCodes"/>, or a lowercase <see cref="Domain.Feeds.FeedOutcome"/>.</param>
 public sealed record RouteRejected(string Origin, string What, string Code, string Reason)
     : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Counts rejections, publishes them, and logs the first of a crowd. What the registry's word may cure, which comes
-/// another way and may come later, as after a host's restart, is counted only if it is still so after some looks.
+/// Counts, publishes and logs route rejections, with rate-limited logging. Catalogue updates arrive separately and may
+/// lag, such as after a host restart, so a rejection that one could resolve counts only if it lasts several checks.
 /// </summary>
 internal sealed class RejectLog(EventStream events, ILoggingAdapter log)
 {
@@ -25,7 +23,7 @@ internal sealed class RejectLog(EventStream events, ILoggingAdapter log)
 
     private const int MostLooks = 5;
 
-    /// <summary>So many lines between two looks; the rest is counted, and said as a number.</summary>
+    /// <summary>The maximum number of log lines per check interval. The rest are logged as a count.</summary>
     private const int MaxLines = 10;
 
     private readonly Dictionary<(HostId Owner, Prefix Block), (RouteRejection Why, int Looks)> _unsettled = [];

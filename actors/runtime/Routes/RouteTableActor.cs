@@ -9,7 +9,7 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Routes;
 
-/// <summary>Something that this host's routes follow from has changed: a block, a first or last endpoint.</summary>
+/// <summary>Signals that local routes may have changed because of a block or a first or last endpoint.</summary>
 public sealed class OwnRoutesChanged : INoSerializationVerificationNeeded
 {
     private OwnRoutesChanged() { }
@@ -17,10 +17,8 @@ public sealed class OwnRoutesChanged : INoSerializationVerificationNeeded
     public static OwnRoutesChanged Instance { get; } = new();
 }
 
-/// <summary>
-/// By which next hops this host is reached, all of them, and what has changed since the version before.
-/// </summary>
-/// <param name="Version">From 1 in each incarnation, without gaps.</param>
+/// <summary>All next hops that this host advertises, and the changes since the previous version.</summary>
+/// <param name="Version">Starts at 1 in each incarnation and has no gaps.</param>
 public sealed record OwnRoutes(
     long Incarnation,
     long Version,
@@ -30,9 +28,8 @@ public sealed record OwnRoutes(
 ) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Both directions of route distribution on this host: from its own state to the next hops that it tells of, and from
-/// the registry's catalogue and what peers tell, verified, to the routes that the reconciler keeps in the kernel. Each
-/// change is worked on by itself and at once.
+/// Distributes routes in both directions. Derives this host's advertised next hops from local state, and validates peer
+/// advertisements against the catalogue to produce routes for the reconciler. Each change is processed immediately.
 /// </summary>
 public sealed class RouteTableActor : UntypedActor, IWithTimers
 {
@@ -96,7 +93,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
                 Rebase(update.Catalogue);
                 break;
             case OwnRoutesChanged:
-                TellOwn(); // others wait for it
+                TellOwn(); // advertise first, because peers are waiting
                 Rebase(_basis.Catalogue);
                 break;
             case KernelReport report when !_basis.IsKnown || !SameLinks(report.Observed):
@@ -113,7 +110,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
                 break;
             case LookAtRejects:
                 _rejects.Settle(_table);
-                TellOwn(); // a fence may be gone
+                TellOwn(); // the host may have been unfenced
                 LookAtHosts();
                 Show();
                 break;
@@ -125,7 +122,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Routes are judged by links and addresses; most reports tell of neither.</summary>
+    /// <summary>Compares links and addresses, which route validation uses. Most reports change neither.</summary>
     private bool SameLinks(ObservedKernel kernel) =>
         kernel.Links.SequenceEqual(_kernel.Links) && kernel.Addresses.SequenceEqual(_kernel.Addresses);
 
@@ -151,7 +148,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
 
     private void LookAtHosts()
     {
-        // of a host that has moved two are there for a while
+        // A host that changed its address briefly appears as two members.
         var members = _node
             .ReadModels.Cluster.Current.Members.Where(m => m is { IsSelf: false, Host: not null, Elder: null })
             .OrderByDescending(m => m.Reachable)
@@ -171,7 +168,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
         };
 
     /// <summary>
-    /// A host that is fenced says nothing: neither what it might not own, nor that it withdraws what it does.
+    /// Advertises changed next hops. A fenced host neither advertises nor withdraws, as its ownership is unconfirmed.
     /// </summary>
     private void TellOwn()
     {

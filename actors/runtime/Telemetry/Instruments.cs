@@ -7,10 +7,10 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Runtime.Telemetry;
 
 /// <summary>
-/// What actors measure as it happens. Names follow OpenTelemetry's conventions: dots, durations in seconds, no unit in
-/// the name. What a read model has at any time is not here: it is observed when metrics are asked for.
+/// Metrics that actors record. Names follow OpenTelemetry conventions: dot-separated, durations in seconds, no unit
+/// suffix. Values from read models are not here; they are observed at collection time.
 /// </summary>
-/// <remarks>Of the process, as meters are; costs nothing but a comparison while nobody listens.</remarks>
+/// <remarks>The meter is process-wide. Without a listener, recording costs one comparison.</remarks>
 public static class Instruments
 {
     public const string MeterName = "ipvland";
@@ -21,14 +21,14 @@ public static class Instruments
     public const string PlacesTag = "ipvland.places";
     public const string ReasonTag = "ipvland.reason";
 
-    /// <summary>The outcome of what was done; a refusal goes by its code, a fault by its class.</summary>
+    /// <summary>The outcome tag for success. Rejections use their error code, and kernel faults their class.</summary>
     public const string Done = "done";
 
     private static readonly Meter Meter = new(MeterName);
 
     /// <summary>
-    /// A join takes a few milliseconds on a machine of its own, a claim of a block some more, a deadlocked peer a
-    /// minute.
+    /// Buckets range from a join on an idle machine (milliseconds) through a block claim to a deadlocked peer (a
+    /// minute).
     /// </summary>
     private static readonly InstrumentAdvice<double> Durations = new()
     {
@@ -106,9 +106,9 @@ public static class Instruments
         advice: Durations
     );
 
-    /// <param name="outcome">The code of the first refusal, or <see cref="Done"/>.</param>
+    /// <param name="outcome">The first error code, or <see cref="Done"/>.</param>
     /// <param name="span">
-    /// Where the command is traced: an example of such a duration, by which one comes from a metric to a trace.
+    /// The command's span, if traced. It becomes the exemplar that links the metric to a trace.
     /// </param>
     public static void Commanded(INodeCommand command, string outcome, TimeSpan took, Activity? span)
     {
@@ -122,7 +122,7 @@ public static class Instruments
         Activity.Current = current;
     }
 
-    /// <param name="places">Of what there was too much.</param>
+    /// <param name="places">The kind of request that was rejected.</param>
     /// <param name="reason"><c>full</c>, <c>late</c>, <c>gone</c> or <c>memory</c>.</param>
     public static void TurnedAway(string places, string reason) =>
         Refused.Add(
@@ -158,7 +158,7 @@ public static class Instruments
     public static void Recovered(string kind, TimeSpan took) =>
         Recoveries.Record(took.TotalSeconds, new KeyValuePair<string, object?>(KindTag, kind));
 
-    /// <summary>Its type, as people know it: Endpoint, HostNetwork, Network, Host, Registry.</summary>
+    /// <summary>Returns the entity type of a persistence ID, for use as a metric tag.</summary>
     public static string KindOf(string persistenceId) =>
         PersistenceIds.IsEndpoint(persistenceId, out _) ? "Endpoint"
         : PersistenceIds.IsHostNetwork(persistenceId, out _) ? "HostNetwork"

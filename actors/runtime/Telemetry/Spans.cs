@@ -4,8 +4,8 @@ using Akka.Actor;
 namespace IpvlanActors.Runtime.Telemetry;
 
 /// <summary>
-/// The way of one command through the node. Messages carry the <see cref="ActivityContext"/> of whoever sent them,
-/// since what is current does not follow a message into another actor.
+/// Traces a command through the node. Messages carry the sender's <see cref="ActivityContext"/>, because the current
+/// activity does not flow between actors.
 /// </summary>
 public static class Spans
 {
@@ -13,12 +13,12 @@ public static class Spans
 
     private static readonly ActivitySource Source = new(SourceName);
 
-    /// <returns>Null while nobody listens: then it costs nothing.</returns>
+    /// <returns>The span, or null if there are no listeners.</returns>
     public static Activity? Start(string name, ActivityContext parent)
     {
         if (!Source.HasListeners())
             return null;
-        // a parent is given or there is none: what is current here is of whoever had this thread before
+        // Use only the explicit parent. Activity.Current belongs to whatever last ran on this thread.
         var current = Activity.Current;
         Activity.Current = null;
         var span = Source.StartActivity(name, ActivityKind.Internal, parent);
@@ -26,16 +26,16 @@ public static class Spans
         return span;
     }
 
-    /// <summary>What those who go on for it are to have as parent: it, or what was its own if nobody listens.</summary>
+    /// <summary>Returns the parent context for child spans: this span's, or its parent's if the span is null.</summary>
     public static ActivityContext Or(this Activity? span, ActivityContext parent) => span?.Context ?? parent;
 }
 
 /// <summary>
-/// A command of somebody whose trace goes on in the node, or who may go before it is begun. Answered as the command is.
+/// Wraps a command with the caller's trace context, identity and cancellation. The reply is that of the command.
 /// </summary>
 public sealed record Traced(INodeCommand Command, ActivityContext Parent) : INoSerializationVerificationNeeded
 {
-    /// <summary>Cancelled when nobody waits for the answer any more. What is under way by then goes on.</summary>
+    /// <summary>Cancelled when the caller stops waiting. A command that has already started continues.</summary>
     public CancellationToken Gone { get; init; }
 
     public Asker Asker { get; init; } = Asker.Node;

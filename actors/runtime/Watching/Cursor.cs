@@ -3,10 +3,9 @@ using System.Globalization;
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>
-/// A place in a host's journal, behind an event: its number, and a fingerprint of it. A journal only ever grows, so two
-/// that have the same event at the same place are the same up to there; a cursor of another host, or of what a journal
-/// was before it was restored from a copy, is found out by the fingerprint. A number alone, as people type it, proves
-/// nothing.
+/// A position after an event in a host's journal: the event's ordering number and fingerprint. Journals are
+/// append-only, so two with the same event at the same position are identical up to it. The fingerprint therefore
+/// detects a cursor from another host or from before a restore. A bare number typed by a user cannot be verified.
 /// </summary>
 public readonly record struct Cursor(long Ordering, uint? Proof)
 {

@@ -8,24 +8,24 @@ namespace IpvlanActors.Runtime.Watching;
 /// </summary>
 public interface IHistory : IDisposable
 {
-    /// <summary>Called whenever something may have been written, once it can be read; on any thread.</summary>
+    /// <summary>Registers a callback that runs, on any thread, whenever new events may be readable.</summary>
     void Follow(Action written);
 
-    /// <summary>The place of the last event; <see cref="Cursor.Beginning"/> if there is none.</summary>
+    /// <summary>Returns the cursor of the last event, or <see cref="Cursor.Beginning"/> if there is none.</summary>
     Task<Cursor> Last();
 
     /// <summary>
-    /// Events behind an ordering, at most so many. After one of them has been seen no lower one can appear.
+    /// Reads up to max events after the given ordering. Once an event is visible, no earlier one can appear.
     /// </summary>
     Task<ImmutableArray<Recorded>> After(long ordering, int max);
 
-    /// <summary>As it is told to others.</summary>
+    /// <summary>Converts a stored event to the form sent to watchers.</summary>
     JournalChange Tell(Recorded recorded);
 }
 
-/// <summary>An event and its place.</summary>
-/// <param name="Event">Null: this version cannot read it.</param>
-/// <param name="Network">Which network it is about; null: none, or several.</param>
+/// <summary>An event and its position in the journal.</summary>
+/// <param name="Event">The event, or null if this version cannot deserialize it.</param>
+/// <param name="Network">The affected network, or null if there is not exactly one.</param>
 public sealed record Recorded(
     Cursor Cursor,
     string PersistenceId,

@@ -6,7 +6,7 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>
-/// The journal says which endpoints should have a link; why one has none, or one of no use, the last run has found.
+/// Looks up why a joined endpoint's link is missing or unusable, based on the last reconciler report.
 /// </summary>
 internal sealed class LinkTroubles
 {

@@ -13,7 +13,8 @@ public static class NodeProblems
         conditions.Where(c => c.IsError).Select(c => c.Message);
 
     /// <summary>
-    /// Why this host is in no cluster, or the registry can do nothing for it, its database being away; empty: neither.
+    /// Returns why this host is not in a cluster or the registry cannot serve it (for example, its database is down),
+    /// or an empty string.
     /// </summary>
     public static string OfCluster(ReadModels models) =>
         models.Cluster.Current.Trouble

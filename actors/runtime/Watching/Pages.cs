@@ -2,15 +2,17 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Runtime.Watching;
 
-/// <summary>A part of the journal.</summary>
-/// <param name="From">Behind which event it begins.</param>
-/// <param name="Reset">That is not where it was asked for from: the journal has never been there.</param>
+/// <summary>A page of journal events.</summary>
+/// <param name="From">The cursor after which the page starts.</param>
+/// <param name="Reset">Whether the requested cursor was not found in this journal.</param>
 internal sealed record Page(Cursor From, ImmutableArray<Recorded> Events, bool Reset, bool More);
 
 internal static class Pages
 {
-    /// <summary>What is behind a cursor, if the journal has it; else nothing, and its end.</summary>
-    /// <param name="now">Behind the last event, wherever that is.</param>
+    /// <summary>
+    /// Reads the events after a cursor. An unknown cursor yields an empty page at the end of the journal.
+    /// </summary>
+    /// <param name="now">Whether to start after the latest event instead.</param>
     public static async Task<Page> First(IHistory history, Cursor from, bool now, int max)
     {
         if (now)
@@ -18,7 +20,7 @@ internal static class Pages
         if (from.Proof is null)
             return await Typed(history, from, max);
 
-        // together with the event that the cursor is behind
+        // Include the cursor's own event to verify its fingerprint.
         var events = await history.After(from.Ordering - 1, max + 1);
         return !events.IsEmpty && events[0].Cursor == from
             ? new(from, events.RemoveAt(0), Reset: false, More: events.Length > max)

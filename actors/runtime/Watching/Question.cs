@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime.Watching;
 
-/// <summary>A <see cref="WatchCommand"/>, read, and what has been found for it so far.</summary>
+/// <summary>A parsed <see cref="WatchCommand"/> and the results collected for it so far.</summary>
 internal sealed class Question
 {
     private readonly NetworkId? _network;
@@ -37,7 +37,7 @@ internal sealed class Question
 
     public bool FromNow { get; private set; }
 
-    /// <summary>Behind the last event that was looked at; null: no events are asked for.</summary>
+    /// <summary>The cursor of the last event examined, or null if no events were requested.</summary>
     public Cursor? At
     {
         get;
@@ -52,7 +52,7 @@ internal sealed class Question
 
     public bool EventsReset { get; set; }
 
-    /// <summary>Its time is over.</summary>
+    /// <summary>Whether the wait time has elapsed.</summary>
     public bool IsLate { get; set; }
 
     public bool HasNews => _events.Count > 0 || !_state.IsEmpty || EventsReset || _stateReset;
@@ -105,7 +105,7 @@ internal sealed class Question
         && (_network is null || shown.OfNetwork == _network)
         && (_endpoint is null || shown.OfEndpoint == _endpoint);
 
-    /// <summary>Takes in what is behind what was taken in before; the rest of the page was taken already.</summary>
+    /// <summary>Collects matching events after the current cursor and skips those already examined.</summary>
     public void Take(ImmutableArray<Recorded> events, bool more, IHistory history)
     {
         _more = more;
@@ -148,7 +148,7 @@ internal sealed class Question
         };
 
     /// <summary>
-    /// A whole id may be of something that is no more, or that is not here: the journal knows it all the same.
+    /// Resolves the filters. A full ID needs no lookup, because the journal also covers removed and non-local objects.
     /// </summary>
     private static (NetworkId?, EndpointId?, Refusal?) Scope(WatchCommand command, ReadModels models)
     {

@@ -9,10 +9,10 @@ using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.Watching;
 
-/// <summary>What a node shows of itself and of the cluster, as of this moment; from the read models.</summary>
+/// <summary>Builds the current user-facing view of the node and cluster from the read models.</summary>
 public static class Showing
 {
-    /// <summary>Nobody reads more, and a peer that tells nonsense could make ten thousand of them.</summary>
+    /// <summary>Caps the problem list, which a misbehaving peer could grow to thousands of entries.</summary>
     private const int MaxProblems = 100;
 
     public static NodeShown Node(NodeContext node)
@@ -59,7 +59,9 @@ public static class Showing
     public static IEnumerable<BlockShown> Blocks(ReadModels models) =>
         Known(models).SelectMany(n => Blocks(n.Id, n.Spec.Name, models));
 
-    /// <summary>Of one network, in their order. This host's own count also while the registry is away.</summary>
+    /// <summary>
+    /// Lists a network's blocks in order. Local blocks are included even if the registry is unavailable.
+    /// </summary>
     public static IEnumerable<BlockShown> Blocks(NetworkId id, string name, ReadModels models)
     {
         var self = models.View.Current.Host.Id!.Value;
@@ -97,8 +99,8 @@ public static class Showing
         new(endpoint, NetworkName(endpoint.Network, models)) { Trouble = troubles.Of(endpoint) };
 
     /// <summary>
-    /// A slave has its parent's MAC, and its MTU unless the network says otherwise; none where no look at the host
-    /// shows the parent.
+    /// Returns the slave's MAC address and MTU, or null if its parent was not observed on the host. Both come from the
+    /// parent, unless the network sets an MTU.
     /// </summary>
     public static (string Mac, int Mtu)? LinkOf(EndpointState endpoint, ReadModels models) =>
         endpoint is { IsJoined: true, Parent: null }
@@ -108,11 +110,11 @@ public static class Showing
             ? (link.Mac, spec.Settings.Mtu ?? link.Mtu)
             : null;
 
-    /// <summary>Of a network that is attached here; others have no endpoints.</summary>
+    /// <summary>Returns the name of an attached network. Only attached networks have endpoints.</summary>
     public static string NetworkName(NetworkId id, ReadModels models) =>
         models.View.Current.Networks.GetValueOrDefault(id)?.Spec?.Name ?? id.Short;
 
-    /// <summary>ready, degraded (with the reason), or attaching.</summary>
+    /// <summary>Returns the network's state: ready, degraded (with a reason) or attaching.</summary>
     public static (string State, string Reason) StateOf(NetworkId id, ReadModels models)
     {
         if (models.Waiting.Current.TryGetValue(id, out var why))
@@ -138,7 +140,7 @@ public static class Showing
                 false
             );
 
-    /// <summary>An endpoint's routes as they are; none while it has no link.</summary>
+    /// <summary>Returns the endpoint's current routes, which are empty unless it is joined.</summary>
     public static ImmutableArray<Route> RoutesOf(EndpointState endpoint, ReadModels models) =>
         endpoint.IsJoined && models.View.Current.Networks.GetValueOrDefault(endpoint.Network)?.Spec is { } spec
             ? ContainerRoutes.Of(endpoint, spec, models.View.Current)

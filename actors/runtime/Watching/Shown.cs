@@ -5,10 +5,10 @@ using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.Watching;
 
-/// <summary>Numbers are permanent.</summary>
+/// <summary>The kinds of listed items. The numeric values must never change.</summary>
 public enum ShownKind : byte
 {
-    /// <summary>The asked node itself; one.</summary>
+    /// <summary>The queried node. There is exactly one item of this kind.</summary>
     Node = 1,
 
     Host = 2,
@@ -18,16 +18,14 @@ public enum ShownKind : byte
     Route = 6,
 }
 
-/// <summary>
-/// A thing as a node shows it, in its lists and to who follows: what people see is what services get.
-/// </summary>
+/// <summary>An item in a node's lists and watch replies. Users and services receive the same data.</summary>
 public abstract record Shown
 {
     private protected Shown(ShownKind kind, string key) => (Kind, Key) = (kind, key);
 
     public ShownKind Kind { get; }
 
-    /// <summary>Unique among its kind, and the same as long as the thing is.</summary>
+    /// <summary>A key that is unique within the kind and stable for the item's lifetime.</summary>
     public string Key { get; }
 
     public virtual NetworkId? OfNetwork => null;
@@ -35,8 +33,8 @@ public abstract record Shown
     public virtual EndpointId? OfEndpoint => null;
 }
 
-/// <param name="State"><c>ready</c>, <c>degraded</c>, or <c>fenced</c>: no new address is given out here.</param>
-/// <param name="Problems">One sentence each, with the way out.</param>
+/// <param name="State"><c>ready</c>, <c>degraded</c>, or <c>fenced</c> (allocates no new addresses).</param>
+/// <param name="Problems">One message per problem, including the fix.</param>
 public sealed record NodeShown(string Name, HostId Id, long Incarnation, string State, ImmutableArray<string> Problems)
     : Shown(ShownKind.Node, "")
 {
@@ -51,15 +49,15 @@ public sealed record NodeShown(string Name, HostId Id, long Incarnation, string 
     public override int GetHashCode() => State.GetHashCode(StringComparison.Ordinal);
 }
 
-/// <summary>A host of the cluster: a member, or one that the registry knows and that is none now.</summary>
-/// <param name="Address">Empty if it is no member.</param>
+/// <summary>A cluster member, or a registered host that is not currently a member.</summary>
+/// <param name="Address">The member's address, or empty for a non-member.</param>
 /// <param name="Status">
-/// Akka's word: <c>Joining</c>, <c>WeaklyUp</c>, <c>Up</c>, ...; <c>gone</c>: it is no member.
+/// The Akka member status, such as <c>Joining</c> or <c>Up</c>, or <c>gone</c> for a non-member.
 /// </param>
-/// <param name="Registry">It may run the registry.</param>
-/// <param name="Routes">How many it tells of.</param>
+/// <param name="Registry">Whether the host may run the registry.</param>
+/// <param name="Routes">The number of routes that it advertises.</param>
 /// <param name="CopyOf">
-/// The address of the member whose data directory it has a copy of, and which counts instead; empty: none.
+/// If the host runs on a copied data directory, the address of the member that takes precedence; otherwise empty.
 /// </param>
 public sealed record HostShown(
     string Name,
@@ -74,8 +72,8 @@ public sealed record HostShown(
 ) : Shown(ShownKind.Host, Address.Length > 0 ? Address : $"{Id}")
 {
     /// <summary>
-    /// What is thought of its routes: <c>live</c>, <c>suspect</c>, <c>stale</c> or <c>withdrawn</c>; empty for this
-    /// host itself.
+    /// The state of the host's routes: <c>live</c>, <c>suspect</c>, <c>stale</c> or <c>withdrawn</c>. Empty for the
+    /// local host.
     /// </summary>
     public string State { get; init; } = "";
 
@@ -102,7 +100,7 @@ public sealed record NetworkShown(
     /// <summary><c>given</c>, <c>vlan</c>, <c>dummy</c> or <c>container</c>.</summary>
     public string ParentKind { get; init; } = "";
 
-    /// <summary>They never change, and so tell no two of its forms apart.</summary>
+    /// <summary>Labels are immutable, so equality ignores them.</summary>
     public ImmutableSortedDictionary<string, string> Labels { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
@@ -126,8 +124,8 @@ public sealed record NetworkShown(
     public override int GetHashCode() => Id.GetHashCode();
 }
 
-/// <summary>A part of a subnet that one host gives addresses out of, or a single address that it borrowed.</summary>
-/// <param name="Used">Addresses in use, if this host is the owner.</param>
+/// <summary>A part of a subnet from which one host allocates addresses, or a single borrowed address.</summary>
+/// <param name="Used">The number of addresses in use, if this host is the owner.</param>
 public sealed record BlockShown(
     NetworkId Network,
     string NetworkName,
@@ -141,11 +139,11 @@ public sealed record BlockShown(
     public override NetworkId? OfNetwork => Network;
 }
 
-/// <summary>An endpoint of the asked host.</summary>
+/// <summary>An endpoint on the queried host.</summary>
 public sealed record EndpointShown(EndpointState State, string NetworkName)
     : Shown(ShownKind.Endpoint, State.Endpoint.Value)
 {
-    /// <summary>Why its link is missing, or of no use, though it is joined; empty otherwise.</summary>
+    /// <summary>Why a joined endpoint's link is missing or unusable; otherwise empty.</summary>
     public string Trouble { get; init; } = "";
 
     /// <summary><c>created</c>, <c>joined</c>, <c>degraded</c>, <c>left</c> or <c>failed</c>.</summary>
@@ -158,15 +156,14 @@ public sealed record EndpointShown(EndpointState State, string NetworkName)
     public override EndpointId? OfEndpoint => State.Endpoint;
 }
 
-/// <param name="Host">Whose it is; <paramref name="HostName"/> is what people call it.</param>
-/// <param name="NextHop">Empty: unknown.</param>
+/// <param name="Host">The ID of the host that owns the prefix.</param>
+/// <param name="NextHop">The next hop, or empty if unknown.</param>
 /// <param name="State">
-/// <c>own</c>; <c>accepted</c>, and if its host cannot be reached <c>suspect</c>, if that is no member or not heard of
-/// for long <c>stale</c>; <c>withdrawn</c> if its next hop is dead; <c>routed</c> if the router leads there;
-/// <c>rejected</c>.
+/// <c>own</c>, <c>accepted</c>, <c>suspect</c> (host unreachable), <c>stale</c> (host not a member or long
+/// unreachable), <c>withdrawn</c> (next hop dead), <c>routed</c> (reached through a router) or <c>rejected</c>.
 /// </param>
-/// <param name="Kernel"><c>installed</c>, <c>missing</c>, <c>conflict</c> or <c>-</c>.</param>
-/// <param name="Reason">Why it was rejected, or what it conflicts with; empty otherwise.</param>
+/// <param name="Kernel"><c>installed</c>, <c>missing</c>, <c>conflict</c>, <c>overruled</c> or <c>-</c>.</param>
+/// <param name="Reason">Why the route was rejected, or what it conflicts with; otherwise empty.</param>
 public sealed record RouteShown(
     Prefix Prefix,
     NetworkId Network,
@@ -181,8 +178,8 @@ public sealed record RouteShown(
 ) : Shown(ShownKind.Route, $"{Host}/{Network}/{Prefix}")
 {
     /// <summary>
-    /// How packets get there: <c>native</c>, on the segment; <c>tunnel</c>; <c>router</c>, by a router that knows the
-    /// way, as one that was learnt by BGP; <c>-</c>: not at all, or the route is this host's own.
+    /// The forwarding path: <c>native</c> (same segment), <c>tunnel</c>, <c>router</c> (for example, a route learned
+    /// through BGP), or <c>-</c> for an unusable or local route.
     /// </summary>
     public string Path { get; init; } = "-";
 

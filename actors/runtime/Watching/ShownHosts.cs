@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Routes;
 
 namespace IpvlanActors.Runtime.Watching;
 
-/// <summary>Every host that is a member or that the registry knows, and what is thought of it.</summary>
+/// <summary>Lists all cluster members and registered hosts with their health.</summary>
 public sealed class ShownHosts
 {
     private readonly ReadModels _models;

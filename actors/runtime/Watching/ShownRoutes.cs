@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Routes;
 
 namespace IpvlanActors.Runtime.Watching;
 
-/// <summary>Every route that this host tells or has been told of, and what became of it.</summary>
+/// <summary>Lists all advertised and received routes with their status.</summary>
 public sealed class ShownRoutes
 {
     private readonly ReadModels _models;
@@ -78,9 +78,7 @@ public sealed class ShownRoutes
         : route.Tunnel is not null ? "tunnel"
         : "native";
 
-    /// <summary>
-    /// What an earlier instance of this node has left in the kernel, of hosts that have not been heard since.
-    /// </summary>
+    /// <summary>Lists routes installed before this node restarted whose owners have not advertised since.</summary>
     private IEnumerable<RouteShown> Kept()
     {
         var catalogue = _models.Catalogue.Current;

@@ -1,8 +1,8 @@
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>
-/// Keeps a <see cref="StateTable"/> by the read models: looks only at what may look different, since what a read model
-/// has is replaced whenever it changes.
+/// Keeps a <see cref="StateTable"/> in sync with the read models. A read model replaces its value on every change, so
+/// only parts whose input references changed are recomputed.
 /// </summary>
 internal sealed class StateProjection
 {
@@ -79,7 +79,7 @@ internal sealed class StateProjection
         ];
     }
 
-    /// <returns>Something may be different.</returns>
+    /// <returns>True if any part was recomputed.</returns>
     public bool Look()
     {
         var looked = false;
@@ -111,7 +111,7 @@ internal sealed class StateProjection
     /// <summary>Inputs are compared by reference, so this returns one of two constants.</summary>
     private static string StateOfFence(ReadModels models) => models.IsFenced ? "fenced" : "not fenced";
 
-    /// <param name="Inputs">What it is made of.</param>
+    /// <param name="Inputs">Returns the values that this part depends on.</param>
     private sealed record Part(ShownKind Kind, Func<IEnumerable<Shown>> Show, Func<object[]> Inputs)
     {
         public object[] Seen { get; set; } = [];

@@ -3,12 +3,10 @@ using System.Globalization;
 
 namespace IpvlanActors.Runtime.Watching;
 
-/// <summary>
-/// How far somebody has followed the state of a node.
-/// </summary>
-/// <param name="InstanceId">Of the node: another instance counts its versions anew.</param>
-/// <param name="Base">The version at which it was asked for as a whole: what went before that was never told.</param>
-/// <param name="Version">All that changed up to this one has been told.</param>
+/// <summary>A watcher's position in a node's state changes.</summary>
+/// <param name="InstanceId">Identifies the node instance. Versions restart with each instance.</param>
+/// <param name="Base">The version of the initial full listing. Items removed earlier were never sent.</param>
+/// <param name="Version">The version up to which all changes have been sent.</param>
 public readonly record struct StateMark(uint InstanceId, long Base, long Version)
 {
     public static bool TryParse(string text, out StateMark mark)
@@ -32,16 +30,16 @@ public readonly record struct StateMark(uint InstanceId, long Base, long Version
         string.Create(CultureInfo.InvariantCulture, $"{InstanceId:x8}.{Base}.{Version}");
 }
 
-/// <param name="Reset">What was told before is to be forgotten.</param>
+/// <param name="Reset">Whether the watcher must discard the state it received earlier.</param>
 internal readonly record struct StateNews(ImmutableArray<StateChange> Changes, StateMark Mark, bool Reset, bool More);
 
 /// <summary>
-/// What a node shows, each thing with the version of its last change; so that whoever says how far it has followed can
-/// be told the rest, without the node knowing who follows. What is gone is remembered for a while: who was away for
-/// longer gets everything again.
+/// Stores each item with the version of its last change, so that watchers can resume from a mark without per-watcher
+/// state on the node. Removals leave a bounded number of tombstones; a watcher that is further behind gets the full
+/// state.
 /// </summary>
-/// <param name="instance">By which one instance of the node is told from another.</param>
-/// <param name="maxGone">How many gone things are remembered.</param>
+/// <param name="instance">Identifies this instance of the node.</param>
+/// <param name="maxGone">The maximum number of tombstones.</param>
 internal sealed class StateTable(uint instance, int maxGone = 10_000)
 {
     private readonly Dictionary<(ShownKind, string), Entry> _entries = [];
@@ -50,7 +48,7 @@ internal sealed class StateTable(uint instance, int maxGone = 10_000)
     private long _version;
     private long _forgotten;
 
-    /// <summary>This is all there is of one kind now.</summary>
+    /// <summary>Replaces all items of one kind.</summary>
     public void Put(ShownKind kind, IReadOnlyDictionary<string, Shown> all)
     {
         foreach (var (key, value) in all)
@@ -71,7 +69,7 @@ internal sealed class StateTable(uint instance, int maxGone = 10_000)
         Forget();
     }
 
-    /// <param name="since">Null: everything.</param>
+    /// <param name="since">The watcher's mark, or null for the full state.</param>
     public StateNews Since(StateMark? since, int limit, Func<Shown, bool> wanted)
     {
         var known =
@@ -93,11 +91,15 @@ internal sealed class StateTable(uint instance, int maxGone = 10_000)
         return new(changes.ToImmutable(), mark with { Version = _version }, !known, More: false);
     }
 
-    /// <summary>What went before all was asked for was never told.</summary>
+    /// <summary>
+    /// Excludes removals from before the full listing, because the watcher never received those items.
+    /// </summary>
     private static bool IsNews(Entry entry, bool known, long whole) =>
         entry.Value is not null || (known && entry.Version > whole);
 
-    /// <summary>From the newest back, since what is asked for is mostly the last few.</summary>
+    /// <summary>
+    /// Returns the entries after a version. Most requests need only a few, which are looked up from the newest back.
+    /// </summary>
     private IEnumerable<Entry> Behind(long version) =>
         _version - version > _order.Count
             ? _order.Values.SkipWhile(e => e.Version <= version)
@@ -129,13 +131,13 @@ internal sealed class StateTable(uint instance, int maxGone = 10_000)
         {
             var entry = _gone.Dequeue();
             if (!ReferenceEquals(_entries.GetValueOrDefault((entry.Kind, entry.Key)), entry))
-                continue; // it came again
+                continue; // the item was re-added
             _entries.Remove((entry.Kind, entry.Key));
             _order.Remove(entry.Version);
             _forgotten = entry.Version;
         }
     }
 
-    /// <param name="Last">What it was last, by which a filter knows it when it is gone.</param>
+    /// <param name="Last">The last non-null value, used to match filters after removal.</param>
     private sealed record Entry(long Version, ShownKind Kind, string Key, Shown? Value, Shown Last);
 }

@@ -7,9 +7,8 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>
-/// Answers <see cref="WatchCommand"/>s. It keeps nothing about who follows, only those questions that wait for
-/// something to happen, each for a limited time: a follower that is slow asks later, and is answered out of the journal
-/// and the table of state just the same.
+/// Handles <see cref="WatchCommand"/> as a long poll. It holds only pending requests, each with a timeout, and no
+/// subscriptions. A slow watcher polls later and is served from the journal and the state table.
 /// </summary>
 [SuppressMessage(
     "Design",
@@ -21,13 +20,13 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
     private const int MaxWaiting = 2000;
 
     /// <summary>
-    /// State that changes faster is told as it is then; so a burst of ten thousand routes is a few answers.
+    /// The minimum refresh interval. Changes are coalesced, so a burst of 10,000 routes takes only a few replies.
     /// </summary>
     private static readonly TimeSpan Every = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// A look costs as much as the tables are long: this many times what the last took lies between two, so that
-    /// followers cost a tenth of a processor at most.
+    /// The delay between refreshes, as a multiple of the last one's duration. Refresh cost grows with table size, and
+    /// this caps it at a tenth of one CPU.
     /// </summary>
     private const int RestPerLook = 10;
 
@@ -126,7 +125,7 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
             Begin(question);
     }
 
-    /// <summary>The first look: is the cursor of this journal, and what is behind it?</summary>
+    /// <summary>Validates the cursor against this journal and reads the events after it.</summary>
     private void Begin(Question question)
     {
         var writes = _writes;
@@ -140,14 +139,14 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
         (question.At, question.EventsReset) = (page.From, question.EventsReset || page.Reset);
         question.Take(page.Events, page.More, _history);
         if (!question.HasNews && page.More)
-            Begin(question); // nothing of it was asked for
+            Begin(question); // no event on this page matched the filter
         else if (!question.HasNews && writes != _writes)
-            Begin(question); // something was written meanwhile
+            Begin(question); // events were written during the read
         else
             TakeState(question);
     }
 
-    /// <summary>Answers, if there is something to tell or no more time; else it waits.</summary>
+    /// <summary>Replies if there are changes or the wait has elapsed. Otherwise keeps the request pending.</summary>
     private void TakeState(Question question)
     {
         if (question.Command.State is not null)
@@ -165,7 +164,7 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
         question.Asker.Tell(question.Reply());
     }
 
-    /// <summary>Who waits has seen the end of the journal, so one look serves all.</summary>
+    /// <summary>Reads new events once for all pending requests, which are all at the end of the journal.</summary>
     private void ReadTail()
     {
         var following = _waiting.Where(q => q.At is not null).ToImmutableArray();
@@ -212,7 +211,7 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
         LookAgain(started);
     }
 
-    /// <summary>While anybody follows, state is looked at by the clock and not by the question.</summary>
+    /// <summary>Refreshes the state, unless the timer is already doing so for active watchers.</summary>
     private void Refresh()
     {
         if (Timers.IsTimerActive(Look.Instance))

@@ -5,88 +5,83 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>
-/// What is new at a node since a mark: answered by <see cref="WatchReply"/> as soon as there is something, or after
-/// <see cref="Wait"/> with nothing. Whoever follows asks again with the marks of the reply; the node keeps nothing
-/// about who asks, so one that is slow costs nobody anything, and one that is lost just asks again.
-/// <para>
-/// Two kinds of news. <b>Events</b>: the journal of the asked host in the order in which it was written, every one of
-/// them once, over restarts of node and asker alike. <b>State</b>: whatever the node shows (hosts, networks, blocks,
-/// endpoints, routes, itself), also what is journaled elsewhere or nowhere; only the newest of each thing, and all of
-/// it at first.
-/// </para>
+/// Long-polls a node for changes since a mark. The <see cref="WatchReply"/> is sent as soon as there are changes, or
+/// empty after <see cref="Wait"/>. The watcher then polls again with the reply's marks. The node keeps no per-watcher
+/// state, so a slow watcher uses no resources and a disconnected one simply retries.
 /// </summary>
+/// <remarks>
+/// <b>Events</b> are the host's journal entries, each delivered once and in order, across restarts of either side.
+/// <b>State</b> covers hosts, networks, blocks, endpoints, routes and the node, whether or not they are journaled
+/// locally. It starts with a full listing and then delivers only the latest value of each changed item.
+/// </remarks>
 public sealed record WatchCommand : INodeCommand
 {
     /// <summary>From the beginning of the journal.</summary>
     public const string Beginning = "0";
 
-    /// <summary>From now on; or all that there is, for state.</summary>
+    /// <summary>Requests only future events or, for state, a full listing.</summary>
     public const string Now = "";
 
     public const int MaxLimit = 1000;
 
     /// <summary>
-    /// Events behind this one: a cursor, a number, <see cref="Beginning"/>, or <see cref="Now"/>. Null: no events.
+    /// The position after which to read: a cursor, a number, <see cref="Beginning"/> or <see cref="Now"/>. Null
+    /// requests no events.
     /// </summary>
     public string? Events { get; init; }
 
-    /// <summary>State that has changed since this mark, or <see cref="Now"/>. Null: no state.</summary>
+    /// <summary>The mark to resume state from, or <see cref="Now"/>. Null requests no state.</summary>
     public string? State { get; init; }
 
-    /// <summary>Only what is about this network: a name, an id, or a unique beginning of one.</summary>
+    /// <summary>Filters by network name, ID or unique prefix.</summary>
     public string? Network { get; init; }
 
-    /// <summary>Only what is about this endpoint, likewise.</summary>
+    /// <summary>Filters by endpoint name, ID or unique prefix.</summary>
     public string? Endpoint { get; init; }
 
-    /// <summary>Only state of these kinds; none: all.</summary>
+    /// <summary>Filters state by kind. Empty selects all kinds.</summary>
     public ImmutableArray<ShownKind> Kinds { get; init; } = [];
 
-    /// <summary>At most so many of each kind in one reply, 1 to <see cref="MaxLimit"/>.</summary>
+    /// <summary>The maximum number of events, and of state changes, per reply: 1 to <see cref="MaxLimit"/>.</summary>
     public int Limit { get; init; } = 200;
 
-    /// <summary>How long to wait if there is nothing; at most <see cref="MaxWait"/>.</summary>
+    /// <summary>How long to wait for a change, up to <see cref="MaxWait"/>.</summary>
     public TimeSpan Wait { get; init; }
 
     public static TimeSpan MaxWait { get; } = TimeSpan.FromSeconds(30);
 }
 
-/// <param name="Events">
-/// In order; each behind the one before, none left out but those that the filter leaves out.
-/// </param>
-/// <param name="State">In the order of their last change; of each thing once.</param>
+/// <param name="Events">All events that match the filter, in journal order.</param>
+/// <param name="State">One entry per changed item, ordered by last change.</param>
 public sealed record WatchReply(ImmutableArray<JournalChange> Events, ImmutableArray<StateChange> State)
 {
     /// <summary>
-    /// To go on from, if events were asked for: the last event looked at, also if the filter left it out.
+    /// The cursor to resume from, if events were requested. It also advances past events that were filtered out.
     /// </summary>
     public string? EventsMark { get; init; }
 
-    /// <summary>To go on from, if state was asked for.</summary>
+    /// <summary>The mark to resume from, if state was requested.</summary>
     public string? StateMark { get; init; }
 
     /// <summary>
-    /// The journal has never had that cursor: it is another host's, or was restored from a copy since. Nothing can be
-    /// missed out of it, so this reply goes on from now; what came before is to be had from
-    /// <see cref="WatchCommand.Beginning"/>.
+    /// Whether the cursor was unknown, because it is from another host or predates a restore. The watch then resumes
+    /// from now. Earlier events are available from <see cref="WatchCommand.Beginning"/>.
     /// </summary>
     public bool EventsReset { get; init; }
 
-    /// <summary>
-    /// Forget all state that came before: it comes again as a whole, in this reply and those that follow.
-    /// </summary>
+    /// <summary>Whether to discard all earlier state. This and the following replies resend it in full.</summary>
     public bool StateReset { get; init; }
 
-    /// <summary>There is more already.</summary>
+    /// <summary>Whether more changes are available immediately.</summary>
     public bool More { get; init; }
 }
 
-/// <summary>An event of the asked host's journal; where the registry journals there too, of the registry.</summary>
-/// <param name="Cursor">Its place, and a proof of it: good for this journal and no other.</param>
-/// <param name="At">When it was decided, by which host.</param>
-/// <param name="Name">Permanent: <c>AddressAllocated</c>, ...</param>
-/// <param name="Text">In words.</param>
-/// <param name="Json">All of it; an object.</param>
+/// <summary>An event from the queried host's journal, including registry events if they are stored there.</summary>
+/// <param name="Cursor">The event's position and fingerprint. Valid only for this journal.</param>
+/// <param name="At">The time of the decision.</param>
+/// <param name="Name">The stable event name, such as <c>AddressAllocated</c>.</param>
+/// <param name="Text">A human-readable description.</param>
+/// <param name="Json">The complete event as a JSON object.</param>
 public sealed record JournalChange(
     string Cursor,
     DateTimeOffset At,
@@ -106,5 +101,5 @@ public sealed record JournalChange(
     public string Asker { get; init; } = "";
 }
 
-/// <param name="Value">As it is now; null: it is no more.</param>
+/// <param name="Value">The current value, or null if the item was removed.</param>
 public sealed record StateChange(ShownKind Kind, string Key, Shown? Value);
