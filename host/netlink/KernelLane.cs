@@ -9,13 +9,11 @@ using IpvlanActors.Netlink.Sockets;
 namespace IpvlanActors.Netlink;
 
 /// <summary>
-/// One way to the kernel: a socket in the host's namespace, and the thread that opens others elsewhere.
+/// A netlink connection: a socket in the host namespace, and a thread that opens sockets in other namespaces.
 /// </summary>
 internal sealed class KernelLane : IDisposable
 {
-    /// <summary>
-    /// So that even a dump's worth of errors fits; the limit counts memory used, and none is used ahead.
-    /// </summary>
+    /// <summary>Large enough for a dump-sized burst of errors. This is only a limit; nothing is preallocated.</summary>
     private const int ReceiveBuffer = 16 * 1024 * 1024;
 
     private readonly NetworkNamespace _host;
@@ -31,7 +29,7 @@ internal sealed class KernelLane : IDisposable
         _socket = NetlinkSocket.Open(ReceiveBuffer);
     }
 
-    /// <summary>The socket in the host's namespace; a new one if an answer was lost on the last.</summary>
+    /// <summary>The socket in the host namespace. It is reopened after a lost reply.</summary>
     public NetlinkSocket Host
     {
         get
@@ -49,8 +47,8 @@ internal sealed class KernelLane : IDisposable
     public T InHost<T>(Func<T> work) => _thread.Run(_host, work);
 
     /// <summary>
-    /// By which number the namespace of a socket knows the host's; null: by none, so no link there hangs on one of the
-    /// host's.
+    /// Returns the host namespace's ID (nsid) in the socket's namespace. Null means that none is assigned, so no link
+    /// there has a parent on the host.
     /// </summary>
     public int? HostIn(NetlinkSocket socket)
     {
@@ -69,8 +67,8 @@ internal sealed class KernelLane : IDisposable
     public NetlinkSocket OpenIn(NetworkNamespace where, int receiveBuffer = 0) =>
         _thread.Run(where, () => NetlinkSocket.Open(receiveBuffer));
 
-    /// <summary>On a link of the host, whatever its default is there.</summary>
-    /// <exception cref="NetlinkException">Its sysctl cannot be written.</exception>
+    /// <summary>Enables IPv6 on a host link, regardless of the host's default.</summary>
+    /// <exception cref="NetlinkException">The sysctl cannot be written.</exception>
     public void SwitchIpv6On(LinkName link) =>
         InHost(() =>
         {
@@ -78,12 +76,12 @@ internal sealed class KernelLane : IDisposable
             return 0;
         });
 
-    /// <summary>What a slave's link must know of IPv6 before it comes up; only sysctls can tell it.</summary>
-    /// <param name="link">Its name at present.</param>
-    /// <param name="hasIpv6">Whether it has IPv6 at present.</param>
+    /// <summary>Applies the IPv6 settings that a slave needs before it comes up. They exist only as sysctls.</summary>
+    /// <param name="link">The link's current name.</param>
+    /// <param name="hasIpv6">Whether IPv6 is currently enabled on the link.</param>
     public void SetIpv6(NetworkNamespace where, LinkName link, Slave slave, bool hasIpv6)
     {
-        var ignoresRouters = slave.Sandbox.IsHost && slave.HasIpv6; // they are the host's already, by its parent link
+        var ignoresRouters = slave.Sandbox.IsHost && slave.HasIpv6; // the parent link already handles RAs
         var announces = slave.HasNeighbours && slave.HasIpv6;
         if (hasIpv6 == slave.HasIpv6 && !ignoresRouters && !announces)
             return;
@@ -100,7 +98,7 @@ internal sealed class KernelLane : IDisposable
     }
 
     /// <summary>
-    /// The index of a link of the host, asked for once until <see cref="ForgetIndexes"/>; 0 if there is none.
+    /// Returns the index of a host link, or 0 if it does not exist. Cached until <see cref="ForgetIndexes"/>.
     /// </summary>
     public int IndexOf(LinkName name)
     {
@@ -154,7 +152,7 @@ internal static class Tables
         return all;
     }
 
-    /// <param name="anyTable">False: the main one alone.</param>
+    /// <param name="anyTable">False to read only the main table.</param>
     public static List<RouteReply> Routes(NetlinkSocket socket, byte protocol = 0, int index = 0, bool anyTable = false)
     {
         var routes = Routes(socket, IpFamily.V4, (protocol, index, anyTable));
@@ -183,7 +181,7 @@ internal static class Tables
         }
         catch (NetlinkException e) when (e.Fault.Errno is Errno.ENOENT or Errno.EAFNOSUPPORT or Errno.EOPNOTSUPP)
         {
-            return []; // a table without a single route need not exist, nor need IPv6
+            return []; // an empty table may not exist, or IPv6 may be unavailable
         }
     }
 }

@@ -15,9 +15,8 @@ using IpvlanActors.Netlink.Tunnels;
 namespace IpvlanActors.Netlink;
 
 /// <summary>
-/// The kernel of this host, by rtnetlink. "The host" is the network namespace of the thread that makes the instance.
-/// Not thread-safe; whoever wants link deletions, which wait for RCU, to overlap with other work takes several
-/// instances.
+/// Accesses the kernel through rtnetlink. The host namespace is that of the constructing thread. Not thread-safe: use
+/// several instances to overlap link deletions, which wait for RCU, with other work.
 /// </summary>
 public sealed class LinuxKernel : IKernel
 {
@@ -30,8 +29,8 @@ public sealed class LinuxKernel : IKernel
     private readonly NeighbourLook _neighbours;
     private readonly TunnelOps _tunnels;
 
-    /// <exception cref="IOException">No netlink socket can be had.</exception>
-    /// <param name="asMacvlan">Make macvlan links for ipvlan ones: for benchmarks on kernels without ipvlan.</param>
+    /// <param name="asMacvlan">Creates macvlan links instead, for benchmarks on kernels without ipvlan.</param>
+    /// <exception cref="IOException">A netlink socket cannot be opened.</exception>
     public LinuxKernel(bool asMacvlan = false)
     {
         _lane = new();
@@ -44,7 +43,7 @@ public sealed class LinuxKernel : IKernel
         _tunnels = new(_lane, _links);
     }
 
-    /// <summary>What may travel together: operations of one kind that stand side by side.</summary>
+    /// <summary>The kinds of batch. Adjacent operations of the same kind are applied together.</summary>
     private enum Run
     {
         HostLink,
@@ -56,7 +55,7 @@ public sealed class LinuxKernel : IKernel
         Tunnels,
     }
 
-    /// <summary>The namespace that this instance takes for the host's, should somebody want to compare.</summary>
+    /// <summary>The namespace that this instance treats as the host's.</summary>
     public Sandbox HostNamespace => _lane.HostIdentity;
 
     public ImmutableArray<KernelFault?> Apply(IReadOnlyList<KernelOp> ops)
@@ -79,7 +78,7 @@ public sealed class LinuxKernel : IKernel
 
     public ObservedKernel Observe(IReadOnlyCollection<Sandbox> sandboxes)
     {
-        // links last: a route or address by a link that is not among them is one of a link that has just gone
+        // Read links last, so that a route or address with an unknown link must belong to one that was just deleted.
         var addresses = Tables.Addresses(_lane.Host);
         var routes = Tables.Routes(_lane.Host, Ownership.RouteProtocol, anyTable: true);
         var links = Tables.Links(_lane.Host).ConvertAll(l => l.Link);
@@ -203,7 +202,7 @@ public sealed class LinuxKernel : IKernel
         }
         catch (NetlinkException e)
         {
-            // the socket itself failed: of what has no answer yet nobody knows
+            // The socket failed, so the outcome of the remaining operations is unknown.
             foreach (ref var result in results)
                 result ??= e.Fault;
         }

@@ -5,7 +5,7 @@ using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Addresses;
 
-/// <summary>RTM_*ADDR: requests and what the kernel tells of addresses.</summary>
+/// <summary>Encodes and parses RTM_*ADDR messages.</summary>
 internal static class AddressMessages
 {
     public static void Add(ref NetlinkWriter writer, uint sequence, int index, InterfaceAddress address)
@@ -27,7 +27,7 @@ internal static class AddressMessages
         writer.End();
     }
 
-    /// <param name="index">Of one link, by strict checking; 0 for all.</param>
+    /// <param name="index">The link to filter by (requires strict checking), or 0 for all links.</param>
     public static void Dump(ref NetlinkWriter writer, uint sequence, int index)
     {
         writer.Begin(Rtnetlink.RTM_GETADDR, Nl.NLM_F_DUMP, sequence);

@@ -6,8 +6,8 @@ using IpvlanActors.Netlink.Wire;
 namespace IpvlanActors.Netlink.Changes;
 
 /// <summary>
-/// What a namespace's notifications are about. It remembers each link as it was told of last, since the kernel also
-/// tells of a link that is as it was, whenever a slave of it comes or goes anywhere.
+/// Classifies a namespace's netlink notifications. It caches the last state of each link, because the kernel also
+/// reports an unchanged link whenever one of its slaves is added or removed in any namespace.
 /// </summary>
 internal sealed class ChangeReader
 {
@@ -57,7 +57,7 @@ internal sealed class ChangeReader
         return KernelChanges.Links;
     }
 
-    /// <summary>Ours, and the default route: <c>parent=auto</c> waits for one.</summary>
+    /// <summary>Matches our routes and default routes, which <c>parent=auto</c> waits for.</summary>
     private static bool IsOfInterest(NetlinkMessage message) =>
         message.TryHeader(out rtmsg route, out _)
         && (

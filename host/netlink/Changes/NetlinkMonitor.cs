@@ -8,13 +8,14 @@ using static Tmds.Linux.LibC;
 namespace IpvlanActors.Netlink.Changes;
 
 /// <summary>
-/// Listens to what changes in one namespace, on a socket and a thread of its own. It says only that something changed,
-/// not what: the kernel removes IPv4 routes without a message when a link goes down, so
-/// whoever wants to know the state must read it.
+/// Monitors one namespace on a dedicated socket and thread. It reports only the kind of change, and consumers must
+/// re-read the state, because the kernel silently removes IPv4 routes when a link goes down.
 /// </summary>
 internal sealed class NetlinkMonitor : IDisposable
 {
-    /// <summary>Changes come in crowds (a link with its addresses and routes); one call for each crowd.</summary>
+    /// <summary>
+    /// The debounce delay. A burst, such as a link with its addresses and routes, causes one callback.
+    /// </summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(5);
 
     private static readonly TimeSpan ReopenAfter = TimeSpan.FromMilliseconds(200);
@@ -34,7 +35,7 @@ internal sealed class NetlinkMonitor : IDisposable
         _open = open;
         _changed = changed;
         _stop = eventfd(0, EFD_CLOEXEC);
-        // the caller's first Observe comes after this, so nothing between the two is missed
+        // Subscribe before the caller's first Observe, so that no change is missed.
         _socket = OpenJoined();
         _thread = new(Run) { IsBackground = true, Name = "netlink-monitor" };
         _thread.Start();
@@ -97,16 +98,16 @@ internal sealed class NetlinkMonitor : IDisposable
         }
         catch (Exception e) when (e is NetlinkException or ObjectDisposedException)
         {
-            // again after a while: without a monitor we would not hear of anything any more
+            // The loop retries after a delay. Giving up would lose all future notifications.
         }
     }
 
-    /// <summary>Returns when told to stop, or when the socket is of no use any more.</summary>
+    /// <summary>Processes notifications until the monitor stops or the socket fails.</summary>
     private void Listen(NetlinkSocket socket)
     {
         while (Wait(socket, Timeout.InfiniteTimeSpan))
         {
-            // the rest of the crowd lies in the socket until then, and wakes nobody up
+            // Let the rest of the burst queue up in the socket without waking this thread.
             Wait(null, Quiet);
             KernelChanges changes = 0;
             var until = Stopwatch.GetTimestamp() + (long)(Quiet.TotalSeconds * Stopwatch.Frequency);
@@ -138,7 +139,7 @@ internal sealed class NetlinkMonitor : IDisposable
         do
         {
             ready = poll(fds, 2, milliseconds);
-        } while (ready < 0 && !_stopping); // EINTR is all that poll can say of these
+        } while (ready < 0 && !_stopping); // with these arguments, poll can only fail with EINTR
 
         return !_stopping && fds[1].revents != 0;
     }

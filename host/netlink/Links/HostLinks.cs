@@ -8,8 +8,8 @@ namespace IpvlanActors.Netlink.Links;
 internal sealed class HostLinks(KernelLane lane)
 {
     /// <summary>
-    /// Indexes that we give are from here to 2^30 further on. The kernel counts its own up from 1, one per link ever
-    /// made, and does not come here.
+    /// The start of the 2^30 interface indexes that we assign. The kernel assigns its own sequentially from 1 and does
+    /// not reach this range.
     /// </summary>
     private const int FirstIndex = 1 << 30;
 
@@ -35,8 +35,8 @@ internal sealed class HostLinks(KernelLane lane)
     }
 
     /// <summary>
-    /// Both requests go in one system call, as for the others; the second finds the link by its name, which tells as
-    /// well as the alias whose it is. An index of our choice would be seen in the container.
+    /// Creates the link and sets its alias in one system call. The second request uses the name, which proves ownership
+    /// as well as the alias does. An explicit index is avoided because it would be visible in the container.
     /// </summary>
     public KernelFault? Create(CreateRuntimeLink op)
     {
@@ -49,16 +49,16 @@ internal sealed class HostLinks(KernelLane lane)
             (ref writer, sequence) => LinkRequests.Mark(ref writer, sequence, slave.Name, slave.Alias)
         );
         if (failures[0] is { Errno: Errno.EEXIST } && failures[1] is null)
-            return null; // it stood there already, and tells now whose it is
+            return null; // the link already existed and now has our alias
         return failures[0]?.ToFault(words) ?? failures[1]?.ToFault(words);
     }
 
     /// <summary>
-    /// The kernel takes no alias with the creation. So both requests go in one system call, which a SIGKILL cannot
-    /// part, and the second finds the link by an index of our choice: by its name it would mark, and set up, a link of
-    /// somebody else's whenever the creation fails because that name is taken.
+    /// Creates a link and sets its alias, which the kernel does not accept at creation. Both requests share one system
+    /// call, so SIGKILL cannot separate them. The second uses an index that we chose: if the name were already taken,
+    /// using the name would mark and bring up a foreign link.
     /// </summary>
-    /// <param name="index">A <see cref="NewIndex"/>, which <paramref name="create"/> asks for.</param>
+    /// <param name="index">The <see cref="NewIndex"/> that <paramref name="create"/> requests.</param>
     public KernelFault? Create(int index, LinkName name, string alias, string words, Request create, bool setsUp = true)
     {
         var failures = lane.Host.Batch(create, (ref writer, sequence) =>
@@ -81,9 +81,7 @@ internal sealed class HostLinks(KernelLane lane)
             .Host.Execute((ref writer, sequence) => LinkRequests.SetMtu(ref writer, sequence, op.Name, op.Mtu))
             ?.ToFault(KernelText.Of(op));
 
-    /// <summary>
-    /// Deletes links that carry the alias that they are said to carry; many at once cost little more than one.
-    /// </summary>
+    /// <summary>Deletes links that have the expected alias. A batch costs little more than one deletion.</summary>
     public void Delete(ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
     {
         var removal = new LinkRemoval(lane.Host);

@@ -4,8 +4,8 @@ using IpvlanActors.Netlink.Sockets;
 namespace IpvlanActors.Netlink.Links;
 
 /// <summary>
-/// Deletes links of one namespace. Each deletion alone waits about 18 ms for RCU; those of one link group wait
-/// together. So several are put into a group of their own first, and that group is deleted.
+/// Deletes links in one namespace. Each deletion waits about 18 ms for RCU, but a link group shares one wait, so
+/// multiple links are moved into a temporary group and deleted together.
 /// </summary>
 internal sealed class LinkRemoval(NetlinkSocket socket)
 {
@@ -26,10 +26,10 @@ internal sealed class LinkRemoval(NetlinkSocket socket)
         }
     }
 
-    /// <returns>False if any is left: then the slow way tells which, and why.</returns>
+    /// <returns>False on any failure. Deleting the links individually then yields each error.</returns>
     private bool DeleteTogether()
     {
-        // a random number, above what people type
+        // Pick a random group above the range that administrators typically use.
         var group = (uint)Random.Shared.Next(1 << 24, int.MaxValue);
         var requests = new List<Request>(_links.Count + 1);
         foreach (var (_, index, _) in _links)

@@ -7,10 +7,9 @@ using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Links;
 
-/// <summary>A link as RTM_NEWLINK tells of it.</summary>
-/// <param name="Ipv6">False: disable_ipv6 is 1, or the link has no IPv6 at all.</param>
-/// <param name="ParentNamespace">By which number the link's own namespace knows that of its parent; none: it is the
-/// same.</param>
+/// <summary>A link parsed from RTM_NEWLINK.</summary>
+/// <param name="Ipv6">False if disable_ipv6 is 1 or the link does not support IPv6.</param>
+/// <param name="ParentNamespace">The nsid of the parent's namespace, or null if it is the link's own.</param>
 internal sealed record LinkReply(ObservedLink Link, bool Ipv6, int? ParentNamespace = null);
 
 internal static class LinkReplies

@@ -6,8 +6,8 @@ using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Links;
 
-/// <summary>What is to change on a link; what is not named stays.</summary>
-/// <param name="Announces">Whenever it comes up, neighbours are told of its IPv4 addresses (sysctl arp_notify).</param>
+/// <summary>Changes to a link. Unspecified properties keep their values.</summary>
+/// <param name="Announces">Enables arp_notify, which sends gratuitous ARP when the link comes up.</param>
 internal readonly record struct LinkChange(
     LinkName? Name = null,
     string? Alias = null,
@@ -18,14 +18,12 @@ internal readonly record struct LinkChange(
 );
 
 /// <summary>
-/// RTM_*LINK requests. IFLA_TXQLEN is left out, unlike in Docker's: 0 changes nothing for links without a queue, and
-/// starves a pfifo that somebody puts on them later.
+/// Encodes RTM_*LINK requests. Unlike Docker, we omit IFLA_TXQLEN: 0 has no effect on queueless links, and starves a
+/// pfifo qdisc that is added later.
 /// </summary>
 internal static class LinkRequests
 {
-    /// <param name="index">
-    /// The index that the link is to have: what follows in the same batch can name it by that.
-    /// </param>
+    /// <param name="index">The index to assign, so that later requests in the batch can refer to the link.</param>
     public static void CreateDummy(ref NetlinkWriter writer, uint sequence, int index, LinkName name)
     {
         BeginCreate(ref writer, sequence, index, name);
@@ -35,7 +33,7 @@ internal static class LinkRequests
         writer.End();
     }
 
-    /// <param name="index">As for a dummy.</param>
+    /// <param name="index">The index to assign, so that later requests in the batch can refer to the link.</param>
     public static void CreateVlan(
         ref NetlinkWriter writer,
         uint sequence,
@@ -56,8 +54,8 @@ internal static class LinkRequests
     }
 
     /// <summary>
-    /// Makes a slave straight in another namespace: a move costs an RCU grace period, and on 6.1 a name that the host
-    /// has as well is refused, hence the temporary one.
+    /// Creates a slave directly in the target namespace, because moving it costs an RCU grace period. It gets a
+    /// temporary name, because Linux 6.1 rejects a name that also exists on the host.
     /// </summary>
     public static void CreateSlave(
         ref NetlinkWriter writer,
@@ -71,7 +69,7 @@ internal static class LinkRequests
         EndSlave(ref writer, slave.Mode, slave.Flag);
     }
 
-    /// <summary>Makes a slave in the host's own namespace, down.</summary>
+    /// <summary>Creates a slave in the host namespace and leaves it down.</summary>
     public static void CreateRuntimeLink(ref NetlinkWriter writer, uint sequence, int parentIndex, RuntimeLink slave)
     {
         BeginCreate(ref writer, sequence, 0, slave.Name);
@@ -91,7 +89,7 @@ internal static class LinkRequests
     }
 
     /// <summary>
-    /// What is made in a slave's place where a benchmark runs on a kernel without ipvlan: the same work for the kernel.
+    /// Creates a macvlan link, which has the same kernel cost, for benchmarks on kernels without ipvlan.
     /// </summary>
     public static void CreateMacvlan(
         ref NetlinkWriter writer,
@@ -171,7 +169,7 @@ internal static class LinkRequests
         writer.End();
     }
 
-    /// <summary>The same as by /proc/sys, without a way there.</summary>
+    /// <summary>Sets arp_notify through netlink, which needs no access to /proc/sys.</summary>
     private static void Announce(ref NetlinkWriter writer)
     {
         var families = writer.Open(IfLink.IFLA_AF_SPEC);
@@ -220,7 +218,7 @@ internal static class LinkRequests
         writer.U32(IfLink.IFLA_NET_NS_FD, (uint)namespaceFd);
     }
 
-    /// <param name="index">0: the kernel chooses.</param>
+    /// <param name="index">The interface index, or 0 to let the kernel assign one.</param>
     public static void BeginCreate(ref NetlinkWriter writer, uint sequence, int index, LinkName name)
     {
         Begin(ref writer, Rtnetlink.RTM_NEWLINK, Nl.NLM_F_CREATE | Nl.NLM_F_EXCL, sequence, Header(index));

@@ -5,16 +5,16 @@ using IpvlanActors.Netlink.Sockets;
 namespace IpvlanActors.Netlink.Links;
 
 /// <summary>
-/// Makes ipvlan slaves: all links of a batch in one system call in the host's namespace, each straight in its sandbox,
-/// then the rest of each in one system call in that sandbox. One that cannot be finished is deleted. One whose parent
-/// is a link of the sandbox is made there altogether.
+/// Creates ipvlan slaves. One system call in the host namespace creates a whole batch directly in the sandboxes, then
+/// one call in each sandbox configures the link. A link that cannot be configured is deleted. A slave whose parent is
+/// in the sandbox is also created from there.
 /// </summary>
 internal sealed class SlaveCreator(KernelLane lane)
 {
     /// <summary>See <see cref="LinkRequests.CreateMacvlan"/>.</summary>
     public bool AsMacvlan { get; init; }
 
-    /// <summary>Each holds two file descriptors open until it is done.</summary>
+    /// <summary>The batch size. Each pending creation holds two file descriptors.</summary>
     private const int AtOnce = 64;
 
     public void Plug(ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
@@ -58,8 +58,7 @@ internal sealed class SlaveCreator(KernelLane lane)
     }
 
     /// <summary>
-    /// All that can be refused without having changed anything, and the sandbox's socket: with it in hand, what is made
-    /// can be unmade.
+    /// Runs the checks that need no rollback, and opens the sandbox's socket up front so that rollback is possible.
     /// </summary>
     private KernelFault? Prepare(int slot, Slave slave, List<Creation> creations)
     {
@@ -127,7 +126,7 @@ internal sealed class SlaveCreator(KernelLane lane)
             if (Tables.Find(creation.Socket, slave.TemporaryName) is not { } made)
                 return Errno.Fault(Errno.ENODEV, KernelText.MarkSlave(slave), "it was deleted as soon as it was made");
             creation.Index = made.Link.Index;
-            // by the temporary name: with the wanted one we might write to a link that is there already
+            // Use the temporary name, because the final name might belong to an existing link.
             lane.SetIpv6(creation.Sandbox, slave.TemporaryName, slave, made.Ipv6);
             var steps = new SlaveSteps(slave, creation.Index, creation.Socket);
             steps.Mark();
@@ -160,7 +159,7 @@ internal sealed class SlaveCreator(KernelLane lane)
         }
         catch (NetlinkException)
         {
-            // the first fault is the one to tell; what is left tells by its name or alias whose it is
+            // Report the original error. A leftover link is still identifiable by its name or alias.
         }
     }
 

@@ -7,14 +7,12 @@ using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Links;
 
-/// <summary>
-/// Slaves that exist: read, completed and deleted in their sandboxes, found by alias or temporary name.
-/// </summary>
+/// <summary>Reads, repairs and deletes existing slaves, identified by alias or temporary name.</summary>
 internal sealed class SlaveMaintainer(KernelLane lane)
 {
     /// <summary>
-    /// Only a namespace that is not found is gone, for its endpoints are given up then; links come and go while we
-    /// look.
+    /// Reads a sandbox. It is reported as gone, which removes its endpoints, only if the namespace itself is not found.
+    /// Individual links may disappear during the scan.
     /// </summary>
     public ObservedSandbox Observe(Sandbox sandbox)
     {
@@ -51,7 +49,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
         };
     }
 
-    /// <summary>Does what is missing, and may be asked again whatever became of it: what it got done stays.</summary>
+    /// <summary>Applies missing configuration. Partial progress is kept, and it is always safe to retry.</summary>
     public KernelFault? Repair(Slave slave)
     {
         try
@@ -88,7 +86,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
         }
     }
 
-    /// <summary>Deletes slaves, those of one sandbox together.</summary>
+    /// <summary>Deletes slaves in one batch per sandbox.</summary>
     public void Unplug(ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
     {
         var bySandbox = new Dictionary<Sandbox, List<(int Slot, UnplugSlave Op)>>();
@@ -149,7 +147,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
             link.Alias == slave.Alias ? null : slave.Alias,
             slave.Mtu is { } mtu && mtu != link.Mtu ? mtu : null,
             Announces: link.Alias != slave.Alias && slave.HasNeighbours
-        ); // it was not finished
+        ); // creation was interrupted
         if (change == default)
             return null;
         var steps = new SlaveSteps(slave, link.Index, socket);
@@ -170,7 +168,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
         steps.Up();
         if (steps.Run() is { } fault)
             return fault;
-        // after it is up: a link that goes down loses its routes, and one that comes up gets some by itself
+        // Read routes once the link is up: going down removes its routes, and coming up adds some automatically.
         var routes = Tables.Routes(socket, index: index, anyTable: true).Select(r => r.ToRoute(slave.Name)).ToHashSet();
         steps = new(slave, index, socket);
         steps.Displace();
@@ -185,8 +183,8 @@ internal sealed class SlaveMaintainer(KernelLane lane)
         };
 
     /// <summary>
-    /// As the kernel chooses among several: the least metric; IPv4 first, as whoever looks for "the" default route
-    /// means that.
+    /// Returns the link of the default route. Prefers IPv4, as users expect, and then the lowest metric, as the kernel
+    /// does.
     /// </summary>
     private static LinkName? DefaultLink(NetlinkSocket socket, ImmutableArray<ObservedLink> links)
     {

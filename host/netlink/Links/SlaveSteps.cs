@@ -8,9 +8,7 @@ using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Links;
 
-/// <summary>
-/// The requests that make a link in a sandbox into a whole slave, gathered and then sent in one system call.
-/// </summary>
+/// <summary>Collects the requests that configure a slave in its sandbox and sends them in one system call.</summary>
 internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
 {
     private readonly List<(Request Request, string Words)> _steps = [];
@@ -21,7 +19,7 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
     public void Change(LinkChange change, string words) =>
         Add((ref writer, sequence) => LinkRequests.Change(ref writer, sequence, index, change), words);
 
-    /// <summary>As Docker does: a namespace is born with lo down.</summary>
+    /// <summary>Brings lo up, as Docker does. It is down in a new namespace.</summary>
     public void LoopbackUp() =>
         Add(
             (ref writer, sequence) => LinkRequests.Change(ref writer, sequence, IfLink.LOOPBACK_IFINDEX, new(Up: true)),
@@ -53,7 +51,7 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
         }
     }
 
-    /// <summary>Its limits, as far as they are not there. Whatever is in their place goes.</summary>
+    /// <summary>Adds missing bandwidth limits, replacing any conflicting qdisc or filter.</summary>
     public void Limit()
     {
         if (slave.Bandwidth is not { } wanted)
@@ -88,7 +86,7 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
         );
     }
 
-    /// <summary>Routes by other links that are in the way of its own, as far as they are there.</summary>
+    /// <summary>Deletes the routes through other links that this slave's routes replace, if they exist.</summary>
     public void Displace()
     {
         if (slave.Displaced.IsEmpty)
@@ -108,7 +106,7 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
         }
     }
 
-    /// <summary>Sends all. The kernel goes on after a failure; the first is what is told.</summary>
+    /// <summary>Sends all requests and returns the first error. The kernel continues after a failed request.</summary>
     public KernelFault? Run()
     {
         if (_steps.Count == 0)
@@ -130,7 +128,7 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
         if (failure.Errno == Errno.ENOENT && KernelText.LimitsOf(slave).Contains(_steps[first].Words))
             return KernelText.LacksLimits(_steps[first].Words, failure.Detail);
 
-        // of all that is asked here only the name of a link can be taken already without the kernel saying by whom
+        // The rename is the only step that can fail with EEXIST without the kernel giving details.
         if (failure is { Errno: Errno.EEXIST, Detail: null } && _steps[first].Words == KernelText.MarkSlave(slave))
             failure = failure with { Detail = $"{slave.Sandbox.Path} has a link {slave.Name} already" };
         return failure.ToFault(_steps[first].Words);

@@ -8,8 +8,8 @@ using IpvlanActors.Netlink.Wire;
 namespace IpvlanActors.Netlink.Links;
 
 /// <summary>
-/// Looks for slaves of ours in all namespaces of the machine. Another ipvland may run in another of them, as in tests:
-/// a slave is this one's if its parent is a link of this host's namespace, or of the container itself.
+/// Scans all namespaces on the machine for our slaves. Another ipvland may run in a different namespace, as in tests,
+/// so a slave is ours only if its parent is in this host's namespace or in the container itself.
 /// </summary>
 internal sealed class SlaveSurvey(KernelLane lane, SlaveMaintainer slaves)
 {
@@ -20,7 +20,7 @@ internal sealed class SlaveSurvey(KernelLane lane, SlaveMaintainer slaves)
         return [.. paths.Select(p => Look(p.Key, p.Value)).OfType<ObservedSandbox>()];
     }
 
-    /// <returns>Null: there is nothing of ours in it, or it has ended, or is not for us to enter.</returns>
+    /// <returns>Null if the namespace has none of our links, no longer exists or cannot be entered.</returns>
     private ObservedSandbox? Look(ulong inode, string path)
     {
         try
@@ -53,7 +53,7 @@ internal sealed class SlaveSurvey(KernelLane lane, SlaveMaintainer slaves)
     }
 }
 
-/// <summary>RTM_*NSID: by which number one namespace knows another.</summary>
+/// <summary>Encodes and parses RTM_*NSID messages, which give one namespace's ID within another.</summary>
 internal static class NamespaceNumbers
 {
     public static void Get(ref NetlinkWriter writer, uint sequence, int namespaceFd)
@@ -64,7 +64,7 @@ internal static class NamespaceNumbers
         writer.End();
     }
 
-    /// <param name="number">-1: it has none.</param>
+    /// <param name="number">The nsid, or -1 if none is assigned.</param>
     public static bool TryParse(NetlinkMessage message, out int number)
     {
         number = -1;

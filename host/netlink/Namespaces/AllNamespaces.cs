@@ -1,6 +1,6 @@
 namespace IpvlanActors.Netlink.Namespaces;
 
-/// <summary>Every network namespace of this machine that a path leads to, found without opening any.</summary>
+/// <summary>Enumerates the network namespaces that are reachable by a path, without opening them.</summary>
 internal static class AllNamespaces
 {
     private const string Mounts = "/proc/self/mountinfo";
@@ -11,8 +11,8 @@ internal static class AllNamespaces
     private const int MountPoint = 4;
 
     /// <summary>
-    /// By inode. A mount is a better path than a process, which may end before its container does; best is one that
-    /// ip-netns knows.
+    /// Returns a path for each namespace inode. Prefers ip-netns mounts, then other mounts, then processes, which may
+    /// exit before their container does.
     /// </summary>
     public static Dictionary<ulong, string> Paths()
     {
@@ -34,7 +34,7 @@ internal static class AllNamespaces
         }
     }
 
-    /// <summary>Null: the process has ended, or does not show it to us.</summary>
+    /// <summary>Reads a symbolic link, or returns null if the process has exited or access is denied.</summary>
     private static string? TargetOf(string link)
     {
         try

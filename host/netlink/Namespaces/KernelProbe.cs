@@ -10,8 +10,8 @@ using static Tmds.Linux.LibC;
 namespace IpvlanActors.Netlink.Namespaces;
 
 /// <summary>
-/// Tries each kind of link in a namespace that nobody else sees: a thread of its own goes into a new one, makes a
-/// dummy, a VLAN and a slave on it, and takes the namespace along when it ends.
+/// Detects supported link types. A dedicated thread creates a dummy, a VLAN and an ipvlan link in a private namespace,
+/// which is destroyed when the thread exits.
 /// </summary>
 internal static class KernelProbe
 {
@@ -56,8 +56,8 @@ internal static class KernelProbe
     {
         var problems = ImmutableArray.CreateBuilder<string>();
         var dummy = socket.Execute((ref writer, sequence) => LinkRequests.CreateDummy(ref writer, sequence, 0, Dummy));
-        // without a dummy there is nothing to make the others on; but a kernel that knows a kind refuses index 0 with
-        // another errno
+        // Without a dummy there is no parent for the other links. The errno for parent index 0 still shows whether the
+        // kernel supports the link type.
         var parent = dummy is null ? Tables.Find(socket, Dummy)?.Link.Index ?? 0 : 0;
         _ = VlanId.TryCreate(1, out var id);
         var vlan = socket.Execute(

@@ -5,16 +5,15 @@ using static Tmds.Linux.LibC;
 namespace IpvlanActors.Netlink.Namespaces;
 
 /// <summary>
-/// The one thread that visits other namespaces. A namespace belongs to a thread, so a thread of the pool that could not
-/// come back would run others' work in a container; this one lives for nothing else, and one that cannot come back dies
-/// and is replaced. In a namespace it only opens sockets, which stay there, and writes sysctls, which are resolved in
-/// the calling thread's namespace.
+/// A dedicated thread for entering other namespaces. Namespaces are per thread, so a pool thread that failed to switch
+/// back would run unrelated work in a container. This thread exits in that case and is replaced. It only opens sockets,
+/// which stay bound to the namespace, and writes sysctls, which resolve in the calling thread's namespace.
 /// </summary>
 internal sealed class NamespaceThread(NetworkNamespace home) : IDisposable
 {
     private readonly Lock _callers = new();
 
-    // the slim one spins before it sleeps: 4 % of a busy host's processor time
+    // SemaphoreSlim spins before it blocks, which cost 4% of CPU time on a busy host.
     private readonly Semaphore _asked = new(0, int.MaxValue);
     private readonly Semaphore _answered = new(0, int.MaxValue);
     private Thread? _thread;
@@ -68,7 +67,7 @@ internal sealed class NamespaceThread(NetworkNamespace home) : IDisposable
 
     private void Live()
     {
-        // a new thread is born where its maker is, and that may be anywhere
+        // A new thread inherits its creator's namespace, which may not be the host's.
         var lost = GoHome();
         do
         {
@@ -80,7 +79,7 @@ internal sealed class NamespaceThread(NetworkNamespace home) : IDisposable
             else
                 work.Error = ExceptionDispatchInfo.Capture(lost);
             if (lost is not null)
-                _thread = null; // before the caller goes on, so that its next call finds no dying thread
+                _thread = null; // before releasing the caller, so that its next call starts a new thread
             _answered.Release();
         } while (lost is null);
     }
@@ -88,7 +87,7 @@ internal sealed class NamespaceThread(NetworkNamespace home) : IDisposable
     private NetlinkException? GoHome() =>
         setns(home.Fd, CLONE_NEWNET) == 0 ? null : NetlinkException.Last("setns to the host's own namespace");
 
-    /// <returns>Why the thread is not back home, or null if it is.</returns>
+    /// <returns>The error from switching back to the host namespace, or null on success.</returns>
     private NetlinkException? Visit(Work work)
     {
         try

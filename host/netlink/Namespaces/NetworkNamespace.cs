@@ -8,14 +8,14 @@ using static Tmds.Linux.LibC;
 namespace IpvlanActors.Netlink.Namespaces;
 
 /// <summary>
-/// A network namespace, held open. Held for as long as one operation takes: an open namespace outlives its container,
-/// and with it the container's addresses stay taken (EADDRINUSE for whoever gets them next).
+/// An open network namespace handle. Hold it for one operation only: it keeps the namespace alive after the container
+/// exits, so the next user of the container's addresses would get EADDRINUSE.
 /// </summary>
 internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
 {
     private const string Own = "/proc/thread-self/ns/net";
 
-    // linux/nsfs.h: _IO(0xb7, 3), answers the CLONE_NEW* of a namespace
+    // linux/nsfs.h: _IO(0xb7, 3), returns the CLONE_NEW* type of a namespace
     private const int NS_GET_NSTYPE = 0xb703;
 
     private static readonly Lazy<string> ThisBoot = new(() =>
@@ -38,10 +38,10 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
     /// <summary>The namespace of the calling thread.</summary>
     public static NetworkNamespace OfThisThread() => Open(Own);
 
-    /// <exception cref="NetlinkException">The path leads nowhere, or not to a network namespace.</exception>
+    /// <exception cref="NetlinkException">The path does not exist or is not a network namespace.</exception>
     public static unsafe NetworkNamespace Open(string path)
     {
-        // O_NONBLOCK: a path that leads to a pipe must not hold us
+        // O_NONBLOCK prevents a hang if the path is a FIFO.
         int fd;
         fixed (byte* name = Encoding.UTF8.GetBytes(path + '\0'))
             fd = open(name, O_RDONLY | O_CLOEXEC | O_NONBLOCK, default);
@@ -55,9 +55,9 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
     }
 
     /// <summary>
-    /// Like <see cref="Open(Sandbox, string)"/>, and where the path leads there no more, by another: the process that
-    /// it names may have ended while others live on in the namespace. It may also be a younger one of the same number,
-    /// so nothing but links that bear the mark of whom they are looked for may be touched in it.
+    /// Like <see cref="Open(Sandbox, string)"/>, but falls back to other paths, because the process in the recorded
+    /// path may have exited while others remain. The result may be a newer namespace that reuses the inode, so callers
+    /// must only touch links marked as the expected endpoint's.
     /// </summary>
     public static NetworkNamespace Find(Sandbox sandbox, string asked)
     {
@@ -77,7 +77,7 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
-    /// <summary>Opens a sandbox, and makes sure that its path still leads to the namespace that it led to.</summary>
+    /// <summary>Opens a sandbox and verifies that its path still refers to the recorded namespace.</summary>
     public static NetworkNamespace Open(Sandbox sandbox, string asked)
     {
         if (sandbox.BootId != BootId)
@@ -89,7 +89,7 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
         }
         catch (NetlinkException e)
         {
-            // EINVAL: a file that ip-netns left behind without its mount; the namespace is as gone as with ENOENT
+            // EINVAL means that ip-netns left the file behind without its mount. Treat it like ENOENT.
             throw e.Fault is { Class: FaultClass.NotFound } or { Errno: Errno.EINVAL }
                 ? Gone(sandbox, asked, "is gone")
                 : new NetlinkException(Errno.Fault(e.Fault.Errno, asked, e.Fault.Text));
@@ -109,7 +109,7 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
         }
         catch (NetlinkException e) when (e.Fault.Class == FaultClass.NotFound)
         {
-            return null; // it has ended just now
+            return null; // the namespace or process has just disappeared
         }
     }
 

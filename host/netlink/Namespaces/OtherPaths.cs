@@ -1,9 +1,6 @@
 namespace IpvlanActors.Netlink.Namespaces;
 
-/// <summary>
-/// Where else a network namespace may be found than by the path that it was joined by: mounts of it, and processes in
-/// it.
-/// </summary>
+/// <summary>Finds alternative paths to a network namespace through its mounts and processes.</summary>
 internal static class OtherPaths
 {
     private const string Mounts = "/proc/self/mountinfo";
@@ -13,7 +10,7 @@ internal static class OtherPaths
     private const int MountPoint = 4;
 
     /// <summary>
-    /// Mounts first: they are one file, and processes are many. Each may be gone before it is opened.
+    /// Returns candidate paths, mounts first because they take only one file read. Any may vanish before it is opened.
     /// </summary>
     public static IEnumerable<string> To(ulong inode)
     {

@@ -8,16 +8,15 @@ using static Tmds.Linux.LibC;
 namespace IpvlanActors.Netlink.Namespaces;
 
 /// <summary>
-/// Settings under /proc/sys/net, of the namespace that the calling thread is in; used by one thread. The kernel keeps
-/// the names that were looked up for every namespace side by side, and passes by all of them (proc_sys_compare in
-/// fs/proc/proc_sysctl.c): with 4,000 containers that took 2 ms of each join. So this looks in a procfs that nobody
-/// else has, and takes a new one before that is full.
+/// Writes /proc/sys/net settings in the calling thread's namespace. Not thread-safe. The kernel caches directory
+/// entries for all namespaces together and scans them linearly (proc_sys_compare in fs/proc/proc_sysctl.c), which cost
+/// 2 ms per join with 4,000 containers. This class therefore uses a private procfs mount and replaces it regularly.
 /// </summary>
 internal sealed partial class Sysctls : IDisposable
 {
     private const int LooksOfOne = 64;
 
-    /// <summary>The same on all architectures, like all numbers since Linux 5.0.</summary>
+    /// <summary>System call numbers added after Linux 5.0 are the same on all architectures.</summary>
     private const int FsOpen = 430,
         FsConfig = 431,
         FsMount = 432;
@@ -30,17 +29,17 @@ internal sealed partial class Sysctls : IDisposable
     private int _left;
 
     /// <summary>
-    /// Switches IPv6 on a link on or off; off, the link gets no link-local address either. A kernel without IPv6 has no
-    /// such file, and then an IPv6 address is refused later, with a better word.
+    /// Enables or disables IPv6 on a link, including its link-local address. Does nothing on a kernel without IPv6,
+    /// where adding an IPv6 address fails later with a clearer error.
     /// </summary>
     public void SetIpv6(LinkName link, bool on) => Set(link, "disable_ipv6", !on);
 
-    /// <summary>The link takes no address and no default route from routers that say that they are there.</summary>
+    /// <summary>Makes the link ignore addresses and default routes from router advertisements.</summary>
     public void IgnoreRouters(LinkName link) => Set(link, "accept_ra", false);
 
     /// <summary>
-    /// Whenever the link comes up, neighbours are told of its IPv6 addresses. Where that cannot be set they find out by
-    /// themselves, later; a container need not wait for it.
+    /// Makes the link announce its IPv6 addresses when it comes up. If this cannot be set, neighbours discover them
+    /// later.
     /// </summary>
     public void AnnounceIpv6(LinkName link)
     {
@@ -50,7 +49,7 @@ internal sealed partial class Sysctls : IDisposable
         }
         catch (NetlinkException)
         {
-            // as said
+            // Best effort: this must not fail the join.
         }
     }
 
@@ -86,13 +85,13 @@ internal sealed partial class Sysctls : IDisposable
         (_proc, _left) = (Mount(), LooksOfOne - 1);
         if (_proc >= 0)
             return _proc;
-        // before Linux 5.2, or not allowed: that of all
+        // Fall back to the shared /proc before Linux 5.2, or if mounting is not permitted.
         fixed (byte* path = "/proc\0"u8)
             _proc = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC, default);
         return _proc;
     }
 
-    /// <summary>A procfs that is mounted nowhere, and gone once it is closed; -1: there is none to be had.</summary>
+    /// <summary>Creates a detached procfs mount that lasts until it is closed. Returns -1 on failure.</summary>
     private static int Mount()
     {
         var type = Marshal.StringToCoTaskMemUTF8("proc");

@@ -9,13 +9,13 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Netlink.Neighbours;
 
 /// <summary>
-/// Whether hosts beyond a router answer pings, which their kernels do without their daemons. Each look sends one, and
-/// says what became of the last. Of a host that has never answered nothing is concluded: many networks let no pings
-/// through.
+/// Pings hosts behind a router, whose kernels respond even if the daemon is down. Each check sends a ping and returns
+/// the result of the previous one. A host that has never responded is not considered failed, as many networks block
+/// ICMP.
 /// </summary>
 internal sealed class EchoLook(KernelLane lane) : IDisposable
 {
-    /// <summary>What was asked longer ago says nothing of now.</summary>
+    /// <summary>Results older than this are ignored.</summary>
     private static readonly TimeSpan Recently = TimeSpan.FromSeconds(2);
 
     private const int Size = 60;
@@ -71,7 +71,7 @@ internal sealed class EchoLook(KernelLane lane) : IDisposable
         }
         catch (SocketException)
         {
-            // no route: lost, like one that nobody answers
+            // There is no route. Treat the ping as lost.
         }
     }
 
@@ -92,12 +92,12 @@ internal sealed class EchoLook(KernelLane lane) : IDisposable
             }
             catch (SocketException)
             {
-                return; // an ICMP error about one of ours
+                return; // an ICMP error for one of our pings
             }
         }
     }
 
-    /// <returns>Null: there is no such family here, or no raw socket may be had.</returns>
+    /// <returns>Null if the address family is unavailable or raw sockets are not permitted.</returns>
     private Socket? SocketFor(IpFamily family)
     {
         if (_sockets.TryGetValue(family, out var socket))

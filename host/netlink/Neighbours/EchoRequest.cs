@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace IpvlanActors.Netlink.Neighbours;
 
 /// <summary>
-/// ICMP's echo (RFC 792, RFC 4443): type (1), code (1), checksum (2), identifier (2), sequence number (2), then
-/// anything, big-endian.
+/// Encodes and parses ICMP echo packets (RFC 792, RFC 4443). The big-endian layout is type (1), code (1), checksum (2),
+/// identifier (2), sequence number (2), payload.
 /// </summary>
 public static class EchoRequest
 {
@@ -17,9 +17,9 @@ public static class EchoRequest
     private const int Ipv4Header = 20;
     private const int Ipv6Header = 40;
 
-    /// <param name="size">Of the packet with its IP header, which the kernel adds.</param>
+    /// <param name="size">The packet size including the IP header, which the kernel adds.</param>
     /// <returns>
-    /// The kernel fills in the checksum of ICMPv6, which is also over the addresses; that of ICMP is in it.
+    /// The packet, with a checksum for ICMPv4. The kernel computes the ICMPv6 checksum, which covers the addresses.
     /// </returns>
     public static byte[] Packet(bool isV6, ushort id, ushort sequence, int size)
     {
@@ -32,7 +32,7 @@ public static class EchoRequest
         return packet;
     }
 
-    /// <param name="packet">As a raw socket gives it: with the IP header in IPv4, without in IPv6.</param>
+    /// <param name="packet">A packet from a raw socket. It includes the IP header only for IPv4.</param>
     public static bool IsAnswer(ReadOnlySpan<byte> packet, bool isV6, ushort id, out ushort sequence)
     {
         sequence = 0;

@@ -4,7 +4,7 @@ using IpvlanActors.Netlink.Sockets;
 namespace IpvlanActors.Netlink.Neighbours;
 
 /// <summary>
-/// Looks hops up in the kernel's neighbour table, one by one: few are ever in doubt, the table may be large.
+/// Looks up next hops in the neighbour table individually, because few need checking and the table may be large.
 /// </summary>
 internal sealed class NeighbourLook(KernelLane lane) : IDisposable
 {
@@ -25,7 +25,7 @@ internal sealed class NeighbourLook(KernelLane lane) : IDisposable
         if (failure is { IsLost: true })
             throw new NetlinkException(failure.Value.ToFault($"ip neigh get {hop}"));
         if (failure is not null)
-            return NeighbourState.Unproven; // ENOENT: nobody has sent anything there for long
+            return NeighbourState.Unproven; // ENOENT: no recent traffic to this hop
         if (found.IsTakenForKnown)
         {
             lane.Host.Execute(

@@ -6,11 +6,11 @@ using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Neighbours;
 
-/// <summary>An entry of the kernel's neighbour table as RTM_NEWNEIGH tells of it.</summary>
-/// <param name="Nud">NUD_* flags; one of them, or none for an entry that is just being made.</param>
+/// <summary>A neighbour table entry parsed from RTM_NEWNEIGH.</summary>
+/// <param name="Nud">One NUD_* flag, or 0 for an entry that is being created.</param>
 internal readonly record struct NeighbourReply(int LinkIndex, Ip Address, ushort Nud)
 {
-    /// <summary>The link address that was found, as a number of 48 bits; 0: none, or one of another length.</summary>
+    /// <summary>The 48-bit MAC address, or 0 if it is missing or has another length.</summary>
     public ulong Mac { get; init; }
 
     public NeighbourState State =>
@@ -23,11 +23,13 @@ internal readonly record struct NeighbourReply(int LinkIndex, Ip Address, ushort
             _ => NeighbourState.Unproven,
         };
 
-    /// <summary>The kernel takes it for known, and would find out only seconds after somebody uses it.</summary>
+    /// <summary>
+    /// Whether the kernel considers the entry valid, and would only reverify it seconds after its next use.
+    /// </summary>
     public bool IsTakenForKnown => Nud is Neigh.NUD_REACHABLE or Neigh.NUD_STALE or Neigh.NUD_DELAY;
 }
 
-/// <summary>RTM_*NEIGH: ARP's and neighbour discovery's table.</summary>
+/// <summary>Encodes and parses RTM_*NEIGH messages for the ARP and neighbour discovery table.</summary>
 internal static class NeighbourMessages
 {
     private const int MacBytes = 6;
@@ -37,13 +39,13 @@ internal static class NeighbourMessages
         Write(ref writer, (Rtnetlink.RTM_GETNEIGH, sequence), index, address, 0);
 
     /// <summary>
-    /// Makes the kernel ask at once whether an entry still holds. Neither made anew (no NLM_F_CREATE) nor given another
-    /// link address (none is named): only its state changes, to one that the kernel itself would take it to.
+    /// Makes the kernel reverify an entry immediately. It only sets NUD_PROBE, a normal state transition, and neither
+    /// creates the entry (no NLM_F_CREATE) nor changes its MAC address.
     /// </summary>
     public static void Verify(ref NetlinkWriter writer, uint sequence, int index, Ip address) =>
         Write(ref writer, (Rtnetlink.RTM_NEWNEIGH, sequence), index, address, Neigh.NUD_PROBE);
 
-    /// <summary>An entry that never expires, in the place of any other; nobody on the link is asked.</summary>
+    /// <summary>Adds or replaces a permanent entry, which needs no address resolution.</summary>
     public static void Fix(ref NetlinkWriter writer, uint sequence, int index, Ip address, ReadOnlySpan<byte> mac) =>
         Write(
             ref writer,

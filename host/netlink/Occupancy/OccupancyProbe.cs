@@ -7,19 +7,19 @@ using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Occupancy;
 
-/// <summary>Asks on a link of the host who has certain addresses.</summary>
+/// <summary>Probes a host link for addresses that are already in use.</summary>
 internal sealed class OccupancyProbe(KernelLane lane)
 {
     private const int LongestFrame = 2048;
 
-    /// <summary>A frame may get lost, so who has not answered is asked again, once.</summary>
+    /// <summary>Frames can be lost, so an unanswered probe is retried once.</summary>
     private const int Rounds = 2;
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(150);
 
     /// <summary>The last /24 of the link-local range, which RFC 3927 excludes from autoconfiguration.</summary>
     private static readonly Ip TemporarySources = Ip.Parse("169.254.255.0");
 
-    /// <param name="addresses">Of one family.</param>
+    /// <param name="addresses">The addresses to probe, all of the same family.</param>
     /// <returns>The addresses that are in use, and the MAC address that responded for each.</returns>
     /// <exception cref="IOException">The probe cannot be sent.</exception>
     public ImmutableDictionary<Ip, string> Ask(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses)

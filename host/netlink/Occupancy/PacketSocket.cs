@@ -20,8 +20,8 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
         : base(ownsHandle: true) => SetHandle(fd);
 
     /// <summary>
-    /// Opens one in the calling thread's namespace. It takes nothing before it is bound, so nothing that the filter
-    /// would not let in.
+    /// Opens a socket in the calling thread's namespace. It receives nothing until bound, so no frame bypasses the
+    /// filter.
     /// </summary>
     public static unsafe PacketSocket Open(int link, ushort etherType)
     {
@@ -78,7 +78,7 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
             : throw NetlinkException.Last("send(AF_PACKET)");
     }
 
-    /// <returns>The frame's length; 0: none came in time.</returns>
+    /// <returns>The frame length, or 0 on timeout.</returns>
     public unsafe int Receive(Span<byte> buffer, TimeSpan patience)
     {
         Span<nint> time = [(nint)patience.TotalSeconds, Math.Max(1, patience.Milliseconds) * 1000];

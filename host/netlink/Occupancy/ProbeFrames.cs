@@ -6,10 +6,9 @@ using IpvlanActors.Netlink.Uapi;
 namespace IpvlanActors.Netlink.Occupancy;
 
 /// <summary>
-/// Ethernet frames that ask whether somebody has an address, and claim none. Where containers have neighbours: an ARP
-/// probe (RFC 5227) or a neighbour solicitation as in duplicate address detection (RFC 4862). Where they have none, an
-/// echo request that goes to all hosts of the segment: the one whose container has the address hands it over, and the
-/// others drop it.
+/// Builds Ethernet frames that test whether an address is in use without claiming it. L2 mode uses an ARP probe (RFC
+/// 5227) or a duplicate address detection solicitation (RFC 4862). L3 modes send an echo request to all hosts on the
+/// segment: the host whose container has the address delivers it, and the others drop it.
 /// </summary>
 internal static class ProbeFrames
 {
@@ -26,9 +25,7 @@ internal static class ProbeFrames
     private const byte Solicitation = 135;
     private const byte Advertisement = 136;
 
-    /// <summary>
-    /// The offset of the byte that tells the protocol within IP, and what it must be: the socket takes nothing else.
-    /// </summary>
+    /// <summary>Returns the offset and required value of the IP protocol byte, for the socket filter.</summary>
     public static (uint Offset, uint Value)? FilterOf(ushort etherType) =>
         etherType switch
         {
@@ -41,10 +38,10 @@ internal static class ProbeFrames
     {
         var frame = Begin(Ethernet + 28, mac, Broadcast, Packets.ETH_P_ARP);
         var arp = frame.AsSpan(Ethernet);
-        ReadOnlySpan<byte> request = [0, 1, 8, 0, MacBytes, 4, 0, 1]; // Ethernet, IPv4, who has
+        ReadOnlySpan<byte> request = [0, 1, 8, 0, MacBytes, 4, 0, 1]; // Ethernet, IPv4, ARP request
         request.CopyTo(arp);
         mac.CopyTo(arp[8..]);
-        target.WriteNetworkBytes(arp[24..]); // sender and its address stay 0: nobody's table learns from it
+        target.WriteNetworkBytes(arp[24..]); // the sender IP stays 0, so no ARP cache is updated
         return frame;
     }
 
@@ -107,7 +104,7 @@ internal static class ProbeFrames
         return frame;
     }
 
-    /// <summary>Whose address a frame proves to be in use, and by which link; null: none.</summary>
+    /// <summary>Returns the address that a frame shows to be in use and the sender's MAC, or null.</summary>
     public static (Ip Address, string Mac)? Answer(ReadOnlySpan<byte> frame)
     {
         if (frame.Length < Ethernet)
@@ -138,7 +135,7 @@ internal static class ProbeFrames
         };
     }
 
-    /// <summary>Of a link, as <c>ip link</c> writes it.</summary>
+    /// <summary>Parses a MAC address in <c>ip link</c> format.</summary>
     public static byte[] MacOf(string text) =>
         [.. text.Split(':').Select(p => byte.Parse(p, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))];
 
@@ -167,7 +164,7 @@ internal static class ProbeFrames
         destination.CopyTo(ip[24..]);
     }
 
-    /// <summary>Over both addresses, length, protocol and message (RFC 8200, 8.1).</summary>
+    /// <summary>Writes the checksum over the pseudo-header and message (RFC 8200, 8.1).</summary>
     private static void WriteChecksum6(byte[] frame)
     {
         var message = frame.AsSpan(Ethernet + Ipv6Header);
@@ -175,7 +172,7 @@ internal static class ProbeFrames
         BinaryPrimitives.WriteUInt16BigEndian(message[2..], Checksum(all));
     }
 
-    /// <summary>RFC 1071, of an even number of bytes.</summary>
+    /// <summary>Computes the RFC 1071 checksum. The length must be even.</summary>
     private static ushort Checksum(ReadOnlySpan<byte> bytes)
     {
         var sum = 0u;

@@ -3,10 +3,10 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Netlink.Routes;
 
-/// <summary><c>ip route get fibmatch</c>: which of all routes the kernel goes by.</summary>
+/// <summary>Queries which route the kernel selects, like <c>ip route get fibmatch</c>.</summary>
 internal sealed class RouteLookup(KernelLane lane)
 {
-    /// <summary>Those of others that the kernel prefers to ours, and to which of ours each.</summary>
+    /// <summary>Returns each of our routes that is shadowed, with the foreign route that the kernel prefers.</summary>
     public ImmutableArray<RouteOverruled> Overruled(ImmutableArray<Route> ours)
     {
         var found = new List<(Route Ours, RouteReply Chosen)>();
@@ -29,8 +29,8 @@ internal sealed class RouteLookup(KernelLane lane)
     }
 
     /// <summary>
-    /// By the route's own link, as a container's packets are routed: ipvlan names that when it looks for a route. Null:
-    /// a route that leads nowhere, as those for this host's own blocks are, or none at all.
+    /// Looks up the destination on the route's output link, as ipvlan does for container traffic. Returns null if there
+    /// is no route or it is an unreachable route, such as those for local blocks.
     /// </summary>
     private RouteReply? Chosen(Route route)
     {

@@ -5,16 +5,16 @@ using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Routes;
 
-/// <summary>A route as RTM_NEWROUTE tells of it: its link by number, which a name is put to later.</summary>
+/// <summary>A route parsed from RTM_NEWROUTE. Its link index is resolved to a name later.</summary>
 internal sealed record RouteReply(Route Route, int LinkIndex)
 {
     public Route ToRoute(LinkName? device) => Route with { Device = device };
 }
 
-/// <summary>RTM_*ROUTE: requests and what the kernel tells of routes.</summary>
+/// <summary>Encodes and parses RTM_*ROUTE messages.</summary>
 internal static class RouteMessages
 {
-    /// <summary>IP6_RT_PRIO_USER: what the kernel makes of a metric of 0 for IPv6, and not for IPv4.</summary>
+    /// <summary>IP6_RT_PRIO_USER, which the kernel substitutes for a metric of 0 in IPv6 only.</summary>
     private const uint DefaultIpv6Metric = 1024;
 
     public static void Add(ref NetlinkWriter writer, uint sequence, Route route, int index)
@@ -44,10 +44,10 @@ internal static class RouteMessages
     }
 
     /// <summary>
-    /// Names destination, table, metric, protocol and type, all that the kernel compares: a route of others cannot
-    /// match. The scope is NOWHERE, which for IPv4 matches any; the next hop is left out, since it may have changed.
+    /// Deletes by destination, table, metric, protocol and type, so that a foreign route cannot match. Scope NOWHERE
+    /// matches any IPv4 scope. The next hop is omitted, because it may have changed.
     /// </summary>
-    /// <param name="index">Only if it leads by this link; 0: by any.</param>
+    /// <param name="index">The required output link, or 0 for any.</param>
     public static void Delete(ref NetlinkWriter writer, uint sequence, Route route, int index = 0)
     {
         writer.Begin(Rtnetlink.RTM_DELROUTE, 0, sequence);
@@ -85,8 +85,8 @@ internal static class RouteMessages
         writer.End();
     }
 
-    /// <summary>The route that the kernel takes to an address, as it stands in its table.</summary>
-    /// <param name="index">By this link alone; 0: by any.</param>
+    /// <summary>Requests the routing table entry that the kernel selects for an address.</summary>
+    /// <param name="index">The required output link, or 0 for any.</param>
     public static void Get(ref NetlinkWriter writer, uint sequence, Ip address, int index)
     {
         writer.Begin(Rtnetlink.RTM_GETROUTE, 0, sequence);
@@ -136,7 +136,7 @@ internal static class RouteMessages
         if (table == Rtnetlink.RT_TABLE_LOCAL || !TryPrefix(header, destination, out var prefix))
             return false;
         var kind = (RouteKind)header.rtm_type;
-        // IPv6 hangs routes that lead nowhere on lo
+        // IPv6 attaches unreachable and blackhole routes to lo.
         index = kind == RouteKind.Unicast ? index : 0;
         route = new(
             new(prefix, kind, hop, null, MetricOf(prefix.Family, metric), header.rtm_protocol)
@@ -151,7 +151,7 @@ internal static class RouteMessages
         return true;
     }
 
-    /// <summary>IPv6 has no metric 0: whoever compares must say 1024, as the kernel does.</summary>
+    /// <summary>Normalizes a metric for comparison. The kernel stores an IPv6 metric of 0 as 1024.</summary>
     public static uint MetricOf(IpFamily family, uint metric) =>
         family == IpFamily.V6 && metric == 0 ? DefaultIpv6Metric : metric;
 

@@ -16,21 +16,23 @@ internal delegate void Request(ref NetlinkWriter writer, uint sequence);
 internal delegate bool Parse<T>(NetlinkMessage message, out T item);
 
 /// <summary>
-/// A NETLINK_ROUTE socket in the namespace of the thread that opened it; usable from any thread, by one at a time. The
-/// kernel works on requests inside sendmsg(2), so what was sent is done, whole, even if this process dies meanwhile.
+/// A NETLINK_ROUTE socket in the namespace of the thread that opened it. Any thread may use it, but not concurrently.
+/// The kernel processes requests inside sendmsg(2), so a sent batch completes even if this process is killed.
 /// </summary>
 internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
 {
-    /// <summary>Larger batches gain nothing, and hold the rtnl lock of the host the longer.</summary>
+    /// <summary>Larger batches are no faster and hold the host's RTNL lock longer.</summary>
     private const int MaxBatch = 512;
 
     /// <summary>The kernel fills at most 32 KiB at a time in a dump; a batch of 512 routes is half of this.</summary>
     private const int BufferLength = 64 * 1024;
 
-    /// <summary>More than any one request of ours takes.</summary>
+    /// <summary>An upper bound on the size of one request.</summary>
     private const int RequestRoom = 2048;
 
-    /// <summary>Answers lie ready when sendmsg returns, but for dumps: this long is an answer that was lost.</summary>
+    /// <summary>
+    /// The time after which a reply is considered lost. Except for dumps, replies are queued before sendmsg returns.
+    /// </summary>
     private const int TimeoutSeconds = 5;
 
     private const int MaxInterrupted = 20;
@@ -42,13 +44,13 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
 
     public int Fd => (int)handle;
 
-    /// <summary>
-    /// An answer was lost or a dump was left in the middle: what comes next on this socket means nothing.
-    /// </summary>
+    /// <summary>Whether a lost reply or an abandoned dump has left the socket unusable.</summary>
     public bool IsBroken { get; private set; }
 
     /// <summary>Opens a socket in the calling thread's namespace.</summary>
-    /// <param name="receiveBuffer">Bytes; beyond the limit of the system if we may. 0: the system's default.</param>
+    /// <param name="receiveBuffer">
+    /// The buffer size in bytes, or 0 for the default. It can exceed the system limit if the process is privileged.
+    /// </param>
     public static NetlinkSocket Open(int receiveBuffer = 0)
     {
         var fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, Nl.NETLINK_ROUTE);
@@ -74,10 +76,10 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     }
 
     /// <summary>
-    /// Sends requests, up to 512 in one system call, and asks for an answer to the last only: the others answer if they
-    /// fail, each under its sequence number. A request that fails does not stop those after it.
+    /// Sends up to 512 requests per system call. Only the last requests an ACK; the others get a reply, matched by
+    /// sequence number, only on failure. A failed request does not stop later ones.
     /// </summary>
-    /// <param name="results">As many as requests, all null; gets a failure for each request that was not done.</param>
+    /// <param name="results">One slot per request, initially null. Receives the error of each failed request.</param>
     public void Batch<T>(ReadOnlySpan<T> requests, Encode<T> encode, Span<NetlinkFailure?> results)
     {
         var buffer = ArrayPool<byte>.Shared.Rent(BufferLength);
@@ -110,7 +112,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         return failure ?? (items.Count > 0 ? null : new(Errno.ENODEV));
     }
 
-    /// <summary>Reads a whole table, again from its start when it changed underneath (NLM_F_DUMP_INTR).</summary>
+    /// <summary>Dumps a table, and restarts if it changes during the dump (NLM_F_DUMP_INTR).</summary>
     public List<T> Dump<T>(string asked, Request request, Parse<T> parse)
     {
         var items = new List<T>();
@@ -126,10 +128,10 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         throw new NetlinkException(Errno.Fault(Errno.EINTR, asked, "the table changed faster than it could be read"));
     }
 
-    /// <summary>Receives one datagram of the kernel's.</summary>
-    /// <param name="waits">False: EAGAIN if there is none.</param>
+    /// <summary>Receives one datagram from the kernel.</summary>
+    /// <param name="waits">False to return EAGAIN instead of blocking.</param>
     /// <returns>
-    /// Its length, or a negative errno; ENOBUFS if messages were lost before it or the buffer is too small.
+    /// The length, or a negative errno. ENOBUFS means that messages were lost or the buffer is too small.
     /// </returns>
     public unsafe int Receive(Span<byte> buffer, bool waits = true)
     {
@@ -189,7 +191,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
             result ??= new NetlinkFailure(errno, "the kernel's answer was lost: it may have been done");
     }
 
-    /// <returns>0 once the last request is answered, else why it will not be.</returns>
+    /// <returns>0 once the last request is acknowledged, or the errno of the failed receive.</returns>
     private int CollectAnswers(uint first, Span<NetlinkFailure?> results, byte[] buffer)
     {
         while (true)
@@ -202,7 +204,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
             {
                 var index = message.Sequence - first;
                 if (index >= results.Length || !message.TryError(out var errno, out var text))
-                    continue; // an answer to a request that was given up
+                    continue; // a reply to an abandoned request
                 if (errno != 0)
                     results[(int)index] = new(errno, text);
                 if (index == results.Length - 1)
@@ -248,7 +250,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         return new(errno == Errno.EAGAIN ? Errno.ETIMEDOUT : errno, "the kernel's answer was lost");
     }
 
-    /// <returns>Null while more is to come; errno 0 at the good end.</returns>
+    /// <returns>Null if more messages follow; otherwise the result, with errno 0 on success.</returns>
     private NetlinkFailure? Take<T>(
         ReadOnlySpan<byte> datagram,
         Parse<T> parse,
@@ -293,7 +295,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
 
     private unsafe void SetUp(int receiveBuffer)
     {
-        // each of these is a comfort that an older kernel may lack: without strict checks we filter once more ourselves
+        // These options are optional, as older kernels may lack them. Dumps are also filtered in user space.
         Set(SOL_NETLINK, Nl.NETLINK_CAP_ACK, 1);
         Set(SOL_NETLINK, Nl.NETLINK_EXT_ACK, 1);
         Set(SOL_NETLINK, Nl.NETLINK_GET_STRICT_CHK, 1);

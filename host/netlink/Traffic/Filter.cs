@@ -4,16 +4,16 @@ using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Traffic;
 
-/// <summary>Where a filter stands, which names it.</summary>
+/// <summary>The location that identifies a tc filter.</summary>
 /// <param name="Parent"><see cref="Ingress"/> or <see cref="Egress"/>.</param>
-/// <param name="Protocol">ETH_P_*: those of one priority have one.</param>
-/// <param name="Handle">0: all of this priority.</param>
+/// <param name="Protocol">An ETH_P_* value, shared by all filters of the same priority.</param>
+/// <param name="Handle">The handle, or 0 for all filters of this priority.</param>
 internal readonly record struct Filter(int Link, uint Parent, uint Chain, ushort Priority, ushort Protocol, uint Handle)
 {
-    /// <summary>What comes in, by <c>ingress</c> and <c>clsact</c> alike.</summary>
+    /// <summary>The parent for incoming traffic, on both <c>ingress</c> and <c>clsact</c>.</summary>
     public const uint Ingress = (TC_H_INGRESS & TC_H_MAJ_MASK) | TC_H_MIN_INGRESS;
 
-    /// <summary>What leaves, by <c>clsact</c> alone.</summary>
+    /// <summary>The parent for outgoing traffic, on <c>clsact</c> only.</summary>
     public const uint Egress = (TC_H_INGRESS & TC_H_MAJ_MASK) | TC_H_MIN_EGRESS;
 
     public tcmsg Header =>

@@ -7,8 +7,8 @@ namespace IpvlanActors.Netlink.Traffic;
 /// <summary>RTM_*TFILTER, and the queueing disciplines that hold filters: <c>ingress</c> and <c>clsact</c>.</summary>
 internal static class FilterMessages
 {
-    /// <summary>Opens a filter; one of the same handle is replaced.</summary>
-    /// <returns>To be handed to <see cref="End"/>.</returns>
+    /// <summary>Begins a filter request, which replaces any filter with the same handle.</summary>
+    /// <returns>The offset to pass to <see cref="End"/>.</returns>
     public static int Begin(ref NetlinkWriter writer, uint sequence, in Filter filter, string kind, ushort flags = 0)
     {
         writer.Begin(RTM_NEWTFILTER, (ushort)(Nl.NLM_F_CREATE | flags), sequence);
@@ -32,7 +32,7 @@ internal static class FilterMessages
         writer.End();
     }
 
-    /// <summary>All filters of one side of a link, in all chains, or those of one priority.</summary>
+    /// <summary>Requests a link's ingress or egress filters in all chains, optionally for one priority.</summary>
     public static void Dump(ref NetlinkWriter writer, uint sequence, in Filter filter)
     {
         writer.Begin(RTM_GETTFILTER, Nl.NLM_F_DUMP, sequence);
@@ -40,7 +40,7 @@ internal static class FilterMessages
         writer.End();
     }
 
-    /// <param name="kind"><c>ingress</c> or <c>clsact</c>; EEXIST where there is either.</param>
+    /// <param name="kind"><c>ingress</c> or <c>clsact</c>. Fails with EEXIST if the link has either.</param>
     public static void AddRoom(ref NetlinkWriter writer, uint sequence, int link, string kind)
     {
         writer.Begin(RTM_NEWQDISC, Nl.NLM_F_CREATE | Nl.NLM_F_EXCL, sequence);
@@ -56,8 +56,8 @@ internal static class FilterMessages
         writer.End();
     }
 
-    /// <summary>Opens an action; with its parameters it may have everything that it needs.</summary>
-    /// <returns>To be handed to <see cref="EndAction"/>.</returns>
+    /// <summary>Begins an action and writes its parameters. Further attributes are optional.</summary>
+    /// <returns>The offsets to pass to <see cref="EndAction"/>.</returns>
     public static (int Action, int Options) BeginAction<T>(
         ref NetlinkWriter writer,
         string kind,
@@ -66,7 +66,7 @@ internal static class FilterMessages
     )
         where T : unmanaged
     {
-        var action = writer.Open(1); // the first of a list, and the only one
+        var action = writer.Open(1); // the only entry in the action list
         writer.Text(TCA_ACT_KIND, kind);
         var options = writer.Open(TCA_ACT_OPTIONS);
         writer.Struct(type, parameters);

@@ -3,9 +3,9 @@ using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Traffic;
 
-/// <summary>A <see cref="RateLimit"/> in the kernel's numbers.</summary>
-/// <param name="Bytes">A second.</param>
-/// <param name="Ticks">The time that a burst takes at this rate: it is kept in place of its size.</param>
+/// <summary>A <see cref="RateLimit"/> in kernel units.</summary>
+/// <param name="Bytes">The rate in bytes per second.</param>
+/// <param name="Ticks">The duration of a burst at this rate, which the kernel stores instead of its size.</param>
 internal readonly record struct KernelRate(ulong Bytes, uint Ticks)
 {
     private const int BitsOfByte = 8;
@@ -21,14 +21,14 @@ internal readonly record struct KernelRate(ulong Bytes, uint Ticks)
             (uint)Math.Min(uint.MaxValue, Math.Round(limit.Burst * TicksOfSecond / limit.Rate))
         );
 
-    /// <param name="rate64">0: it was not sent, as the rate fits 32 bits.</param>
+    /// <param name="rate64">The 64-bit rate, or 0 if it was omitted because the rate fits in 32 bits.</param>
     public static KernelRate Of(in tc_ratespec rate, ulong rate64, uint ticks) =>
         new(rate64 > 0 ? rate64 : rate.rate, ticks);
 
     /// <summary>Whether the rate needs an attribute of its own, since tc_ratespec has 32 bits for it.</summary>
     public bool IsLarge => Bytes > uint.MaxValue;
 
-    /// <summary>With a cell_log, as no rate table is accepted without one.</summary>
+    /// <summary>The rate specification. The kernel rejects a rate table unless cell_log is set.</summary>
     public tc_ratespec Spec =>
         new()
         {

@@ -3,7 +3,7 @@ using IpvlanActors.Netlink.Sockets;
 
 namespace IpvlanActors.Netlink.Traffic;
 
-/// <summary>The limits that the links of one namespace have.</summary>
+/// <summary>Reads the bandwidth limits of the links in one namespace.</summary>
 internal sealed class LinkLimits
 {
     private readonly NetlinkSocket _socket;
@@ -22,10 +22,10 @@ internal sealed class LinkLimits
         }
     }
 
-    /// <summary>What can have filters for received packets.</summary>
+    /// <summary>Returns whether the link has a qdisc that can hold ingress filters.</summary>
     public bool HasIngress(int link) => _qdiscs.Exists(q => q.LinkIndex == link && q.IsIngress);
 
-    /// <returns>Null: it has none of ours.</returns>
+    /// <returns>The limits that we installed on the link, or null if there are none.</returns>
     public Bandwidth? Of(int link)
     {
         var egress = _qdiscs.Find(q => q.LinkIndex == link && q.Egress is not null)?.Egress;

@@ -6,15 +6,17 @@ using IpvlanActors.Netlink.Wire;
 namespace IpvlanActors.Netlink.Traffic;
 
 /// <summary>
-/// The limit of what a link receives: a filter that all packets pass, and that drops what is too much (police). Nothing
-/// can wait there, since packets that come in have no queue.
+/// Limits ingress bandwidth with a matchall filter and a police action. Excess packets are dropped rather than delayed,
+/// because ingress has no queue.
 /// </summary>
 internal static class PoliceMessages
 {
-    /// <summary>By it we know our filter again. Those of others follow, unless they ask for a smaller one.</summary>
+    /// <summary>
+    /// The priority that identifies our filter. Other filters run after it unless they specify a lower value.
+    /// </summary>
     public const ushort Preference = Ownership.RouteProtocol;
 
-    /// <summary>Required, and not looked at since Linux 3.13 where the kind of link is said.</summary>
+    /// <summary>The rate table is required, but ignored since Linux 3.13 if the link layer is specified.</summary>
     private static readonly byte[] NoTable = new byte[TrafficControl.TC_RTAB_SIZE];
 
     public static void Add(ref NetlinkWriter writer, uint sequence, int index, RateLimit limit)
@@ -30,12 +32,12 @@ internal static class PoliceMessages
             {
                 action = TrafficControl.TC_ACT_SHOT,
                 burst = rate.Ticks,
-                mtu = int.MaxValue, // else what the kernel has put together of several packets is too large
+                mtu = int.MaxValue, // otherwise coalesced (GRO) packets are dropped as oversized
                 rate = rate.Spec,
             }
         );
         writer.Bytes(TrafficControl.TCA_POLICE_RATE, NoTable);
-        // what is not too much goes on to the filters of others
+        // Packets within the rate limit continue to the next filter.
         writer.U32(TrafficControl.TCA_POLICE_RESULT, unchecked((uint)TrafficControl.TC_ACT_UNSPEC));
         if (rate.IsLarge)
             writer.Struct(TrafficControl.TCA_POLICE_RATE64, rate.Bytes);
@@ -44,7 +46,7 @@ internal static class PoliceMessages
         FilterMessages.End(ref writer, options);
     }
 
-    /// <summary>Whatever filter has our preference: none can be changed.</summary>
+    /// <summary>Deletes any filter at our priority. A matchall filter cannot be modified in place.</summary>
     public static void Delete(ref NetlinkWriter writer, uint sequence, int index) =>
         FilterMessages.Delete(ref writer, sequence, On(index));
 
@@ -52,7 +54,7 @@ internal static class PoliceMessages
     public static void Dump(ref NetlinkWriter writer, uint sequence, int index) =>
         FilterMessages.Dump(ref writer, sequence, On(index));
 
-    /// <returns>False: it is no limit.</returns>
+    /// <returns>False if the message does not describe a rate limit.</returns>
     public static bool TryParse(NetlinkMessage message, out RateLimit limit)
     {
         limit = default;

@@ -5,30 +5,28 @@ using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Traffic;
 
-/// <summary>A queue of a link.</summary>
-/// <param name="Egress">The limit that it keeps, if it is one that we made.</param>
+/// <summary>A link's queueing discipline (qdisc).</summary>
+/// <param name="Egress">The limit that it enforces, if we created it.</param>
 internal sealed record QdiscReply(int LinkIndex, uint Parent, RateLimit? Egress)
 {
-    /// <summary>It has filters for what the link receives: <c>ingress</c>, or <c>clsact</c> of somebody else.</summary>
+    /// <summary>Whether it can hold ingress filters: an <c>ingress</c> or <c>clsact</c> qdisc.</summary>
     public bool IsIngress => Parent == TrafficControl.TC_H_INGRESS;
 
-    /// <summary>It has filters for what the link sends as well.</summary>
+    /// <summary>Whether it can also hold egress filters.</summary>
     public bool IsClsact { get; init; }
 }
 
-/// <summary>
-/// The limit of what a link sends: a token bucket (tbf) in the place of the link's queue. What is too much waits in it.
-/// </summary>
+/// <summary>Limits egress bandwidth with a token bucket (tbf) as the root qdisc. Excess packets are queued.</summary>
 internal static class TbfMessages
 {
-    /// <summary>By it we know our queue again: <c>d5:</c>, the number that our routes have as their protocol.</summary>
+    /// <summary>The handle that identifies our qdisc: <c>d5:</c>, the same as our route protocol number.</summary>
     private const uint Handle = Ownership.RouteProtocol << 16;
 
-    /// <summary>The queue takes what is sent in this time at least, and two of the largest packets.</summary>
+    /// <summary>The queue holds 1/20 s of traffic, and at least two maximum-size packets.</summary>
     private const int QueuePartOfSecond = 20;
     private const uint ShortestQueue = 2 * 65_536;
 
-    /// <summary>Takes the place of whatever queue the link has, and gives ours another rate.</summary>
+    /// <summary>Replaces the link's root qdisc, or updates its rate if it is already ours.</summary>
     public static void Replace(ref NetlinkWriter writer, uint sequence, int index, RateLimit limit)
     {
         var rate = KernelRate.Of(limit);
@@ -54,13 +52,13 @@ internal static class TbfMessages
         );
         if (rate.IsLarge)
             writer.Struct(TrafficControl.TCA_TBF_RATE64, rate.Bytes);
-        // without it the kernel takes no burst that is longer than 4 s
+        // Without this attribute, the kernel does not accept bursts longer than 4 s.
         writer.U32(TrafficControl.TCA_TBF_BURST, (uint)(limit.Burst / 8));
         writer.Close(options);
         writer.End();
     }
 
-    /// <summary>All queues of all links of the namespace.</summary>
+    /// <summary>Requests the qdiscs of all links in the namespace.</summary>
     public static void Dump(ref NetlinkWriter writer, uint sequence)
     {
         writer.Begin(TrafficControl.RTM_GETQDISC, Nl.NLM_F_DUMP, sequence);

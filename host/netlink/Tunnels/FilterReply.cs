@@ -9,13 +9,13 @@ using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Tunnels;
 
-/// <summary>A filter as RTM_NEWTFILTER tells of it.</summary>
-/// <param name="Sender">The host whose tunnel it is about.</param>
-/// <param name="Destination">Where packets go that it is about.</param>
-/// <param name="Target">The index of the link that it redirects to; 0: none.</param>
+/// <summary>A filter parsed from RTM_NEWTFILTER.</summary>
+/// <param name="Sender">The tunnel source address that it matches.</param>
+/// <param name="Destination">The destination prefix that it matches.</param>
+/// <param name="Target">The index of the link that it redirects to, or 0 if none.</param>
 internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destination, int Target)
 {
-    /// <summary>Of one side of a link, in all chains.</summary>
+    /// <summary>Reads a link's ingress or egress filters in all chains.</summary>
     public static List<FilterReply> Read(NetlinkSocket socket, int link, uint parent) =>
         socket.Dump<FilterReply>(
             "tc filter show",
@@ -38,7 +38,7 @@ internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destinatio
                 found.Take(attribute.Nested);
         }
 
-        // each priority is told of once more without a handle, for itself
+        // The dump also has an entry without a handle for each priority, which is skipped.
         filter = new(Filter.Of(header, chain), found.Sender, found.Subnet, found.Target);
         return header.tcm_handle != 0;
     }

@@ -9,19 +9,20 @@ using static IpvlanActors.Netlink.Uapi.TrafficControl;
 namespace IpvlanActors.Netlink.Tunnels;
 
 /// <summary>
-/// The filters that make a tunnel. On a parent, what goes to a host beyond routers leaves by the tunnels' link. There
-/// it is told where to. What comes in is let in from known hosts (chain 0), and handed to the parent of the network
-/// that it is for (chain 1); the rest is dropped.
+/// The tc filters that implement tunnels. A filter on the parent redirects traffic for hosts behind routers to the
+/// VXLAN link, where another sets the tunnel destination. Incoming traffic is accepted from known hosts (chain 0) and
+/// redirected to the destination network's parent (chain 1). Everything else is dropped.
 /// </summary>
 internal static class TunnelFilters
 {
     /// <summary>
-    /// The VXLAN network identifier. All packets have the same: addresses say which network they belong to.
+    /// The VXLAN network identifier. All networks share it, because the address identifies the network.
     /// </summary>
     private const uint Vni = Ownership.RouteProtocol;
 
     /// <summary>
-    /// On parents: before filters that get their place from the kernel (49152 and below), and unlikely to be taken.
+    /// The priority on parent links. It precedes kernel-assigned priorities (49152 downwards) and is unlikely to be in
+    /// use.
     /// </summary>
     private const ushort OnParent = 213;
 
@@ -29,8 +30,7 @@ internal static class TunnelFilters
     private const ushort Last = 9;
 
     /// <summary>
-    /// Whose the clsact is that our filter on a parent stands on is said by its handle: there when we came, or made by
-    /// us.
+    /// The handle of our filter on a parent records whether its clsact qdisc already existed or we created it.
     /// </summary>
     private const uint OnTheirs = 1;
     private const uint OnOurs = 2;
@@ -49,7 +49,7 @@ internal static class TunnelFilters
     public static Filter FromHost(int tunnel, Ip host) =>
         new(tunnel, Filter.Ingress, 0, First, ETH_P_ALL, TunnelHop.NumberOf(host));
 
-    /// <summary>The handle follows from the subnet, so that it can be replaced when its parent changes.</summary>
+    /// <summary>The handle is derived from the subnet, so the filter can be replaced when the parent changes.</summary>
     public static Filter ToSubnet(int tunnel, Prefix subnet) =>
         subnet.Family == IpFamily.V4
             ? new(tunnel, Filter.Ingress, 1, First, ETH_P_IP, TunnelHop.NumberOf(subnet.First))
@@ -57,7 +57,7 @@ internal static class TunnelFilters
 
     public static Filter Rest(int tunnel, uint chain) => new(tunnel, Filter.Ingress, chain, Last, ETH_P_ALL, 1);
 
-    /// <returns>Whether what is not let in is dropped, given the filters on what comes in.</returns>
+    /// <returns>Whether both ingress chains have their final drop filter.</returns>
     public static bool DropRest(IEnumerable<Filter> ingress) =>
         ingress.Where(f => f.Priority == Last).Select(f => f.Chain).Distinct().Count() == 2;
 
@@ -164,6 +164,6 @@ internal static class TunnelFilters
         writer.Close(actions);
     }
 
-    /// <summary>A network card need not be asked whether it could do this itself.</summary>
+    /// <summary>Skips the attempt to offload the filter to the NIC.</summary>
     private static void SkipHardware(ref NetlinkWriter writer) => writer.U32(TCA_FLOWER_FLAGS, TCA_CLS_FLAGS_SKIP_HW);
 }

@@ -7,7 +7,7 @@ using static IpvlanActors.Netlink.Uapi.IfLink;
 
 namespace IpvlanActors.Netlink.Tunnels;
 
-/// <summary>Requests for the tunnels' link and the bridge that it is a port of.</summary>
+/// <summary>Encodes requests for the VXLAN link and the bridge that it is attached to.</summary>
 internal static class TunnelLink
 {
     public static void CreateBridge(ref NetlinkWriter writer, uint sequence, int index)
@@ -19,7 +19,9 @@ internal static class TunnelLink
         writer.End();
     }
 
-    /// <summary>Each packet says where it goes (external), so one link serves all hosts.</summary>
+    /// <summary>
+    /// Creates the VXLAN link in external mode. Destinations are set per packet, so one link serves all hosts.
+    /// </summary>
     public static void Create(ref NetlinkWriter writer, uint sequence, int index, TunnelEnd self, int bridge)
     {
         LinkRequests.BeginCreate(ref writer, sequence, index, Ownership.TunnelLink);
@@ -37,7 +39,7 @@ internal static class TunnelLink
         writer.End();
     }
 
-    /// <summary>Neither sends anything of its own accord: no IPv6 address, nobody who could be asked.</summary>
+    /// <summary>Disables IPv6 address generation, so that the link originates no traffic of its own.</summary>
     public static void Silence(ref NetlinkWriter writer, uint sequence, int link)
     {
         writer.Begin(Rtnetlink.RTM_SETLINK, 0, sequence);

@@ -5,8 +5,9 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Netlink.Tunnels;
 
 /// <summary>
-/// The link address that stands for a host beyond routers: 4a:76 (locally administered) and four bytes that say which
-/// host. The end of the tunnel there has the same one, or its kernel would take packets for somebody else's.
+/// The synthetic MAC address of a host behind a router: 4a:76 (locally administered) and four bytes that identify the
+/// host. That host's VXLAN link uses the same address, or its kernel would treat the frames as addressed to another
+/// host.
 /// </summary>
 internal static class TunnelMac
 {
@@ -21,7 +22,7 @@ internal static class TunnelMac
         return mac;
     }
 
-    /// <param name="mac">As a number.</param>
-    /// <returns>The number that says which host; null: it stands for none.</returns>
+    /// <param name="mac">The MAC address as a 48-bit number.</param>
+    /// <returns>The host number, or null if this is not a tunnel MAC address.</returns>
     public static uint? NumberIn(ulong mac) => mac >> 32 == 0x4A76 ? (uint)mac : null;
 }

@@ -6,8 +6,8 @@ using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Tunnels;
 
-/// <summary>An entry of the neighbour table that stands for a host beyond routers.</summary>
-/// <param name="Number">Which host: <see cref="TunnelHop.NumberOf"/>.</param>
+/// <summary>A neighbour table entry for a host behind a router.</summary>
+/// <param name="Number">The host number from <see cref="TunnelHop.NumberOf"/>.</param>
 internal readonly record struct TunnelNeighbour(int Link, Ip Gateway, uint Number)
 {
     public static IEnumerable<TunnelNeighbour> ReadAll(NetlinkSocket socket) =>

@@ -9,8 +9,8 @@ using IpvlanActors.Netlink.Traffic;
 namespace IpvlanActors.Netlink.Tunnels;
 
 /// <summary>
-/// Makes tunnels what they should be, from whatever there is of them. What leads packets into them is made last and
-/// goes first: a packet for a tunnel that is not there would be seen by the whole segment.
+/// Reconciles tunnels from any partial state. The entries that steer packets into a tunnel are added last and removed
+/// first, because a packet for a missing tunnel would be flooded to the whole segment.
 /// </summary>
 internal sealed class TunnelOps(KernelLane lane, HostLinks links)
 {
@@ -55,7 +55,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
         Connect(hosts, wanted.Self, there);
         LeadIn(wanted, there);
 
-        // nothing leads there any more
+        // No traffic is steered to these hosts any more.
         foreach (var host in there.Senders.Where(h => !hosts.Contains(h)))
         {
             Forget(TunnelFilters.FromHost(there.Link, host));
@@ -66,7 +66,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
             Forget(TunnelFilters.ToSubnet(there.Link, subnet));
     }
 
-    /// <param name="subnets">By the indexes of their parents.</param>
+    /// <param name="subnets">Maps each subnet to the index of its parent link.</param>
     private void HandIn(Dictionary<Prefix, int> subnets, TunnelState there)
     {
         foreach (var (subnet, parent) in subnets)
@@ -96,7 +96,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
         }
     }
 
-    /// <summary>A parent that takes no filter gets no next hops either.</summary>
+    /// <summary>Steers traffic into the tunnels. A parent gets next hops only if its filter is installed.</summary>
     private void LeadIn(HostTunnels wanted, TunnelState there)
     {
         var parents = wanted
@@ -115,13 +115,13 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
             );
         }
 
-        // one that has another host now was replaced above
+        // Entries that now map to a different host were replaced above.
         RemoveNeighbours(there.Neighbours.Where(n => !gateways.Contains((n.Link, n.Gateway))));
         foreach (var (parent, (filter, _)) in there.Parents.Where(p => !parents.Contains(p.Key)))
             RemoveFromParent(parent, filter);
     }
 
-    /// <summary>What is not let in is dropped before the first packet can come.</summary>
+    /// <summary>Creates the links. The drop filters are installed before the VXLAN link comes up.</summary>
     private void Create(TunnelEnd self)
     {
         var (bridge, link) = (HostLinks.NewIndex(), HostLinks.NewIndex());
@@ -142,7 +142,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
         Do("it drops nothing", (ref writer, sequence) => TunnelFilters.AddRest(ref writer, sequence, link, 1));
         foreach (var index in new[] { bridge, link })
         {
-            // where there is no IPv6 there is nothing to silence
+            // Errors are ignored: this is unnecessary on a kernel without IPv6.
             lane.Host.Execute((ref writer, sequence) => TunnelLink.Silence(ref writer, sequence, index));
         }
 
@@ -151,8 +151,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
     }
 
     /// <summary>
-    /// Gives this host its own address in the tunnels, unless it has it. Without one they cannot be tried, and work all
-    /// the same.
+    /// Assigns this host's address inside the tunnels. Best effort: tunnels work without it, but cannot be tested.
     /// </summary>
     private void GoInside(int bridge, TunnelEnd self)
     {
@@ -177,10 +176,10 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
         links.Create(index, name, Ownership.TunnelAlias, $"ip link add {name}", create, setsUp: false) is not { } fault
         || Fail(fault.Errno, fault.Text);
 
-    /// <returns>False: the parent takes no filter.</returns>
+    /// <returns>False if the filter could not be added to the parent.</returns>
     private bool Lead(int parent, TunnelState there)
     {
-        // one that leads to a link which is no more keeps its place, and with it the word on whose clsact it is
+        // Reuse the handle of a filter that points to a deleted link, because it records who owns the clsact.
         var isOurs = there.Parents.TryGetValue(parent, out var old) && TunnelFilters.IsClsactOurs(old.Filter);
         if (old.Filter == default)
         {
@@ -219,7 +218,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
         }
     }
 
-    /// <summary>A clsact that we made goes with our filter, unless somebody has put another on it.</summary>
+    /// <summary>Removes our filter, and the clsact qdisc if we created it and it has no other filters.</summary>
     private void RemoveFromParent(int parent, Filter filter)
     {
         Forget(filter);
@@ -240,7 +239,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
             except: Errno.ENOENT
         );
 
-    /// <returns>False: it was not done, and is told in the end.</returns>
+    /// <returns>False on failure. The error is recorded and reported at the end.</returns>
     private bool Do(string otherwise, Request request, int except = 0) =>
         lane.Host.Execute(request) is not { } failure
         || failure.Errno == except

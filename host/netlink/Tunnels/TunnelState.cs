@@ -7,14 +7,14 @@ using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Tunnels;
 
-/// <summary>What there is of tunnels in the kernel, piece by piece: a crash may have left any of them.</summary>
-/// <param name="Link">The index of their link; 0: there is none of ours.</param>
-/// <param name="Bridge">That of its bridge.</param>
-/// <param name="Self">Null: the link was not finished, or would let in what comes from strangers.</param>
-/// <param name="Senders">Hosts whose packets are let in.</param>
-/// <param name="Receivers">Hosts that packets are sent to, by their numbers.</param>
-/// <param name="Subnets">By the index of the parent that packets are handed to.</param>
-/// <param name="Parents">By index: our filter on it, and the index of the link that it leads to.</param>
+/// <summary>The tunnel components in the kernel. After a crash, any subset may exist.</summary>
+/// <param name="Link">The index of our VXLAN link, or 0 if there is none.</param>
+/// <param name="Bridge">The index of its bridge, or 0 if there is none.</param>
+/// <param name="Self">The local tunnel endpoint, or null if the link is incomplete or lacks the drop filters.</param>
+/// <param name="Senders">The hosts whose packets are accepted.</param>
+/// <param name="Receivers">The numbers of the hosts that have an egress filter.</param>
+/// <param name="Subnets">Maps each subnet to the index of the parent that receives its packets.</param>
+/// <param name="Parents">Maps each parent index to our filter on it and the index of its redirect target.</param>
 internal sealed record TunnelState(
     int Link,
     int Bridge,
@@ -61,8 +61,8 @@ internal sealed record TunnelState(
         return state;
     }
 
-    /// <summary>As far as all parts of them are there.</summary>
-    /// <param name="nameOf">The name of a link; null: it has gone.</param>
+    /// <summary>Returns the tunnels whose components are all present.</summary>
+    /// <param name="nameOf">Resolves a link index to its name, or null if the link no longer exists.</param>
     public HostTunnels AsTunnels(Func<int, LinkName?> nameOf)
     {
         var hosts = Senders.Where(h => Receivers.Contains(TunnelHop.NumberOf(h))).ToLookup(TunnelHop.NumberOf);
@@ -82,11 +82,11 @@ internal sealed record TunnelState(
         );
     }
 
-    /// <summary>What is written on the link when all that belongs to it is there.</summary>
+    /// <summary>Returns the alias that marks the link as fully configured.</summary>
     public static string AliasOf(TunnelEnd self) =>
         string.Create(CultureInfo.InvariantCulture, $"{Ownership.TunnelAlias} {self.Address} {self.Port}");
 
-    /// <returns>Null: there is none, or it is not ours.</returns>
+    /// <returns>The link, or null if it does not exist or is not ours.</returns>
     private static ObservedLink? Find(NetlinkSocket socket, LinkName name) =>
         Tables.Find(socket, name)?.Link is { } link && Ownership.IsTunnelAlias(link.Alias) ? link : null;
 

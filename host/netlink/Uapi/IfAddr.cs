@@ -9,20 +9,18 @@ internal static class IfAddr
     public const ushort IFA_LOCAL = 2;
     public const ushort IFA_BROADCAST = 4;
 
-    /// <summary>A further IPv4 address of a subnet; of IPv6 (IFA_F_TEMPORARY) one of privacy extensions.</summary>
+    /// <summary>A secondary IPv4 address or, as IFA_F_TEMPORARY, an IPv6 privacy address.</summary>
     public const byte IFA_F_SECONDARY = 0x1;
 
-    /// <summary>Its preferred lifetime is over.</summary>
+    /// <summary>The address's preferred lifetime has expired.</summary>
     public const byte IFA_F_DEPRECATED = 0x20;
 
     /// <summary>
-    /// No duplicate address detection: the address is usable at once, and its uniqueness is ours to see to.
+    /// Skips duplicate address detection. The address is usable immediately, and we must ensure that it is unique.
     /// </summary>
     public const byte IFA_F_NODAD = 0x2;
 
-    /// <summary>
-    /// Duplicate address detection has not ended yet, or has ended badly (the kernel leaves the flag then).
-    /// </summary>
+    /// <summary>Duplicate address detection is still running or has failed.</summary>
     public const byte IFA_F_TENTATIVE = 0x40;
 }
 

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace IpvlanActors.Netlink.Uapi;
 
-/// <summary>linux/if_link.h, linux/if.h, and of linux/ip.h and linux/ipv6.h one setting of a link each.</summary>
+/// <summary>linux/if_link.h and linux/if.h, plus one link setting each from linux/ip.h and linux/ipv6.h.</summary>
 internal static class IfLink
 {
     public const ushort IFLA_ADDRESS = 1;

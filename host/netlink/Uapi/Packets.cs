@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace IpvlanActors.Netlink.Uapi;
 
-/// <summary>linux/if_ether.h, and of linux/filter.h what one small program takes.</summary>
+/// <summary>linux/if_ether.h, and the parts of linux/filter.h needed for a small BPF filter.</summary>
 internal static class Packets
 {
     public const int AF_PACKET = 17;

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace IpvlanActors.Netlink.Uapi;
 
 /// <summary>
-/// Traffic control: linux/pkt_sched.h, linux/pkt_cls.h and linux/tc_act, and what linux/rtnetlink.h and linux/if_ether.h
-/// have of it.
+/// Traffic control definitions from linux/pkt_sched.h, linux/pkt_cls.h, linux/tc_act, linux/rtnetlink.h and
+/// linux/if_ether.h.
 /// </summary>
 internal static class TrafficControl
 {
@@ -131,7 +131,7 @@ internal struct tc_police
     public uint capab;
 }
 
-/// <summary>What every action begins with: the macro <c>tc_gen</c>.</summary>
+/// <summary>Contains only the <c>tc_gen</c> fields, which all actions start with.</summary>
 [StructLayout(LayoutKind.Sequential)]
 internal struct tc_gact
 {

@@ -6,9 +6,7 @@ using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Wire;
 
-/// <summary>
-/// Walks the attributes of a message or of another attribute, and stops at the first that is cut short.
-/// </summary>
+/// <summary>Iterates over the attributes of a message or nested attribute. Stops at the first truncated one.</summary>
 internal ref struct AttributeReader(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;
@@ -26,10 +24,10 @@ internal ref struct AttributeReader(ReadOnlySpan<byte> bytes)
     }
 }
 
-/// <summary>One attribute. A value that is shorter than what is asked of it reads as 0, empty or none.</summary>
+/// <summary>A netlink attribute. Accessors return 0, empty or null if the value is too short.</summary>
 internal readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> value)
 {
-    /// <summary>Without the flags that nlattr keeps in its upper bits.</summary>
+    /// <summary>The attribute type, without the flags in its upper bits.</summary>
     public ushort Type => type;
 
     public ReadOnlySpan<byte> Value { get; } = value;
@@ -42,7 +40,7 @@ internal readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> va
 
     public ushort U16 => MemoryMarshal.TryRead(Value, out ushort number) ? number : (ushort)0;
 
-    /// <summary>Text up to the first zero byte, if there is one: kinds come without, names with.</summary>
+    /// <summary>The value as a string. The NUL terminator is optional: names have one, kinds may not.</summary>
     public string Text
     {
         get

@@ -5,8 +5,8 @@ using IpvlanActors.Netlink.Uapi;
 namespace IpvlanActors.Netlink.Wire;
 
 /// <summary>
-/// Walks the messages of one datagram. Stops, without a word, at the first that is cut short or says a length that
-/// cannot be: what came before it is good, and a lost answer is noticed by whoever waits for it.
+/// Iterates over the messages in a datagram. Stops silently at the first truncated or invalid one: earlier messages
+/// remain valid, and the caller detects a missing reply.
 /// </summary>
 internal ref struct NetlinkReader(ReadOnlySpan<byte> datagram)
 {
@@ -39,7 +39,7 @@ internal readonly ref struct NetlinkMessage(nlmsghdr header, ReadOnlySpan<byte> 
 
     public ReadOnlySpan<byte> Body { get; } = body;
 
-    /// <summary>Reads the family's fixed header and hands out what follows it.</summary>
+    /// <summary>Reads the family's fixed header and returns the attributes after it.</summary>
     public bool TryHeader<T>(out T header, out AttributeReader attributes)
         where T : unmanaged
     {
@@ -50,7 +50,7 @@ internal readonly ref struct NetlinkMessage(nlmsghdr header, ReadOnlySpan<byte> 
         return true;
     }
 
-    /// <summary>NLMSG_ERROR: the errno, positive (0 is an ack), and the kernel's own words if it sent any.</summary>
+    /// <summary>Parses NLMSG_ERROR into a positive errno (0 for an ACK) and the extended ACK message, if any.</summary>
     public bool TryError(out int errno, out string? text)
     {
         (errno, text) = (0, null);
@@ -77,7 +77,7 @@ internal readonly ref struct NetlinkMessage(nlmsghdr header, ReadOnlySpan<byte> 
         var attributes = new AttributeReader(bytes);
         while (attributes.Next(out var attribute))
         {
-            // a full stop where the kernel leaves it out, as iproute2 does: people search for what they have seen
+            // Append a period as iproute2 does, so that the text matches what users search for.
             if (attribute.Type == Nl.NLMSGERR_ATTR_MSG && attribute.Text is { Length: > 0 } text)
                 return text.EndsWith('.') ? text : text + ".";
         }

@@ -5,8 +5,8 @@ using IpvlanActors.Netlink.Uapi;
 namespace IpvlanActors.Netlink.Wire;
 
 /// <summary>
-/// Prints what goes over a netlink socket when IPVLAND_NLDEBUG is set, as libmnl and mdlayher/netlink do: one line per
-/// message, its attributes as numbers and hex, so that it can be laid beside <c>strace</c> or a golden test.
+/// Traces netlink traffic when IPVLAND_NLDEBUG is set, like libmnl and mdlayher/netlink. Prints one line per message
+/// with attributes in hex, for comparison with <c>strace</c> or a golden test.
 /// </summary>
 internal static class NetlinkText
 {

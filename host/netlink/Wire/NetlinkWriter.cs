@@ -24,7 +24,7 @@ internal ref struct NetlinkWriter(Span<byte> buffer)
 
     public readonly ReadOnlySpan<byte> Written => _buffer[.._position];
 
-    /// <summary>Opens a message; NLM_F_REQUEST is understood.</summary>
+    /// <summary>Begins a message. NLM_F_REQUEST is always set.</summary>
     public void Begin(ushort type, ushort flags, uint sequence)
     {
         _start = _position;
@@ -42,7 +42,7 @@ internal ref struct NetlinkWriter(Span<byte> buffer)
 
     public readonly void End() => MemoryMarshal.Write(_buffer[_start..], (uint)(_position - _start));
 
-    /// <summary>Asks for an answer to the last message even if it succeeds.</summary>
+    /// <summary>Sets NLM_F_ACK on the last message, so that the kernel also replies on success.</summary>
     public readonly void AskAck() => _buffer[_start + FlagsOffset] |= (byte)Nl.NLM_F_ACK;
 
     /// <summary>Writes the fixed header that the family puts after nlmsghdr, such as ifinfomsg.</summary>
@@ -62,7 +62,7 @@ internal ref struct NetlinkWriter(Span<byte> buffer)
     public void Struct<T>(ushort type, in T value)
         where T : unmanaged => MemoryMarshal.Write(Reserve(type, Unsafe.SizeOf<T>()), in value);
 
-    /// <summary>Writes text as the kernel reads it: bytes and a closing zero.</summary>
+    /// <summary>Writes a NUL-terminated UTF-8 string.</summary>
     public void Text(ushort type, scoped ReadOnlySpan<char> value)
     {
         var length = Encoding.UTF8.GetByteCount(value);
@@ -81,7 +81,7 @@ internal ref struct NetlinkWriter(Span<byte> buffer)
         address.WriteNetworkBytes(target[2..]);
     }
 
-    /// <summary>Opens an attribute that holds attributes; hand the mark back to <see cref="Close"/>.</summary>
+    /// <summary>Begins a nested attribute and returns the offset to pass to <see cref="Close"/>.</summary>
     public int Open(ushort type)
     {
         var mark = _position;
