@@ -1,12 +1,11 @@
 namespace IpvlanActors.Cni;
 
 /// <summary>
-/// An attachment is known to CNI by network, container and interface; to the node it is an endpoint of that name in a
-/// cluster network. So DEL, CHECK and GC find it without anything being kept here:
-/// <c>cni.IFNAME.CONTAINER</c>, or <c>cni-NETWORK.IFNAME.CONTAINER</c> where the configuration's name is not the
-/// network's.
+/// Derives an endpoint name from a CNI attachment's network, container and interface, so that DEL, CHECK and GC need no
+/// local state. The name is <c>cni.IFNAME.CONTAINER</c>, or <c>cni-NETWORK.IFNAME.CONTAINER</c> if the configuration
+/// and the cluster network have different names.
 /// </summary>
-/// <remarks>Dots within NETWORK and IFNAME are doubled, so that no two attachments have the same name.</remarks>
+/// <remarks>Dots within NETWORK and IFNAME are doubled to keep names unique.</remarks>
 internal static class Attachment
 {
     public static string Name(Configuration configuration, string container, string ifName) =>

@@ -1,13 +1,13 @@
 namespace IpvlanActors.Cni;
 
-/// <summary>The parameters of one call, which come by the environment.</summary>
+/// <summary>The parameters of a CNI invocation, read from the environment.</summary>
 /// <param name="Args">CNI_ARGS.</param>
-/// <param name="Path">CNI_PATH: where delegated plugins lie.</param>
+/// <param name="Path">CNI_PATH, the search path for delegated plugins.</param>
 internal sealed record Call(string Command, string ContainerId, string Netns, string IfName, string Args, string Path)
 {
     private const int MaxIfName = 15;
 
-    /// <summary>What each command needs; the others are not looked at.</summary>
+    /// <summary>The required variables of each command. Other variables are not validated.</summary>
     private static readonly Dictionary<string, string[]> Needs = new()
     {
         ["ADD"] = ["CNI_CONTAINERID", "CNI_NETNS", "CNI_IFNAME"],
@@ -18,7 +18,7 @@ internal sealed record Call(string Command, string ContainerId, string Netns, st
         ["VERSION"] = [],
     };
 
-    /// <exception cref="CniException">A parameter is missing, or cannot be what it is said to be.</exception>
+    /// <exception cref="CniException">A parameter is missing or invalid.</exception>
     public static Call Read(Func<string, string?> variable)
     {
         var call = new Call(

@@ -1,7 +1,7 @@
 namespace IpvlanActors.Cni;
 
 /// <summary>
-/// What the runtime is told when something does not work. Nothing of the attempt is left unless <see cref="IsUnsure"/>.
+/// An error reported to the container runtime. The operation had no effect unless <see cref="IsUnsure"/> is set.
 /// </summary>
 internal sealed class CniException(int code, string message, string details = "") : Exception(message)
 {
@@ -9,24 +9,24 @@ internal sealed class CniException(int code, string message, string details = ""
 
     public string Details { get; } = details;
 
-    /// <summary>The node's code for its refusal; empty: it refused nothing.</summary>
+    /// <summary>The node's error code, or empty if the error did not come from the node.</summary>
     public string Reason { get; init; } = "";
 
-    /// <summary>All that was refused, where one text is all that can be said.</summary>
+    /// <summary>All error messages combined, for protocols with a single error field.</summary>
     public string Whole
     {
         get => field.Length > 0 ? field : Message;
         init;
     } = "";
 
-    /// <summary>The node was asked, and its answer did not come: it may have done it.</summary>
+    /// <summary>Whether the request was sent but its outcome is unknown.</summary>
     public bool IsUnsure { get; init; }
 
-    /// <summary>No node is there, or no more.</summary>
+    /// <summary>Whether the node is unreachable or closed the connection.</summary>
     public bool IsGone { get; init; }
 }
 
-/// <summary>Error codes: up to 99 those of the CNI specification, from 100 our own.</summary>
+/// <summary>Error codes. Those below 100 are defined by the CNI specification; the rest are ours.</summary>
 internal static class CniCode
 {
     public const int IncompatibleVersion = 1;
@@ -43,13 +43,13 @@ internal static class CniCode
     /// <summary>No container can be added.</summary>
     public const int Unavailable = 50;
 
-    /// <summary>Nor can those that are there be sure to reach anything.</summary>
+    /// <summary>No container can be added, and existing containers may have limited connectivity.</summary>
     public const int Limited = 51;
 
-    /// <summary>Something else is in the way: an address, an interface or an attachment of that name.</summary>
+    /// <summary>The address, interface or attachment already exists.</summary>
     public const int InTheWay = 100;
 
-    /// <summary>What should be there is not: CHECK found a difference.</summary>
+    /// <summary>CHECK found missing or different configuration.</summary>
     public const int Missing = 101;
 
     /// <summary>The kernel refused.</summary>

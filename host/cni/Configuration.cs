@@ -2,18 +2,20 @@ using System.Text.Json;
 
 namespace IpvlanActors.Cni;
 
-/// <summary>The network configuration that comes by stdin: the keys of the CNI plugin ipvlan, and ours.</summary>
-/// <param name="Root">As it came; it is handed to delegated plugins in these very bytes.</param>
+/// <summary>
+/// The network configuration from stdin. Accepts the keys of the standard ipvlan CNI plugin as well as ours.
+/// </summary>
+/// <param name="Root">The parsed document. Delegated plugins receive the original bytes.</param>
 internal sealed record Configuration(byte[] Bytes, JsonElement Root)
 {
     public const string Newest = "1.1.0";
 
-    /// <summary>In the order of their age.</summary>
+    /// <summary>The supported CNI versions, oldest first.</summary>
     public static readonly string[] Versions = ["0.3.1", "0.4.0", "1.0.0", Newest];
 
     public const string DefaultSocket = "/run/ipvland/api.sock";
 
-    /// <summary>Our own addresses: none is delegated to.</summary>
+    /// <summary>The IPAM type that selects cluster allocation instead of a delegated plugin.</summary>
     private const string OwnIpam = "ipvland";
 
     public string Version => Root.Text("cniVersion");
@@ -21,7 +23,7 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
     public string Name => Root.Text("name");
 
     /// <summary>
-    /// The cluster's network: one that is there, if it is named, and else one of the configuration's own name.
+    /// The cluster network: the existing one given by <c>network</c>, or else one named after the configuration.
     /// </summary>
     public string Network => Root.Text("network") is { Length: > 0 } named ? named : Name;
 
@@ -29,19 +31,17 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
 
     public string Socket => Root.Text("socket");
 
-    /// <summary>Whether the container's default route leads here; none: as the network has it.</summary>
+    /// <summary>Whether this interface provides the default route, or null to use the network's setting.</summary>
     public bool? BringsDefaultRoute => Root.Get("defaultRoute") is null ? null : Root.Flag("defaultRoute");
 
     public JsonElement Ipam => Root.Get("ipam") ?? default;
 
-    /// <summary>The plugin that gives out the addresses; empty: we do.</summary>
+    /// <summary>The delegated IPAM plugin, or empty if ipvland allocates the addresses.</summary>
     public string ForeignIpam => Ipam.Text("type") is var type && type != OwnIpam ? type : "";
 
     public JsonElement? Previous => Root.Get("prevResult");
 
-    /// <summary>
-    /// The addresses are those that an earlier plugin of the chain left, as nobody else is to give any.
-    /// </summary>
+    /// <summary>Whether addresses come from the previous plugin in the chain, because no IPAM is configured.</summary>
     public bool TakesPreviousAddresses =>
         Root.Get("ipam") is null && Previous is { } previous && previous.List("ips").Any();
 
@@ -60,7 +60,7 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
         }
     }
 
-    /// <param name="since">The version that brought the command.</param>
+    /// <param name="since">The CNI version that introduced the command.</param>
     public void MustBe(string since, string command)
     {
         if (!Versions.Contains(Version))
@@ -94,14 +94,16 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
 
     public bool IsSince(string version) => Array.IndexOf(Versions, Version) >= Array.IndexOf(Versions, version);
 
-    /// <summary>Where the node listens: said here, or by IPVLAND_SOCKET.</summary>
+    /// <summary>Returns the node's socket path from the configuration, IPVLAND_SOCKET or the default.</summary>
     public string SocketOr(string? variable) =>
         Socket.Length > 0 ? Socket
         : string.IsNullOrEmpty(variable) ? DefaultSocket
         : variable;
 
-    /// <summary>The link that the slave hangs on. <c>auto</c>: that of the default route.</summary>
-    /// <param name="isCheck">prevResult is then what our own ADD returned, and its interface is the slave.</param>
+    /// <summary>Returns the parent link. <c>auto</c> selects the link of the default route.</summary>
+    /// <param name="isCheck">
+    /// True for CHECK, where prevResult is our own ADD result and names the slave, not the parent.
+    /// </param>
     public string Master(bool isCheck)
     {
         const string Auto = "auto";

@@ -4,12 +4,11 @@ using System.Text.Json;
 
 namespace IpvlanActors.Cni;
 
-/// <summary>Another plugin, to which the addresses are left: run with our configuration and our parameters.</summary>
+/// <summary>Runs a delegated IPAM plugin with our configuration and parameters.</summary>
 internal sealed class Delegate(Configuration configuration, Call call)
 {
     public string Name => configuration.ForeignIpam;
 
-    /// <returns>Its result.</returns>
     public JsonElement Add() => JsonOf(Run("ADD"));
 
     public void Run(string command, bool mayFail)
@@ -20,7 +19,7 @@ internal sealed class Delegate(Configuration configuration, Call call)
         }
         catch (CniException) when (mayFail)
         {
-            // what went wrong before is what the runtime is to hear
+            // This is cleanup. The runtime must see the original error.
         }
     }
 
@@ -34,7 +33,7 @@ internal sealed class Delegate(Configuration configuration, Call call)
         }
         catch (IOException)
         {
-            // it did not read to the end; what it says tells why
+            // The plugin closed stdin early. Its output contains the reason.
         }
 
         var output = AnswerOf(process);
@@ -50,7 +49,7 @@ internal sealed class Delegate(Configuration configuration, Call call)
         }
         catch (CniException)
         {
-            process.Kill(); // it would wait for ever for somebody to read the rest
+            process.Kill(); // it would otherwise block on the full pipe
             throw;
         }
     }

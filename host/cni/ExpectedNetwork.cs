@@ -4,7 +4,7 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Cni;
 
-/// <summary>How a configuration wants its network, in the words of <c>network create</c>.</summary>
+/// <summary>The network that a configuration requires, expressed as <c>network create</c> options.</summary>
 internal sealed record ExpectedNetwork(
     Configuration Configuration,
     IReadOnlyDictionary<string, string> Options,
@@ -12,12 +12,12 @@ internal sealed record ExpectedNetwork(
 )
 {
     /// <summary>
-    /// The ranges of host-local, which goes on to the next subnet of a set when one is full. A network keeps the
-    /// subnets that it is made with, so it needs all of them from the start.
+    /// The configured host-local ranges. host-local moves to the next subnet when one is full, and a network's subnets
+    /// are immutable, so the network must be created with all of them.
     /// </summary>
     private IReadOnlyList<GivenAddress> HostLocalRanges { get; init; } = [];
 
-    /// <exception cref="CniException">A key has a value that cannot be meant.</exception>
+    /// <exception cref="CniException">A key has an invalid value.</exception>
     public static ExpectedNetwork Read(Configuration configuration, bool isCheck = false)
     {
         var root = configuration.Root;
@@ -54,7 +54,7 @@ internal sealed record ExpectedNetwork(
             .Where(range => range.Address.Length > 0);
 
     /// <param name="given">
-    /// Their subnets are the network's, and so are those that host-local has not come to yet.
+    /// Externally allocated addresses. The network gets their subnets and the remaining host-local ranges.
     /// </param>
     public WantedNetwork ToWanted(GivenAddresses? given)
     {

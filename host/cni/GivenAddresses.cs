@@ -4,17 +4,15 @@ using System.Text.Json;
 
 namespace IpvlanActors.Cni;
 
-/// <summary>
-/// Addresses and routes that somebody else chose: a delegated IPAM plugin, or an earlier plugin of the chain.
-/// </summary>
-/// <param name="Dns">As it came; default: none.</param>
+/// <summary>Addresses and routes from a delegated IPAM plugin or an earlier plugin in the chain.</summary>
+/// <param name="Dns">The unmodified DNS section, or the default value if there is none.</param>
 internal sealed record GivenAddresses(
     IReadOnlyList<GivenAddress> Ips,
     IReadOnlyList<GivenRoute> Routes,
     JsonElement Dns
 )
 {
-    /// <summary>Those that a route has by its gateway or without one.</summary>
+    /// <summary>The supported route scopes: universe (with a gateway) and link (without one).</summary>
     private static readonly int[] Scopes = [0, 253];
 
     public static GivenAddresses Read(JsonElement result, string who)
@@ -61,7 +59,9 @@ internal sealed record GivenAddresses(
         return routes;
     }
 
-    /// <summary>A route without a gateway goes by that of its family's address, if there is one.</summary>
+    /// <summary>
+    /// Formats the routes. A route without a gateway uses that of an address in the same family, if any.
+    /// </summary>
     public IReadOnlyList<string> RouteTexts() =>
         [.. Routes.Select(r => (r.Gateway.Length > 0 ? r : r with { Gateway = GatewayFor(r) }).ToString())];
 
@@ -71,17 +71,17 @@ internal sealed record GivenAddresses(
         Ips.FirstOrDefault(i => i.IsV6 == route.IsV6 && i.Gateway.Length > 0)?.Gateway ?? "";
 }
 
-/// <param name="Address">With its prefix length.</param>
-/// <param name="Gateway">Empty: none.</param>
+/// <param name="Address">The address in CIDR notation.</param>
+/// <param name="Gateway">The gateway, or empty if there is none.</param>
 internal sealed record GivenAddress(string Address, string Gateway)
 {
     public bool IsV6 => Address.Contains(':', StringComparison.Ordinal);
 
-    /// <summary>As hosting providers have it.</summary>
+    /// <summary>Whether the gateway is outside the subnet, which is common at hosting providers.</summary>
     public bool HasGatewayOutside =>
         Gateway.Length > 0 && (this with { Address = $"{Gateway}/{Address.Split('/')[^1]}" }).Subnet != Subnet;
 
-    /// <summary>The subnet around it; what cannot be read stays as it came, for the node to refuse.</summary>
+    /// <summary>The enclosing subnet. An invalid address is returned unchanged for the node to reject.</summary>
     public string Subnet
     {
         get
@@ -104,7 +104,7 @@ internal sealed record GivenAddress(string Address, string Gateway)
     }
 }
 
-/// <param name="Gateway">Empty: by the subnet's own.</param>
+/// <param name="Gateway">The next hop, or empty to use the subnet's gateway.</param>
 internal sealed record GivenRoute(string Destination, string Gateway)
 {
     public bool IsV6 => Destination.Contains(':', StringComparison.Ordinal);
@@ -117,7 +117,7 @@ internal sealed record GivenRoute(string Destination, string Gateway)
 
     public int Table { get; init; }
 
-    /// <summary>In iproute2's words, as the node reads them.</summary>
+    /// <summary>Formats the route in the iproute2 syntax that the node parses.</summary>
     public override string ToString() =>
         Destination
         + (Gateway.Length > 0 ? $" via {Gateway}" : "")

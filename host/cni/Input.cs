@@ -1,15 +1,15 @@
 namespace IpvlanActors.Cni;
 
-/// <summary>What comes from others, read up to a limit.</summary>
+/// <summary>Reads external input with a size limit.</summary>
 internal static class Input
 {
-    /// <summary>Twenty thousand attachments, all of which a runtime names for GC, are less.</summary>
+    /// <summary>Large enough for a GC request that lists 20,000 attachments.</summary>
     private const int MostMebibytes = 4;
 
     private const int Part = 16 * 1024;
 
-    /// <param name="what">Names it, for whom it is too large.</param>
-    /// <exception cref="CniException">It is too large: the rest is left unread.</exception>
+    /// <param name="what">Describes the input in the error message.</param>
+    /// <exception cref="CniException">The input is too large. The rest is left unread.</exception>
     public static byte[] Read(Stream stream, string what)
     {
         using var all = new MemoryStream();

@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace IpvlanActors.Cni;
 
-/// <summary>Reading what others wrote: each thing may be missing, and a wrong kind of it is told by its name.</summary>
+/// <summary>
+/// Reads optional JSON properties. A value of the wrong type causes an error that names the property.
+/// </summary>
 internal static class Json
 {
     public static JsonElement? Get(this JsonElement parent, string name) =>

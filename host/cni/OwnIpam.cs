@@ -4,9 +4,8 @@ using System.Text.Json;
 namespace IpvlanActors.Cni;
 
 /// <summary>
-/// The section <c>ipam</c> where the addresses are the cluster's: host-local's keys as far as they mean something for
-/// more than one host, so that a configuration changes its types only; and lists, in which several subnets are shorter
-/// to write.
+/// The <c>ipam</c> section for cluster-allocated addresses. It accepts the host-local keys that make sense across
+/// hosts, so migrating only requires changing the types, and a list shorthand for multiple subnets.
 /// </summary>
 internal sealed record OwnIpam(
     IReadOnlyList<string> Subnets,
@@ -16,8 +15,7 @@ internal sealed record OwnIpam(
 )
 {
     /// <summary>
-    /// Where there are several sets of ranges of a family: a prefix for each, of which an interface is to have one
-    /// address. Else none.
+    /// One prefix per range set, each supplying one address. Empty unless a family has multiple sets.
     /// </summary>
     public IReadOnlyList<string> Sets { get; private init; } = [];
 
@@ -116,7 +114,9 @@ internal sealed record OwnIpam(
             );
     }
 
-    /// <summary>Ranges are shared out among hosts by prefixes, so a range must be one.</summary>
+    /// <summary>
+    /// Converts a range to a prefix, which is required because addresses are divided among hosts by prefix.
+    /// </summary>
     private static string RangeOf(string start, string end)
     {
         if (
@@ -139,7 +139,7 @@ internal sealed record OwnIpam(
             );
     }
 
-    /// <summary>Null: there is none that has just these addresses.</summary>
+    /// <summary>Returns the prefix that covers exactly this range, or null if there is none.</summary>
     public static string? PrefixOf(IPAddress first, IPAddress last)
     {
         var (from, to) = (Bits(first), Bits(last));

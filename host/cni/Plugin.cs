@@ -4,7 +4,7 @@ using IpvlanActors.Daemon.Http.Contract;
 namespace IpvlanActors.Cni;
 
 /// <summary>
-/// One call of the plugin: reads it, asks the node, answers in CNI's words. It has no rules, and keeps nothing.
+/// Handles one CNI invocation by translating it to node requests. It is stateless and leaves all decisions to the node.
 /// </summary>
 internal sealed class Plugin
 {
@@ -21,7 +21,9 @@ internal sealed class Plugin
         _node = new(new NodeSocket(_socket, around.Patience, Asker));
     }
 
-    /// <summary>GC and STATUS are about none; all others have checked what is sent in a header here.</summary>
+    /// <summary>
+    /// The caller, sent in an HTTP header. GC and STATUS have no container; other commands have validated its ID.
+    /// </summary>
     private string Asker => _call.ContainerId.Length > 0 ? $"CNI, container {_call.ContainerId}" : "CNI";
 
     private string Network => _configuration.Network;
@@ -56,7 +58,7 @@ internal sealed class Plugin
         }
         catch (Exception e)
         {
-            // a runtime understands nothing but an error object
+            // The runtime expects every failure as a JSON error object.
             Results.Error(
                 around.Output,
                 version,
@@ -118,7 +120,10 @@ internal sealed class Plugin
         }
     }
 
-    /// <summary>It may have given out an address also where it failed, or where its answer cannot be used.</summary>
+    /// <summary>
+    /// Runs the IPAM plugin's ADD, and DEL after a failure or an unusable result, since it may have allocated an
+    /// address.
+    /// </summary>
     private static GivenAddresses GivenBy(Delegate ipam)
     {
         try
@@ -156,14 +161,14 @@ internal sealed class Plugin
         }
         catch (CniException e) when (e.IsUnsure)
         {
-            Remove(); // perhaps it has joined
+            Remove(); // the join may have succeeded
             throw;
         }
     }
 
     /// <summary>
-    /// A prevResult that cannot be passed on is only noticed here; the runtime is then told of an error, so the
-    /// endpoint must go again.
+    /// Writes the result. An invalid prevResult is only detected here and fails the ADD, so the endpoint is rolled
+    /// back.
     /// </summary>
     private void Tell(EndpointDetail joined, GivenAddresses? given)
     {
@@ -215,8 +220,8 @@ internal sealed class Plugin
     }
 
     /// <summary>
-    /// Endpoints of this configuration that are not among those that the runtime knows. One that will not go stops no
-    /// other, and without a node the IPAM plugin hears of it all the same.
+    /// Removes this configuration's endpoints that the runtime does not list. It continues after a failure, and runs
+    /// the IPAM plugin's GC even if the node is down.
     /// </summary>
     private void CollectGarbage()
     {

@@ -3,10 +3,10 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Cni;
 
-/// <summary>What the runtime remembers of an ADD, held against what the node says.</summary>
+/// <summary>Compares the runtime's cached ADD result with the node's state.</summary>
 internal static class PreviousResult
 {
-    /// <exception cref="CniException">They differ.</exception>
+    /// <exception cref="CniException">The result does not match the endpoint.</exception>
     public static void Compare(JsonElement previous, EndpointDetail endpoint, Call call)
     {
         if (Plain(endpoint.Sandbox) != Plain(call.Netns))
@@ -34,7 +34,7 @@ internal static class PreviousResult
     }
 
     /// <summary>
-    /// What the runtime knows to exist; in the key's older spelling too. A runtime in Go that knows none says null.
+    /// Reads the runtime's valid attachments, also under the legacy key. Go runtimes send null for an empty list.
     /// </summary>
     public static IEnumerable<(string Container, string IfName)> ValidAttachments(Configuration configuration)
     {
@@ -48,7 +48,7 @@ internal static class PreviousResult
             : configuration.Root.Objects(key).Select(a => (a.Text("containerID"), a.Text("ifname")));
     }
 
-    /// <summary>/var/run leads to /run on every system that has both.</summary>
+    /// <summary>Normalizes /var/run, which is a symlink to /run on every system that has both.</summary>
     private static string Plain(string path) =>
         path.StartsWith("/var/run/", StringComparison.Ordinal) ? path["/var".Length..] : path;
 

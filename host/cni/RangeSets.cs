@@ -4,14 +4,12 @@ using System.Text.Json;
 namespace IpvlanActors.Cni;
 
 /// <summary>
-/// Sets of ranges, as host-local has them: an interface gets one address of each set, from the first of its ranges that
-/// has one left.
+/// Implements host-local range sets: an interface gets one address per set, from the first range that is not full.
 /// </summary>
 internal static class RangeSets
 {
     /// <summary>
-    /// The key <c>ranges</c> is a list of sets, each a list of ranges; a range beside it, in <c>ipam</c> itself, is the
-    /// first set.
+    /// Reads <c>ranges</c>, a list of sets of ranges. A range directly in <c>ipam</c> forms the first set.
     /// </summary>
     public static IEnumerable<List<JsonElement>> In(JsonElement ipam) =>
         ipam.List("ranges")
@@ -19,11 +17,11 @@ internal static class RangeSets
             .Prepend([ipam]);
 
     /// <summary>
-    /// What to ask the node for, to get one address of each set. It takes a prefix, and gives an address of any subnet
-    /// in it: so that is the smallest prefix around all subnets of a set.
+    /// Returns the smallest prefix that encloses each set. The node allocates one address per requested prefix, from
+    /// any subnet within it.
     /// </summary>
-    /// <param name="sets">Their subnets; those of a set are of one family.</param>
-    /// <exception cref="CniException">That prefix also holds a subnet of another set.</exception>
+    /// <param name="sets">The subnets of each set, all of the same family.</param>
+    /// <exception cref="CniException">A prefix also contains a subnet of another set.</exception>
     public static IReadOnlyList<string> Prefixes(IEnumerable<List<string>> sets)
     {
         var all = sets.Select(set => set.ConvertAll(Parse)).ToList();

@@ -4,20 +4,20 @@ using IpvlanActors.Daemon.Http.Contract;
 namespace IpvlanActors.Cni;
 
 /// <summary>
-/// The capability <c>bandwidth</c>, which Kubernetes fills from a pod's annotations. The plugin that other networks
-/// chain for it wants a veth pair, so this one takes the limits itself.
+/// Reads the <c>bandwidth</c> capability, which Kubernetes fills from pod annotations. The standard bandwidth plugin
+/// requires a veth pair, so this plugin handles the limits itself.
 /// </summary>
 internal static class RequestedBandwidth
 {
     /// <summary>
-    /// The annotations know no burst, so runtimes say a number that stands for none: the largest of 31 or 32 bits, in
-    /// bits or in bytes. Taken literally, it would let half a gigabyte pass before the limit begins.
+    /// Annotations have no burst, so runtimes send the largest 31-bit or 32-bit value, in bits or bytes, to mean
+    /// "unset". Taken literally, it would allow half a gigabyte before the limit applies.
     /// </summary>
     private const long NoBurst = int.MaxValue;
 
     private static readonly string[] Subnets = ["shapedSubnets", "unshapedSubnets"];
 
-    /// <returns>None: there is no limit.</returns>
+    /// <returns>The limits, or null if there are none.</returns>
     public static EndpointBandwidth? Read(Configuration configuration)
     {
         if ((configuration.Root.Object("runtimeConfig") ?? default).Object("bandwidth") is not { } given)

@@ -3,10 +3,10 @@ using System.Net;
 namespace IpvlanActors.Cni;
 
 /// <summary>
-/// Addresses that are asked for: by the capability <c>ips</c>, by <c>args.cni.ips</c>, or by CNI_ARGS <c>IP=</c>; or
-/// those that another IPAM plugin chose.
+/// Addresses requested through the <c>ips</c> capability, <c>args.cni.ips</c> or CNI_ARGS <c>IP=</c>, or chosen by a
+/// delegated IPAM plugin.
 /// </summary>
-/// <param name="Ips">In their order, without prefix lengths: those are the subnets' in any case.</param>
+/// <param name="Ips">The addresses in order. Prefix lengths are dropped, because the subnet determines them.</param>
 internal sealed record RequestedIps(IReadOnlyList<string> Ips)
 {
     private static readonly string[] AnyOfEachFamily = ["0.0.0.0/0", "::/0"];
@@ -25,8 +25,10 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
 
     public static RequestedIps Of(IEnumerable<string> ips) => new([.. ips.Select(i => i.Split('/')[0]).Distinct()]);
 
-    /// <summary>What is asked of the node: those, and one of each set of ranges that has none of them.</summary>
-    /// <param name="sets">Subnets of which each is to give one address; empty: one of each family.</param>
+    /// <summary>
+    /// Returns the requested addresses, plus the prefix of each range set that contains none of them.
+    /// </summary>
+    /// <param name="sets">The prefixes that each supply one address, or empty for one address per family.</param>
     public IReadOnlyList<string> Beside(IReadOnlyList<string> sets) =>
         [.. Ips, .. (sets.Count > 0 ? sets : AnyOfEachFamily).Where(s => !Ips.Any(i => IsIn(i, s)))];
 
@@ -36,7 +38,7 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
         && network.Contains(address);
 
     /// <summary>
-    /// KEY=VALUE, parted by semicolons. Unknown keys are somebody else's if IgnoreUnknown says so, else mistakes.
+    /// Parses semicolon-separated KEY=VALUE pairs. Unknown keys are errors unless IgnoreUnknown is set.
     /// </summary>
     private static IEnumerable<string> FromArgs(string args)
     {

@@ -6,10 +6,10 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Cni;
 
-/// <summary>What goes to stdout: results in the form of each version, and errors.</summary>
+/// <summary>Writes results and errors to stdout in the format of the requested CNI version.</summary>
 internal static class Results
 {
-    /// <summary>No web page holds this, so a quotation mark may stay one.</summary>
+    /// <summary>The output is never embedded in HTML, so relaxed escaping is safe.</summary>
     private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static void Write(Stream output, Action<Utf8JsonWriter> members)
@@ -46,9 +46,7 @@ internal static class Results
             json.WriteEndArray();
         });
 
-    /// <summary>
-    /// Our interface behind those of earlier plugins, whose results stay; unless their addresses became ours.
-    /// </summary>
+    /// <summary>Writes the ADD result. It extends prevResult, or replaces it if we took over its addresses.</summary>
     public static void Added(
         Stream output,
         Configuration configuration,
@@ -66,7 +64,7 @@ internal static class Results
             Dns(json, configuration, given, before);
         });
 
-    /// <returns>How many come before ours.</returns>
+    /// <returns>The index of our interface.</returns>
     private static int Interfaces(
         Utf8JsonWriter json,
         JsonElement before,

@@ -1,16 +1,14 @@
 namespace IpvlanActors.Cni;
 
-/// <summary>
-/// What a run touches besides the node's socket: configuration in, result or error out, and the environment.
-/// </summary>
+/// <summary>The standard streams and environment of a plugin invocation.</summary>
 internal sealed record Surroundings(Stream Input, Stream Output, Func<string, string?> Variable)
 {
-    /// <summary>What people read, where the protocol has no place for it.</summary>
+    /// <summary>The stream for user-facing warnings, which the protocol has no field for.</summary>
     public Stream Warnings { get; init; } = Stream.Null;
 
-    /// <summary>By which a process knows whether it is in a user namespace of its own.</summary>
+    /// <summary>The file used to detect whether the process runs in a user namespace.</summary>
     public string UidMap { get; init; } = "/proc/self/uid_map";
 
-    /// <summary>How long the node may take to answer; a little longer than it gives itself.</summary>
+    /// <summary>The timeout for node responses. Slightly longer than the node's own timeout.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(60);
 }

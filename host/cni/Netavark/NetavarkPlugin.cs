@@ -8,12 +8,12 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Cni.Netavark;
 
 /// <summary>
-/// The plugin as Podman calls it: <c>create</c> for a network, <c>setup</c> and <c>teardown</c> for a container in one.
-/// It has no rules, and keeps nothing.
+/// The netavark plugin for Podman: <c>create</c> for networks, <c>setup</c> and <c>teardown</c> for containers. It is
+/// stateless and leaves all decisions to the node.
 /// </summary>
 internal sealed class NetavarkPlugin
 {
-    /// <summary>Of the protocol; there is no other yet.</summary>
+    /// <summary>The netavark plugin API version, currently the only one.</summary>
     private const string Protocol = "1.0.0";
 
     private readonly Surroundings _around;
@@ -27,7 +27,7 @@ internal sealed class NetavarkPlugin
         _node = new(new NodeSocket(_socket, around.Patience, asker));
     }
 
-    /// <param name="words">Of the command line.</param>
+    /// <param name="words">The command-line arguments.</param>
     /// <returns>The exit code.</returns>
     public static int Run(Surroundings around, string[] words)
     {
@@ -42,7 +42,7 @@ internal sealed class NetavarkPlugin
         }
         catch (Exception e)
         {
-            // Podman understands nothing but an error object
+            // Podman expects every failure as a JSON error object.
             Results.Write(around.Output, json =>
                 json.WriteString("error", $"ipvland failed ({e.GetType().Name}): please report this as a bug")
             );
@@ -92,9 +92,7 @@ internal sealed class NetavarkPlugin
 
     private static JsonElement Read(Surroundings around) => Configuration.Read(Input.Read(around.Input, "stdin")).Root;
 
-    /// <summary>
-    /// A network that is there already, perhaps made on another host, is taken if it is as this one is to be.
-    /// </summary>
+    /// <summary>Creates the network, or reuses a matching one, which another host may have created.</summary>
     private void Create(JsonElement asked)
     {
         var (wanted, isNamed) = PodmanNetwork.Read(asked);
@@ -113,7 +111,7 @@ internal sealed class NetavarkPlugin
         }
     }
 
-    /// <returns>False: there is one of that name.</returns>
+    /// <returns>False if a network with this name already exists.</returns>
     private bool IsMade(CreateNetworkRequest wanted)
     {
         try
@@ -140,13 +138,16 @@ internal sealed class NetavarkPlugin
         }
         catch (CniException e) when (!e.IsGone)
         {
-            // Podman tears nothing down that failed; and if the answer did not come, it may have joined
+            // Podman does not call teardown after a failed setup, and a join that timed out may have succeeded.
             _node.Remove(request.Name!, request.Network);
             throw;
         }
     }
 
-    /// <summary>A container is in a network once: what has its name there was never torn down.</summary>
+    /// <summary>
+    /// Joins the network. A container joins each network only once, so an endpoint with its name is stale and is
+    /// replaced.
+    /// </summary>
     private EndpointDetail Join(JoinEndpointRequest request)
     {
         try
@@ -170,7 +171,7 @@ internal sealed class NetavarkPlugin
             )
         );
 
-    /// <summary>The container may have been renamed since.</summary>
+    /// <summary>Removes the endpoint. Falls back to the container ID in case the container was renamed.</summary>
     private void Teardown(PodmanContainer container)
     {
         if (LaterRemoval.Remove(_node, _socket, container.Network, container.Endpoint))

@@ -9,10 +9,10 @@ internal sealed class PodmanContainer
 {
     private const string RouteOption = "default_route";
 
-    /// <summary>As <c>podman ps</c> shows it.</summary>
+    /// <summary>The length of a short container ID, as in <c>podman ps</c>.</summary>
     private const int IdDigits = 12;
 
-    /// <summary>The node takes 128 letters for an endpoint's name.</summary>
+    /// <summary>Keeps the endpoint name within the node's limit of 128 characters.</summary>
     private const int NameLetters = 100;
 
     private readonly JsonElement _network;
@@ -38,13 +38,13 @@ internal sealed class PodmanContainer
     public string Network => PodmanNetwork.NameOf(_network);
 
     /// <summary>
-    /// The name tells people whose it is, and the id, which stays when a container is renamed, tells us.
+    /// The endpoint name: the container name for readability, and the ID, which survives a rename, for lookup.
     /// </summary>
     public string Endpoint { get; }
 
     public string Asker => $"Podman, container {_id}";
 
-    /// <summary>What was said by -p; empty: nothing.</summary>
+    /// <summary>The port mappings from -p, or empty if there are none.</summary>
     public string Published { get; }
 
     public bool IsItsOwn(string endpoint) => endpoint.EndsWith("." + _id, StringComparison.Ordinal);
@@ -67,7 +67,8 @@ internal sealed class PodmanContainer
     }
 
     /// <summary>
-    /// <c>podman network reload</c> asks for the MAC that the link had, which is its parent's. Any other was typed.
+    /// Rejects a user-specified MAC address. The parent's MAC is allowed, because <c>podman network reload</c> requests
+    /// it.
     /// </summary>
     public void CheckMac(EndpointDetail joined)
     {
@@ -81,7 +82,7 @@ internal sealed class PodmanContainer
         }
     }
 
-    /// <summary>The answer to <c>setup</c>.</summary>
+    /// <summary>Writes the response to <c>setup</c>.</summary>
     public static void Write(Utf8JsonWriter json, EndpointDetail joined)
     {
         json.WriteStartObject("interfaces");
@@ -102,13 +103,15 @@ internal sealed class PodmanContainer
         json.WriteEndObject();
     }
 
-    /// <summary>Any address of a family that the network has, if none of it was named.</summary>
+    /// <summary>
+    /// Returns the requested addresses of a family or, if there are none and the network has that family, a wildcard.
+    /// </summary>
     private List<string> Or(List<string> named, string any) =>
         named.Count > 0 ? named
         : _network.Objects("subnets").Any(s => PodmanNetwork.IsV6(s.Text("subnet")) == PodmanNetwork.IsV6(any)) ? [any]
         : [];
 
-    /// <summary><c>--network one:default_route=no</c>.</summary>
+    /// <summary>Parses the per-container option in <c>--network one:default_route=no</c>.</summary>
     private bool? DefaultRoute()
     {
         if (_options.Object("options") is not { } options)
@@ -135,7 +138,8 @@ internal sealed class PodmanContainer
     }
 
     /// <summary>
-    /// Those of <c>podman network create --route</c>, beside the default route, which would not come by itself then.
+    /// Returns the routes from <c>podman network create --route</c>, plus the default route, which the node does not
+    /// add when routes are explicit.
     /// </summary>
     private List<string>? Routes(bool? defaultRoute)
     {

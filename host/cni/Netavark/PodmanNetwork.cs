@@ -7,15 +7,16 @@ namespace IpvlanActors.Cni.Netavark;
 /// <summary>A network as Podman describes it.</summary>
 internal static class PodmanNetwork
 {
-    /// <summary>As for Docker: the network of the cluster, where it has another name.</summary>
+    /// <summary>The option that selects a cluster network with a different name, as in the Docker driver.</summary>
     private const string NameOption = "network";
 
     /// <summary>
-    /// On which host Podman has made a network: it tells nobody when it removes one, but the node can see that.
+    /// Records the host on which Podman created the network. Podman does not report removals, so that node detects
+    /// them.
     /// </summary>
     private const string MakerLabel = "podman";
 
-    /// <summary>What we write in other words than we were asked.</summary>
+    /// <summary>The request fields that the response overrides.</summary>
     private static readonly string[] Answered = ["dns_enabled", "ipam_options", "ipv6_enabled", "subnets"];
 
     public static string NameOf(JsonElement network) =>
@@ -24,7 +25,7 @@ internal static class PodmanNetwork
     public static string Option(JsonElement network, string key) =>
         network.Object("options") is { } options ? options.Text(key) : "";
 
-    /// <returns>In the words of <c>network create</c>; and whether one that exists was named.</returns>
+    /// <returns>The equivalent create request, and whether the options name an existing network.</returns>
     public static (CreateNetworkRequest Wanted, bool IsNamed) Read(JsonElement network)
     {
         var subnets = network.Objects("subnets").ToList();
@@ -53,8 +54,8 @@ internal static class PodmanNetwork
     }
 
     /// <summary>
-    /// The answer to <c>create</c>: as asked, with the subnets that the network has. Podman's own IPAM, which knows
-    /// this host alone, stays out where another driver is named; and no name server of Podman's listens in an ipvlan.
+    /// Writes the response to <c>create</c>: the request with the network's actual subnets. Naming an IPAM driver
+    /// disables Podman's host-local IPAM. DNS is disabled, because Podman's server does not listen on ipvlan networks.
     /// </summary>
     public static void Write(Utf8JsonWriter json, JsonElement asked, IReadOnlyList<SubnetDetail> subnets)
     {
@@ -86,7 +87,8 @@ internal static class PodmanNetwork
             : [];
 
     /// <summary>
-    /// Podman makes 192.168.1.129 to 192.168.1.255 of --ip-range 192.168.1.128/25: the first address is left out.
+    /// Converts a lease range back to a prefix. Podman omits the first address: --ip-range 192.168.1.128/25 arrives as
+    /// 192.168.1.129 to 192.168.1.255.
     /// </summary>
     private static string RangeOf(JsonElement range)
     {

@@ -1,11 +1,11 @@
 namespace IpvlanActors.Cni.Netavark;
 
-/// <summary>Podman of an ordinary user, which has a user namespace of its own.</summary>
+/// <summary>Detects and rejects rootless Podman, which runs in its own user namespace.</summary>
 internal static class Rootless
 {
     public static void Refuse(Surroundings around)
     {
-        // the machine's own: 0 0 4294967295
+        // Only the initial user namespace is expected to map all IDs to themselves.
         var map = File.ReadAllText(around.UidMap).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         if (map is not ["0", "0", "4294967295"])
         {

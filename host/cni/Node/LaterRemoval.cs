@@ -1,9 +1,8 @@
 namespace IpvlanActors.Cni.Node;
 
 /// <summary>
-/// What a DEL left to do because no node ran: a file per attachment beside the node's socket, which the node reads when
-/// it starts. A container whose namespace is gone by then is found out without it; one that lives on without this
-/// network is not.
+/// Defers a DEL while the node is down by writing one marker file per attachment next to its socket. The node reads
+/// them at startup. It detects destroyed namespaces on its own, but not a running container that left the network.
 /// </summary>
 internal static class LaterRemoval
 {
@@ -13,10 +12,10 @@ internal static class LaterRemoval
     public static string Folder(string socket) => socket + Suffix;
 
     /// <summary>
-    /// Without a node it is noted for the next one; then asked again, for one may just have come up that did not see
-    /// the note.
+    /// Removes an endpoint. If the node is down, writes a marker and retries once, in case the node has just started
+    /// and missed the marker.
     /// </summary>
-    /// <returns>False: the node knows no such endpoint.</returns>
+    /// <returns>False if the node has no such endpoint.</returns>
     public static bool Remove(NodeApi node, string socket, string network, string endpoint)
     {
         try
@@ -33,14 +32,14 @@ internal static class LaterRemoval
             }
             catch (CniException again) when (again.IsGone)
             {
-                // the next one will
+                // The node processes the marker at its next start.
             }
 
             return true;
         }
     }
 
-    /// <returns>The file.</returns>
+    /// <returns>The path of the marker file.</returns>
     private static string Remember(string socket, string network, string endpoint)
     {
         try
@@ -49,7 +48,7 @@ internal static class LaterRemoval
                 Folder(socket),
                 UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
             );
-            // no network's name needs escaping; any other text must not lead out of the folder
+            // Escaping leaves valid network names unchanged and prevents path traversal with invalid ones.
             var file = Path.Combine(Folder(socket), $"{Uri.EscapeDataString(network)}@{endpoint}");
             File.WriteAllBytes(file, []);
             return file;

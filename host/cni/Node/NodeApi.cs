@@ -3,11 +3,11 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Cni.Node;
 
-/// <summary>What is asked of the node. A refusal becomes an error of CNI, with the node's own words.</summary>
+/// <summary>A client for the node's API. Converts node errors to CNI errors and preserves their messages.</summary>
 internal sealed class NodeApi(NodeSocket socket)
 {
     /// <summary>
-    /// In milliseconds: a runtime asks again as well, but only after it has taken the whole container back.
+    /// The retry budget in milliseconds. Runtimes also retry, but only after tearing down the whole container.
     /// </summary>
     private const int LongestWait = 20_000;
 
@@ -27,19 +27,20 @@ internal sealed class NodeApi(NodeSocket socket)
 
     public void RemoveNetwork(string network) => Unless404("DELETE", $"/v1/networks/{Escaped(network)}");
 
-    /// <summary>One that is not there is removed already.</summary>
-    /// <returns>Whether it was there.</returns>
+    /// <summary>Removes an endpoint. A missing endpoint is not an error.</summary>
+    /// <returns>Whether the endpoint existed.</returns>
     public bool Remove(string endpoint, string network) =>
         Unless404("DELETE", $"/v1/endpoints/{endpoint}?network={Escaped(network)}") is not null;
 
-    /// <returns>Names of endpoints of this host; none, if there is no such network.</returns>
+    /// <returns>The names of the local endpoints, or an empty list if the network does not exist.</returns>
     public IEnumerable<string> Endpoints(string network) =>
         Unless404("GET", $"/v1/endpoints?network={Escaped(network)}") is { } body
             ? Read(body, b => NodeJson.EndpointNames(b, network))
             : [];
 
     /// <summary>
-    /// The key <c>network</c> may hold any text. Names of endpoints need no escaping: all parts of them are checked.
+    /// Escapes the unvalidated <c>network</c> value. Endpoint names are built from validated parts and need no
+    /// escaping.
     /// </summary>
     private static string Escaped(string network) => Uri.EscapeDataString(network);
 
@@ -57,7 +58,8 @@ internal sealed class NodeApi(NodeSocket socket)
     }
 
     /// <summary>
-    /// What the node refused because it had too much to do was not begun, so it is asked again when the node says.
+    /// Sends a request and retries as directed by Retry-After. This is safe, as a busy node rejects before doing any
+    /// work.
     /// </summary>
     private (int Status, byte[] Body) Ask(string method, string target, byte[] body)
     {

@@ -4,8 +4,8 @@ using IpvlanActors.Daemon.Http.Contract;
 namespace IpvlanActors.Cni.Node;
 
 /// <summary>
-/// The contract's JSON as far as this plugin speaks it, by hand: the library's serializer learns each type anew in each
-/// process, and took a fifth of an ADD for that.
+/// Reads and writes the API's JSON without JsonSerializer, whose per-process type initialization took a fifth of the
+/// time of an ADD.
 /// </summary>
 internal static class NodeJson
 {
@@ -24,7 +24,7 @@ internal static class NodeJson
             List(json, "routes", request.Routes);
             if (request.DefaultRoute is { } wanted)
                 json.WriteBoolean("defaultRoute", wanted);
-            if (request.Bandwidth is not { } limits) // likewise left out: an older node refuses it
+            if (request.Bandwidth is not { } limits) // omitted if unset, because older nodes reject it
                 return;
             json.WriteStartObject("bandwidth");
             json.WriteNumber("ingressRate", limits.IngressRate);
@@ -44,7 +44,7 @@ internal static class NodeJson
             List(json, "addresses", request.Addresses);
         });
 
-    /// <exception cref="JsonException">It is none.</exception>
+    /// <exception cref="JsonException">The body is not an endpoint.</exception>
     public static EndpointDetail Endpoint(byte[] body) => Read(body, e => new EndpointDetail(
             Text(e, "id"),
             Text(e, "name"),
@@ -75,21 +75,21 @@ internal static class NodeJson
                     }),
             ],
             Bandwidth = Bandwidth(e),
-            // an older node says none
+            // Older nodes omit this field.
             Note = e.TryGetProperty("note", out var note) ? note.GetString() ?? "" : "",
         });
 
     /// <param name="network">
-    /// By its exact name: if there is none, the node lists the network whose id begins with it.
+    /// The exact name to filter by. If no network has this name, the node matches it as an ID prefix.
     /// </param>
-    /// <exception cref="JsonException">It is none.</exception>
+    /// <exception cref="JsonException">The body is not an endpoint list.</exception>
     public static IReadOnlyList<string> EndpointNames(byte[] body, string network) =>
         Read(body, list =>
             list.EnumerateArray().Where(e => Text(e, "network") == network).Select(e => Text(e, "name")).ToList()
         );
 
-    /// <summary>Of a network, as far as a runtime is told of them.</summary>
-    /// <exception cref="JsonException">It is none.</exception>
+    /// <summary>Parses a network's subnets, with only the fields that a runtime needs.</summary>
+    /// <exception cref="JsonException">The body is not a network.</exception>
     public static IReadOnlyList<SubnetDetail> Subnets(byte[] body) =>
         Read(body, network =>
             network
@@ -105,7 +105,7 @@ internal static class NodeJson
                 .ToList()
         );
 
-    /// <exception cref="JsonException">It is no <see cref="Problem"/>.</exception>
+    /// <exception cref="JsonException">The body is not a <see cref="Problem"/>.</exception>
     public static IReadOnlyList<ProblemReason> Reasons(byte[] body) =>
         Read(body, problem =>
             problem
@@ -115,7 +115,7 @@ internal static class NodeJson
                 .ToList()
         );
 
-    /// <summary>None, also where an older node does not know it.</summary>
+    /// <summary>Returns null if there are no limits, or if an older node omits the field.</summary>
     private static EndpointBandwidth? Bandwidth(JsonElement endpoint) =>
         endpoint.TryGetProperty("bandwidth", out var limits) && limits.ValueKind == JsonValueKind.Object
             ? new()
@@ -161,7 +161,7 @@ internal static class NodeJson
         Pairs(json, "auxAddresses", network.AuxAddresses);
         json.WriteBoolean("internal", network.Internal);
         json.WriteBoolean("ipv4", network.Ipv4);
-        if (network.Ipv6) // an older node refuses a member that it does not know
+        if (network.Ipv6) // older nodes reject unknown fields
             json.WriteBoolean("ipv6", true);
         Pairs(json, "options", network.Options);
         Pairs(json, "labels", network.Labels);
@@ -206,7 +206,7 @@ internal static class NodeJson
         }
     }
 
-    /// <summary>An earlier node says none.</summary>
+    /// <summary>Reads a number, or returns 0 if an older node omits the field.</summary>
     private static uint Number(JsonElement parent, string name) =>
         parent.TryGetProperty(name, out var number) ? number.GetUInt32() : 0;
 

@@ -5,15 +5,15 @@ using Tmds.Linux;
 namespace IpvlanActors.Cni.Node;
 
 /// <summary>
-/// One request over the node's Unix socket, one answer. Plain HTTP/1.0 on a blocking socket: the library's client costs
-/// more than the rest of a run, since it would start for this one request only.
+/// Sends one HTTP/1.0 request over a blocking connection to the node's Unix socket. Starting HttpClient would take
+/// longer than the rest of the invocation.
 /// </summary>
-/// <param name="asker">For whom the plugin asks: the node keeps it in its journal.</param>
+/// <param name="asker">The caller on whose behalf the plugin acts. The node records it in the journal.</param>
 internal sealed class NodeSocket(string path, TimeSpan patience, string asker)
 {
-    /// <returns>The status, the body, and after how many seconds to ask again, if it says that.</returns>
+    /// <returns>The status, the body, and the Retry-After value in seconds, if present.</returns>
     /// <exception cref="CniException">
-    /// The node was not reached; or it was, and its answer did not come (<see cref="CniException.IsUnsure"/>).
+    /// The node is unreachable, or did not respond (<see cref="CniException.IsUnsure"/>).
     /// </exception>
     public (int Status, byte[] Body, int? Later) Send(string method, string target, byte[] body)
     {
@@ -80,7 +80,7 @@ internal sealed class NodeSocket(string path, TimeSpan patience, string asker)
         }
     }
 
-    /// <returns>Null: it is not whole.</returns>
+    /// <returns>The parsed response, or null if it is incomplete.</returns>
     private static (int Status, byte[] Body, int? Later)? Read(byte[] answer)
     {
         var end = answer.AsSpan().IndexOf("\r\n\r\n"u8);

@@ -2,7 +2,7 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Cni.Node;
 
-/// <summary>Refusals of the node in CNI's codes, by what a runtime can do about them.</summary>
+/// <summary>Maps node errors to CNI error codes according to how the runtime should react.</summary>
 internal static class Refusals
 {
     public static CniException ToError(int status, IReadOnlyList<ProblemReason> reasons) =>
@@ -20,7 +20,7 @@ internal static class Refusals
     private static int Code(int status, string code) =>
         (status, code) switch
         {
-            (503 or 504, _) or (500, "") => CniCode.TryAgain, // 500 without a reason: it is about to stop
+            (503 or 504, _) or (500, "") => CniCode.TryAgain, // 500 without a code: the node is shutting down
             (_, "netns-invalid") => CniCode.ContainerUnknown,
             (_, "ifname-invalid") => CniCode.Environment,
             (_, "interface-missing" or "endpoint-unknown") => CniCode.Missing,
@@ -32,7 +32,7 @@ internal static class Refusals
             _ => CniCode.Other,
         };
 
-    /// <summary>For STATUS: whether only new containers are concerned, or those too that are there.</summary>
+    /// <summary>Maps an error for STATUS, depending on whether it also affects existing containers.</summary>
     public static CniException ToStatus(CniException why) =>
         new(
             why.Details is "parent-missing" or "parent-down" or "network-degraded"

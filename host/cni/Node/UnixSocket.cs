@@ -5,20 +5,20 @@ using Tmds.Linux;
 
 namespace IpvlanActors.Cni.Node;
 
-/// <summary>A call of libc that failed.</summary>
-/// <param name="number">errno(3).</param>
+/// <summary>A failed libc call.</summary>
+/// <param name="number">The errno value.</param>
 internal sealed class LibCException(int number) : Exception(Marshal.GetPInvokeErrorMessage(number))
 {
     public int Number { get; } = number;
 }
 
 /// <summary>
-/// A blocking stream socket by libc's own calls: the library's sockets begin with an epoll and a thread for it, which
-/// is a good part of the life of a process that asks one thing.
+/// A blocking stream socket that calls libc directly. .NET sockets start an epoll thread, which is a significant cost
+/// for a process that sends one request.
 /// </summary>
 internal sealed partial class UnixSocket : IDisposable
 {
-    /// <summary>sun_path of unix(7), with the 0 at its end.</summary>
+    /// <summary>The size of sun_path in unix(7), including the NUL terminator.</summary>
     private const int PathRoom = 108;
 
     private readonly SafeFileHandle _socket = new(
@@ -26,8 +26,8 @@ internal sealed partial class UnixSocket : IDisposable
         ownsHandle: true
     );
 
-    /// <param name="patience">For sending, and for an answer.</param>
-    /// <exception cref="LibCException"/>
+    /// <param name="patience">The send and receive timeout.</param>
+    /// <exception cref="LibCException">The connection failed.</exception>
     public UnixSocket(string path, TimeSpan patience)
     {
         try
@@ -55,13 +55,13 @@ internal sealed partial class UnixSocket : IDisposable
             bytes = bytes[Checked((int)Send(_socket, bytes, bytes.Length, LibC.MSG_NOSIGNAL))..];
     }
 
-    /// <returns>How many bytes came; 0: the other side has ended.</returns>
-    /// <exception cref="LibCException"/>
+    /// <returns>The number of bytes received, or 0 if the peer closed the connection.</returns>
+    /// <exception cref="LibCException">The call failed or timed out.</exception>
     public int Receive(Span<byte> room) => Checked((int)Receive(_socket, room, room.Length, 0));
 
     public void Dispose() => _socket.Dispose();
 
-    /// <summary>No handler of signals is set here that would interrupt a call.</summary>
+    /// <summary>Throws on failure. EINTR is not retried, because the plugin installs no signal handlers.</summary>
     private static int Checked(int result) =>
         result >= 0 ? result : throw new LibCException(Marshal.GetLastPInvokeError());
 
