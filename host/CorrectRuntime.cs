@@ -6,35 +6,33 @@ using Microsoft.Build.Framework;
 using Microsoft.Build.Utilities;
 
 /// <summary>
-/// Makes a copy of the native runtime's library in which one comparison is corrected. A task of the build: see
-/// Directory.Build.targets.
+/// An MSBuild task that patches one comparison in a copy of the NativeAOT runtime library. See Directory.Build.targets.
 /// </summary>
 /// <remarks>
-/// A thread that is stopped for a garbage collection is unwound, and what its callers hold is updated. For that the
-/// runtime must know whether the thread has taken its frame down already. A method that ends by calling itself
-/// (ImmutableSortedDictionary's look-up is one) takes its frame down and jumps to its own first instruction.
-/// UnixNativeCodeManager::TrailingEpilogueInstructionsCount takes a jump for such an end if its target is outside the
-/// method or its start, as its comment says; but it compares "target &lt; start" where "&lt;=" is meant. So the frame
-/// is thought to stand, a wrong word of the stack is changed, and references of the callers are left as they were. What
-/// follows is chance: a null reference, a wrong value, a crash, long after and far away. The runtime of .NET 11.0.0 has
-/// the same fault, in other bytes.
+/// The GC unwinds each suspended thread to update the references in its frames, so it must know whether the current
+/// frame has been popped. A self-recursive tail call, as in ImmutableSortedDictionary's lookup, pops its frame and
+/// jumps to the method's first instruction. UnixNativeCodeManager::TrailingEpilogueInstructionsCount is documented to
+/// treat a jump out of the method or to its start as an epilogue, but tests "target &lt; start" instead of "&lt;=". The
+/// runtime then assumes that the frame still exists, overwrites the wrong stack slot and leaves the callers' references
+/// stale. This causes null references, wrong values or crashes much later, in unrelated code. .NET 11.0.0 has the same
+/// bug with a different byte sequence.
 /// </remarks>
 public class CorrectRuntime : Task
 {
     // cmp rbx, [rbp-60h] (the target, the method's start); jb; cmp rbx, [rbp-58h] (its end); mov eax, r14d; jb; jmp
     private const string Faulty = "48-3B-5D-A0-72-30-48-3B-5D-A8-44-89-F0-72-0D-EB-0D";
 
-    // the same with jbe
+    // The same sequence with jbe as the first jump.
     private const string Right = "48-3B-5D-A0-76-30-48-3B-5D-A8-44-89-F0-72-0D-EB-0D";
 
-    // each byte is a character, so that bytes can be looked for and replaced
+    // Latin-1 maps each byte to one character, which allows string search and replace on binary data.
     private static readonly Encoding Bytes = Encoding.GetEncoding("iso-8859-1");
 
-    /// <summary>The library as the package has it.</summary>
+    /// <summary>The path of the original library in the package.</summary>
     [Required]
     public string Library { get; set; } = "";
 
-    /// <summary>Name and version of the package, to be named in errors.</summary>
+    /// <summary>The package name and version, for error messages.</summary>
     [Required]
     public string Package { get; set; } = "";
 
@@ -42,7 +40,7 @@ public class CorrectRuntime : Task
     [Required]
     public string Copy { get; set; } = "";
 
-    /// <summary>The library to link: the copy, or the package's own if that has no fault.</summary>
+    /// <summary>The library to link: the patched copy, or the original if it does not have the bug.</summary>
     [Output]
     public string Sound { get; set; } = "";
 
@@ -79,7 +77,7 @@ public class CorrectRuntime : Task
         + "must pass. "
         + "Or use the runtime that was used until now: the SDK's version decides (global.json).";
 
-    /// <summary>Only if something changes: the program is linked anew whenever this file is newer.</summary>
+    /// <summary>Writes the copy only if it differs, because a newer timestamp forces a relink.</summary>
     private void Write(byte[] bytes)
     {
         if (File.Exists(Copy) && File.ReadAllBytes(Copy).SequenceEqual(bytes))
