@@ -9,15 +9,14 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Journal;
 
 /// <summary>
-/// What a node knows at its start, without an actor system. It reads of what is there, not of all that ever was: each
-/// network from its newest snapshot on, and those endpoints that hold an address of one, as every endpoint does for as
-/// long as it exists.
+/// Loads a node's state at startup without an actor system. It reads only live data: each network from its latest
+/// snapshot, and the endpoints that hold an address, which all existing endpoints do.
 /// </summary>
 public static class HostJournal
 {
     /// <summary>
-    /// The fold of this host's events. Rows of other serializers pass by unread: what is wrong with them must not keep
-    /// the host from starting. A file that is not there yet holds nothing.
+    /// Replays this host's events. Rows from other serializers are skipped, so they cannot prevent startup. A missing
+    /// file yields an empty view.
     /// </summary>
     /// <exception cref="UnreadableEventException">An event of this host cannot be read.</exception>
     public static HostView LoadView(string path, IProgress<JournalProgress>? progress = null)
@@ -34,7 +33,7 @@ public static class HostJournal
     }
 
     /// <summary>
-    /// By itself, and into the view as it is now: of thousands each event would make a view of its own.
+    /// Replays an endpoint separately and adds its final state, which avoids creating a new view for each event.
     /// </summary>
     private static HostView LoadEndpoint(EndpointId endpoint, SqliteJournalMoment journal, HostView view)
     {
@@ -54,7 +53,7 @@ public static class HostJournal
         return count > 0 ? view.With(endpoint, state, count) : view;
     }
 
-    /// <summary>Which of these endpoints it has any event of, be they removed or not.</summary>
+    /// <summary>Returns the endpoints that have any events in the journal, including removed endpoints.</summary>
     public static ImmutableHashSet<EndpointId> Remembered(string path, ImmutableArray<EndpointId> endpoints)
     {
         if (!SqliteJournalFile.Exists(path))

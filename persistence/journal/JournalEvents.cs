@@ -11,8 +11,8 @@ using IpvlanActors.Journal.Mapping;
 namespace IpvlanActors.Journal;
 
 /// <summary>
-/// Events to stored bytes and back, without an actor system. A manifest is the event's name, readable in the table, and
-/// permanent: a changed event gets a new name (<c>AddressAllocated.v2</c>), and the old one stays readable here.
+/// Serializes events without an actor system. The manifest is the event's name and never changes: a changed event gets
+/// a new name (<c>AddressAllocated.v2</c>), and the old one must stay readable.
 /// </summary>
 public static class JournalEvents
 {
@@ -100,7 +100,7 @@ public static class JournalEvents
         Of("EndpointRemoved", Schema.EndpointRemoved.Parser, (EndpointRemoved e) => e.ToProto(), p => p.ToDomain()),
     ];
 
-    // A type that had several forms in its life is written in the last of them.
+    // A type with several stored formats is written in the latest one.
     private static readonly FrozenDictionary<Type, Form> ByType = Forms
         .GroupBy(f => f.Type)
         .ToFrozenDictionary(g => g.Key, g => g.Last());
@@ -110,14 +110,14 @@ public static class JournalEvents
         StringComparer.Ordinal
     );
 
-    /// <summary>Every name that can be read.</summary>
+    /// <summary>All manifests that this version can read.</summary>
     public static ImmutableArray<string> Manifests { get; } = [.. Forms.Select(f => f.Manifest)];
 
     public static string Manifest(object @event) => FormOf(@event).Manifest;
 
     /// <summary>
-    /// The bytes to store. They are read once before they leave: an event that could not be read again must be refused
-    /// while there is somebody to tell, not found at the next start.
+    /// Serializes an event and reads it back, so that an unreadable event fails the command instead of the next
+    /// startup.
     /// </summary>
     public static byte[] Write(object @event)
     {
@@ -127,13 +127,12 @@ public static class JournalEvents
         return bytes;
     }
 
-    /// <exception cref="UnreadableEventException">Unknown name, or bytes that are not such an event.</exception>
+    /// <exception cref="UnreadableEventException">The manifest is unknown or the payload is invalid.</exception>
     public static object Read(string manifest, byte[] bytes) =>
         ByManifest.TryGetValue(manifest, out var form)
             ? form.Read(bytes)
             : throw new UnreadableEventException(manifest, "this version knows no such event");
 
-    /// <summary>When it was decided, and by which host.</summary>
     public static Stamp StampOf(object @event) =>
         @event switch
         {
@@ -183,6 +182,6 @@ public static class JournalEvents
             }
         );
 
-    /// <summary>How one kind of event lies in the journal.</summary>
+    /// <summary>The stored format of one event type.</summary>
     private sealed record Form(string Manifest, Type Type, Func<object, byte[]> Write, Func<byte[], object> Read);
 }

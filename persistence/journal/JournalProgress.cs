@@ -2,9 +2,9 @@ using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Journal;
 
-/// <summary>How far a long piece of work on a journal has come.</summary>
-/// <param name="What">What is being done now: a verb and its object.</param>
-/// <param name="Total">0: nobody knows.</param>
+/// <summary>The progress of a long-running journal operation.</summary>
+/// <param name="What">The current step, such as "checking the file".</param>
+/// <param name="Total">The total number of events, or 0 if unknown.</param>
 public readonly record struct JournalProgress(string What, long Done = 0, long Total = 0)
 {
     private const int Every = 1024;
@@ -14,7 +14,7 @@ public readonly record struct JournalProgress(string What, long Done = 0, long T
             ? What
             : FormattableString.Invariant($"{What}: {Done:N0} of {Total:N0} events ({100 * Done / Total} %)");
 
-    /// <summary>The rows of a whole file as they come, told of now and then.</summary>
+    /// <summary>Passes through the rows of a whole file and reports progress periodically.</summary>
     internal static IEnumerable<JournalRow> Tell(
         IEnumerable<JournalRow> rows,
         string path,
@@ -22,7 +22,7 @@ public readonly record struct JournalProgress(string What, long Done = 0, long T
         IProgress<JournalProgress>? to
     ) => Tell(rows, row => row.Ordering, to is null ? 0 : SqliteJournalFile.MaxOrdering(path), what, to);
 
-    /// <param name="place">Of a row among all, which are <paramref name="total"/>.</param>
+    /// <param name="place">Returns a row's position out of <paramref name="total"/>.</param>
     internal static IEnumerable<JournalRow> Tell(
         IEnumerable<JournalRow> rows,
         Func<JournalRow, long> place,
@@ -38,7 +38,7 @@ public readonly record struct JournalProgress(string What, long Done = 0, long T
             (row, n) =>
             {
                 if (n % Every == Every - 1)
-                    to.Report(new(what, Math.Min(place(row), total), total)); // more may be written meanwhile
+                    to.Report(new(what, Math.Min(place(row), total), total)); // the journal may grow during the read
                 return row;
             }
         );

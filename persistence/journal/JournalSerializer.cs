@@ -9,21 +9,18 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Journal;
 
-/// <summary>
-/// What Akka.Persistence asks to store and read events: <see cref="JournalEvents"/> under a permanent number.
-/// </summary>
+/// <summary>Exposes <see cref="JournalEvents"/> as an Akka.Persistence serializer.</summary>
 public sealed class JournalSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    /// <summary>Lies in every row.</summary>
+    /// <summary>The serializer ID. It is stored in every row and must never change.</summary>
     public const int Id = 7201;
 
-    /// <summary>The families of events; binding these binds every event.</summary>
+    /// <summary>The base types of all events, used for the serialization bindings.</summary>
     public static ImmutableArray<Type> EventTypes { get; } =
     [typeof(RegistryEvent), typeof(NetworkEvent), typeof(HostEvent), typeof(HostNetworkEvent), typeof(EndpointEvent)];
 
     /// <summary>
-    /// Binds all events to this serializer, and what is kept beside them to the other; to be laid under the actor
-    /// system's own configuration.
+    /// The serialization bindings for events and snapshots. Use as a fallback for the actor system's configuration.
     /// </summary>
     public static Config Config { get; } =
         ConfigurationFactory.ParseString(

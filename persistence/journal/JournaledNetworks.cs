@@ -7,14 +7,13 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Journal;
 
 /// <summary>
-/// Which networks there are by their own journals, whatever the registry says. The last event of each tells, so no
-/// other is read.
+/// Finds existing networks from their own event streams, independently of the registry. Reads only each last event.
 /// </summary>
 public static class JournaledNetworks
 {
     private static readonly string Removed = JournalEvents.Manifest(new NetworkRemoved(default));
 
-    /// <param name="isKnown">Of these nothing is read.</param>
+    /// <param name="isKnown">Matches the networks to skip.</param>
     public static ImmutableArray<NetworkId> In(string path, Func<NetworkId, bool> isKnown)
     {
         if (!SqliteJournalFile.Exists(path))

@@ -8,20 +8,19 @@ using IpvlanActors.Journal.Mapping;
 namespace IpvlanActors.Journal;
 
 /// <summary>
-/// What is kept beside the events so that a start need not wait: for other hosts (the newest catalogue that this one
-/// has seen), or for a long past to be replayed (its part of a network). Unlike an event, one that cannot be read (a
-/// newer version's, or damaged) is as if there were none, and keeps no node from starting.
+/// Serializes the snapshots that speed up startup: the latest catalogue, which avoids waiting for other hosts, and each
+/// network's local state, which avoids a long replay. Unlike an event, an unreadable snapshot (newer or corrupt) is
+/// ignored and does not prevent startup.
 /// </summary>
 public sealed class SnapshotSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    /// <summary>Lies in every row.</summary>
+    /// <summary>The serializer ID. It is stored in every row and must never change.</summary>
     public const int Id = 7203;
 
     private const string CatalogueManifest = "Catalogue";
 
     /// <summary>
-    /// To be raised whenever the state says more than it did: an earlier snapshot lacks that, so all events must be
-    /// read again.
+    /// Increment this version when the state gains a field. Older snapshots lack it, so all events must be replayed.
     /// </summary>
     private const string HostNetworkManifest = "HostNetwork.1";
 
@@ -35,7 +34,7 @@ public sealed class SnapshotSerializer(ExtendedActorSystem system) : SerializerW
             : ((HostNetworkState)obj).ToProto().ToByteArray();
 
     /// <exception cref="UnreadableEventException">
-    /// Of a host's part of a network alone: the actor then replays all its events.
+    /// A host network snapshot is unreadable. The actor then replays all its events.
     /// </exception>
     public override object FromBinary(byte[] bytes, string manifest) =>
         manifest == CatalogueManifest
@@ -43,11 +42,11 @@ public sealed class SnapshotSerializer(ExtendedActorSystem system) : SerializerW
             : ReadHostNetwork(bytes, manifest)
                 ?? throw new UnreadableEventException(manifest, "it is a snapshot of another version, or damaged");
 
-    /// <returns>An empty catalogue if these bytes are none.</returns>
+    /// <returns>The catalogue, or an empty one if the bytes are invalid.</returns>
     public static Catalogue ReadCatalogue(byte[] bytes) =>
         Read(() => Schema.Catalogue.Parser.ParseFrom(bytes).ToDomain()) ?? Catalogue.Empty;
 
-    /// <returns>Null if these bytes are none, or those of another version.</returns>
+    /// <returns>The state, or null if the bytes are invalid or from another version.</returns>
     public static HostNetworkState? ReadHostNetwork(byte[] bytes, string manifest) =>
         manifest == HostNetworkManifest ? Read(() => Schema.HostNetwork.Parser.ParseFrom(bytes).ToDomain()) : null;
 

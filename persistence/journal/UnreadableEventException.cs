@@ -1,8 +1,8 @@
 namespace IpvlanActors.Journal;
 
 /// <summary>
-/// A row that this version cannot read: written by a newer one, or damaged. Nothing is guessed: a node that left an
-/// event out would give out an address twice.
+/// Thrown for a row that is corrupt or was written by a newer version. Such rows are never skipped, because a node that
+/// missed an event could allocate an address twice.
 /// </summary>
 public sealed class UnreadableEventException : Exception
 {

@@ -2,10 +2,10 @@ using IpvlanActors.Postgres.Storage;
 
 namespace IpvlanActors.Postgres;
 
-/// <summary>Which persistence ids a database has.</summary>
+/// <summary>Lists the persistence IDs in a database.</summary>
 public static class PostgresIds
 {
-    /// <summary>One step in the index for each id and one for its last event, however many events it has.</summary>
+    /// <summary>Takes two index lookups per ID, regardless of its number of events.</summary>
     private const string LastOfEach = """
         WITH RECURSIVE ids (id) AS (
             (SELECT MIN(persistence_id) FROM journal)

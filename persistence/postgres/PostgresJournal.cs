@@ -11,9 +11,9 @@ using IpvlanActors.Rows;
 namespace IpvlanActors.Postgres;
 
 /// <summary>
-/// The journal plug-in. What one actor sent at once (a WriteMessages, with one or more atomic writes) is stored as a
-/// whole or not at all, because Akka.Persistence tells its actor of a failure for all of it. What cannot be serialized
-/// is rejected before that, alone, and stored never.
+/// The PostgreSQL journal plugin. Each WriteMessages batch is stored atomically, even if it has several atomic writes,
+/// because Akka.Persistence reports a failure for the whole batch. A write that cannot be serialized is rejected
+/// individually beforehand.
 /// </summary>
 [SuppressMessage(
     "Design",
@@ -22,7 +22,7 @@ namespace IpvlanActors.Postgres;
 )]
 public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
 {
-    /// <summary>What is away is looked for more often, since somebody may wait for it.</summary>
+    /// <summary>Health check intervals. Checks are more frequent during an outage, as callers may be waiting.</summary>
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan LookForAwayEvery = TimeSpan.FromMilliseconds(300);
@@ -43,7 +43,7 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Asked first when an actor recovers, so that a term has begun before anything is read in it.</summary>
+    /// <summary>Recovery calls this first, so the new term begins here, before any event is read.</summary>
     public override async Task<long> ReadHighestSequenceNrAsync(
         string persistenceId,
         long fromSequenceNr,
@@ -134,7 +134,7 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
     }
 
     /// <summary>
-    /// The number of the row that must be there before this write: the one before, if that was not rejected.
+    /// Returns the sequence number of the row that must precede this write, skipping rejected writes.
     /// </summary>
     private long Before(AtomicWrite write)
     {
@@ -143,7 +143,7 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
     }
 
     /// <summary>
-    /// What was rejected has a number and no row. Only the numbers at the end matter to the next write.
+    /// Records a trailing gap for the next write. Rejected writes use up sequence numbers but store no rows.
     /// </summary>
     private void Remember(List<AtomicWrite> writes, IImmutableList<Exception?> rejections, long after)
     {
@@ -158,7 +158,7 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
             _gaps[last.PersistenceId] = new(after, last.HighestSequenceNr);
     }
 
-    /// <param name="After">The last number that has a row.</param>
+    /// <param name="After">The last stored sequence number before the gap.</param>
     private readonly record struct Gap(long After, long To);
 
     private sealed class Looked : INoSerializationVerificationNeeded

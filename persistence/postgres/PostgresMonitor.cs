@@ -4,16 +4,16 @@ using IpvlanActors.Postgres.Storage;
 
 namespace IpvlanActors.Postgres;
 
-/// <summary>How a database is, as its journal sees it.</summary>
-/// <param name="Name">Database and server, as people know them; no user, no password.</param>
-/// <param name="AwaySince">None: it answers.</param>
-/// <param name="Why">While it is away.</param>
+/// <summary>The database's health as observed by the journal.</summary>
+/// <param name="Name">The database and server names, without credentials.</param>
+/// <param name="AwaySince">The start of the outage, or null if the database is available.</param>
+/// <param name="Why">The cause of the outage.</param>
 public sealed record DatabaseStatus(string Name, DateTimeOffset? AwaySince, string Why)
 {
-    /// <summary>Writes that failed.</summary>
+    /// <summary>The number of failed writes.</summary>
     public long Failures { get; init; }
 
-    /// <summary>What its administrator should see to; empty: nothing.</summary>
+    /// <summary>A recommended action for the database administrator, or empty.</summary>
     public string Advice { get; init; } = "";
 
     public override string ToString() =>
@@ -23,23 +23,23 @@ public sealed record DatabaseStatus(string Name, DateTimeOffset? AwaySince, stri
 }
 
 /// <summary>
-/// In the setup of an actor system: hears of the database that its journal is in. The same one for each actor system
-/// that a process makes after another, since it also remembers what the last one wrote.
+/// An actor system setup that receives database health notifications. Reuse one instance across a process's successive
+/// actor systems, because it also tracks what the previous one committed.
 /// </summary>
-/// <param name="changed">It went away, or is back.</param>
+/// <param name="changed">Called when the database's status changes.</param>
 /// <param name="lost">
-/// It lacks what this process has committed: a replica without the last commits, or a backup, has taken its place.
+/// Called when committed writes are missing, after a restore or a failover to a lagging replica.
 /// </param>
 public sealed class PostgresMonitor(Action<DatabaseStatus> changed, Action<string> lost) : Setup
 {
-    /// <summary>That of an actor system, or one that nobody hears.</summary>
+    /// <summary>Returns the actor system's monitor, or a no-op monitor if it has none.</summary>
     internal static PostgresMonitor Of(ActorSystem system) =>
         system.Settings.Setup.Get<PostgresMonitor>() is { HasValue: true } given ? given.Value : Nobody;
 
-    /// <summary>Each time another, since it remembers a term.</summary>
+    /// <summary>Creates a no-op monitor. Instances cannot be shared, because each tracks a term.</summary>
     internal static PostgresMonitor Nobody => new(static _ => { }, static _ => { });
 
-    /// <summary>As this process has left it.</summary>
+    /// <summary>The term as last written by this process.</summary>
     internal Term? Term { get; set; }
 
     internal void Changed(DatabaseStatus status) => changed(status);

@@ -6,19 +6,20 @@ using Npgsql;
 
 namespace IpvlanActors.Postgres;
 
-/// <summary>What an actor system needs to keep its journal and its snapshots in a PostgreSQL database.</summary>
+/// <summary>Configures an actor system to store its journal and snapshots in PostgreSQL.</summary>
 public static class PostgresPersistence
 {
     private static Config Reference { get; } =
         ConfigurationFactory.FromResource("IpvlanActors.Postgres.reference.conf", typeof(PostgresPersistence).Assembly);
 
-    /// <param name="connectionString">Npgsql's: <c>Host=db1;Database=ipvland;Username=ipvland;Password=...</c></param>
-    /// <param name="termOf">
-    /// The id whose recovery begins a term: from then on nobody of an earlier one can append. Empty: whoever writes
-    /// does so without a term.
+    /// <param name="connectionString">
+    /// An Npgsql connection string, such as <c>Host=db1;Database=ipvland;Username=ipvland</c>.
     /// </param>
-    /// <param name="host">What others are told of whoever writes here.</param>
-    // Akka.Persistence finds the two by the names in reference.conf, which no trimmer sees.
+    /// <param name="termOf">
+    /// The persistence ID whose recovery starts a new term, which fences earlier writers. Empty disables terms.
+    /// </param>
+    /// <param name="host">The name that identifies this writer to other hosts.</param>
+    // Akka.Persistence loads these types by name from reference.conf, which the trimmer cannot see.
     [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(PostgresJournal))]
     [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(PostgresSnapshotStore))]
     public static Config ConfigFor(string connectionString, string termOf = "", string host = "")
@@ -37,11 +38,11 @@ public static class PostgresPersistence
     }
 
     /// <summary>
-    /// Which database this is, whatever it is called and from where it is reached: the number that its server was born
-    /// with, which a promoted replica keeps, and the database's own on it. A dump that was loaded elsewhere is another.
+    /// Returns a database identity that is independent of its name and address: the server's system identifier and the
+    /// database OID. A promoted replica keeps the identity; a dump loaded elsewhere does not.
     /// </summary>
-    /// <param name="patience">For a connection, and then for the answer; whole seconds.</param>
-    /// <exception cref="NpgsqlException">It cannot be reached in that time, or does not let us in.</exception>
+    /// <param name="patience">The timeout for connecting and again for the query, in whole seconds.</param>
+    /// <exception cref="NpgsqlException">The database is unreachable or denies access.</exception>
     public static async Task<string> Identify(string connectionString, TimeSpan patience)
     {
         var seconds = (int)patience.TotalSeconds;
@@ -59,10 +60,10 @@ public static class PostgresPersistence
         return (string)(await command.ExecuteScalarAsync())!;
     }
 
-    /// <summary>As people know it: database and server, no user, no password.</summary>
+    /// <summary>Returns the database and server names for display, without credentials.</summary>
     public static string NameOf(string connectionString) => ConnectionDefaults.NameOf(connectionString);
 
-    /// <returns>Why nobody can read it in that time; null: somebody can.</returns>
+    /// <returns>Why the database could not be queried within the timeout, or null on success.</returns>
     public static async Task<string?> WhyAway(string connectionString, TimeSpan patience)
     {
         try
@@ -76,14 +77,14 @@ public static class PostgresPersistence
         }
     }
 
-    /// <returns>Null: the text cannot be read, or has a password already.</returns>
+    /// <returns>Null if the connection string is invalid or already has a password.</returns>
     public static string? WithPassword(string connectionString, string password) =>
         ProblemOf(connectionString) is null
         && new NpgsqlConnectionStringBuilder(connectionString) is { Password: null or "" } builder
             ? new NpgsqlConnectionStringBuilder(builder.ConnectionString) { Password = password }.ConnectionString
             : null;
 
-    /// <returns>What is wrong with the text itself; null: nothing. Nobody is called.</returns>
+    /// <returns>The validation error, or null if the string is valid. No connection is opened.</returns>
     public static string? ProblemOf(string connectionString)
     {
         try
@@ -102,8 +103,8 @@ public static class PostgresPersistence
     }
 
     /// <summary>
-    /// A password with a semicolon in it ends too early, and the rest of it is taken for a keyword, which the error
-    /// names.
+    /// Checks whether an error would leak part of the password. After an unquoted semicolon, the rest of a password is
+    /// parsed as a keyword, which the error quotes.
     /// </summary>
     private static bool RepeatsSecrets(string message, string connectionString)
     {

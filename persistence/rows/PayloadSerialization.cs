@@ -5,8 +5,8 @@ using Akka.Serialization;
 namespace IpvlanActors.Rows;
 
 /// <summary>
-/// Objects to bytes and back by the serializers the actor system has bound to their types. A manifest is the
-/// serializer's own, so that with a <see cref="SerializerWithStringManifest"/> no name of a CLR type is ever stored.
+/// Serializes payloads with the actor system's bound serializers. It stores the serializer's own manifest, so a
+/// <see cref="SerializerWithStringManifest"/> keeps CLR type names out of storage.
 /// </summary>
 internal sealed class PayloadSerialization(ExtendedActorSystem system)
 {

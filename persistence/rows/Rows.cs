@@ -3,7 +3,7 @@ using Akka.Persistence;
 
 namespace IpvlanActors.Rows;
 
-/// <summary>An event as it is stored; the time in UTC ticks.</summary>
+/// <summary>A stored event. The timestamp is in UTC ticks.</summary>
 internal readonly record struct EventRow(
     string PersistenceId,
     long SequenceNr,
@@ -12,16 +12,16 @@ internal readonly record struct EventRow(
     IImmutableSet<string>? Tags
 );
 
-/// <summary>A snapshot as it is stored; the time in UTC ticks.</summary>
+/// <summary>A stored snapshot. The timestamp is in UTC ticks.</summary>
 internal sealed record SnapshotRow(string PersistenceId, long SequenceNr, long CreatedAt, SerializedPayload Payload);
 
-/// <summary>An object's bytes, and what it takes to read them again.</summary>
+/// <summary>A serialized object with the metadata needed to deserialize it.</summary>
 internal readonly record struct SerializedPayload(int SerializerId, string Manifest, byte[] Bytes);
 
-/// <summary>Which events of an id, bounds included, and at most how many.</summary>
+/// <summary>An inclusive range of sequence numbers, with a maximum event count.</summary>
 internal readonly record struct EventRange(string PersistenceId, long From, long To, long Max);
 
-/// <summary>Which snapshots of an id: by number and by UTC ticks, all bounds included.</summary>
+/// <summary>Selects snapshots by sequence number and UTC ticks. All bounds are inclusive.</summary>
 internal readonly record struct SnapshotRange(string PersistenceId, long FromNr, long ToNr, long FromAt, long ToAt)
 {
     public static SnapshotRange Of(string persistenceId, SnapshotSelectionCriteria criteria) =>
@@ -34,8 +34,8 @@ internal readonly record struct SnapshotRange(string PersistenceId, long FromNr,
         );
 
     /// <summary>
-    /// The one of that number; with a time, only if it was saved then, so that a failed overwrite takes no older one
-    /// along.
+    /// Selects one snapshot by sequence number and, if set, timestamp, so that cleanup after a failed overwrite does
+    /// not delete the older snapshot.
     /// </summary>
     public static SnapshotRange Of(SnapshotMetadata metadata)
     {
@@ -46,7 +46,9 @@ internal readonly record struct SnapshotRange(string PersistenceId, long FromNr,
         return new(metadata.PersistenceId, metadata.SequenceNr, metadata.SequenceNr, from, to);
     }
 
-    /// <summary>A time that does not say whose it is, as DateTime.MaxValue, is taken as it stands.</summary>
+    /// <summary>
+    /// Converts to UTC ticks. A time of unspecified kind, such as DateTime.MaxValue, is treated as UTC.
+    /// </summary>
     public static long Ticks(DateTime time) =>
         time.Kind == DateTimeKind.Local ? time.ToUniversalTime().Ticks : time.Ticks;
 }

@@ -4,9 +4,7 @@ using Akka.Persistence.Journal;
 
 namespace IpvlanActors.Rows;
 
-/// <summary>
-/// The rows of what one actor sent at once, and which of its atomic writes have none because they cannot be serialized.
-/// </summary>
+/// <summary>Serializes one actor's write batch to rows, and records the atomic writes that fail to serialize.</summary>
 internal sealed class WriteBatch(PayloadSerialization serialization)
 {
     private ImmutableList<Exception?>.Builder? _results;
@@ -15,7 +13,7 @@ internal sealed class WriteBatch(PayloadSerialization serialization)
     public List<EventRow> Rows { get; } = [];
 
     /// <summary>
-    /// For each atomic write null or why it was rejected; null, as Akka.Persistence likes it, if none was.
+    /// The error or null for each atomic write. The list is null if none was rejected, as Akka.Persistence prefers.
     /// </summary>
     public IImmutableList<Exception?>? Rejections => _results?.ToImmutable();
 

@@ -1,7 +1,7 @@
 namespace IpvlanActors.Sqlite;
 
 /// <summary>
-/// Another process writes this database file. Two writers would each take the other's numbers for their own.
+/// Thrown when another process is writing to the database file. Two writers would use conflicting sequence numbers.
 /// </summary>
 public sealed class DatabaseInUseException : IOException
 {

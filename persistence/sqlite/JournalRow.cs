@@ -1,9 +1,9 @@
 namespace IpvlanActors.Sqlite;
 
-/// <summary>An event as it lies in the file, and its place in the order in which the whole file was written.</summary>
-/// <param name="Ordering">Rises with every event of the file, never comes twice, may leave gaps.</param>
-/// <param name="Timestamp">When it was written: UTC ticks.</param>
-/// <param name="SerializerId">0 in rows from before there were serializer ids.</param>
+/// <summary>A stored event and its position in the file's global write order.</summary>
+/// <param name="Ordering">Strictly increasing across the file, but may have gaps.</param>
+/// <param name="Timestamp">The write time in UTC ticks.</param>
+/// <param name="SerializerId">0 in rows that predate serializer IDs.</param>
 public sealed record JournalRow(
     long Ordering,
     string PersistenceId,
@@ -14,5 +14,5 @@ public sealed record JournalRow(
     byte[] Payload
 );
 
-/// <summary>The events that the file holds of one id; those deleted do not count.</summary>
+/// <summary>The range and count of one persistence ID's events, excluding deleted ones.</summary>
 public sealed record JournalId(string PersistenceId, long FirstSequenceNr, long LastSequenceNr, long Count);

@@ -3,7 +3,7 @@ using Akka.Configuration;
 
 namespace IpvlanActors.Sqlite;
 
-/// <summary>Which file a plug-in's section names; a snapshot store that names none goes into its journal's.</summary>
+/// <summary>Resolves a plugin's database path. The snapshot store defaults to the journal's file.</summary>
 internal static class PluginPath
 {
     public static string Of(Config config, ActorSystem system)

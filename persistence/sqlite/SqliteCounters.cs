@@ -1,4 +1,4 @@
 namespace IpvlanActors.Sqlite;
 
-/// <summary>What the writer of a file has done since it was opened; rows per commit tell how well it groups.</summary>
+/// <summary>Write counters since the file was opened. Rows per commit measures the effect of group commit.</summary>
 public readonly record struct SqliteCounters(long Commits, long Rows, long Failures);

@@ -3,10 +3,10 @@ using IpvlanActors.Sqlite.Storage;
 namespace IpvlanActors.Sqlite;
 
 /// <summary>
-/// A share in a database file. All in this process that name the same file share its one writer, its readers and its
-/// lock, whichever actor system they belong to; the last to dispose of its share closes the file. Opening does no I/O
-/// itself: the file is opened on the writer's thread, and a failure (<see cref="DatabaseInUseException"/>, a disk that
-/// is full) is told to everyone who asks for something, each of whom makes it try again.
+/// A reference-counted handle to a database file. All handles to a file in this process share one writer, reader pool
+/// and lock, across actor systems. Disposing the last handle closes the file. The file is opened asynchronously on the
+/// writer thread. If that fails (<see cref="DatabaseInUseException"/>, a full disk), each request retries it and
+/// receives the error.
 /// </summary>
 public sealed class SqliteDatabase : IDisposable
 {
@@ -27,8 +27,8 @@ public sealed class SqliteDatabase : IDisposable
     public string? WriteFailure => _file.WriteFailure;
 
     /// <summary>
-    /// Raised whenever somebody in this process has written, once it is durable and may be read. On the writer's
-    /// thread: a handler must be quick and must not throw.
+    /// Raised once a write by this process is durable and readable. Handlers run on the writer thread, so they must be
+    /// fast and must not throw.
     /// </summary>
     public event Action Written
     {
@@ -38,9 +38,7 @@ public sealed class SqliteDatabase : IDisposable
 
     internal DatabaseFile File => _file;
 
-    /// <param name="settings">
-    /// If the file is open already these must be what it was opened with; null takes them as they are.
-    /// </param>
+    /// <param name="settings">Must match the current settings if the file is already open. Null accepts any.</param>
     public static SqliteDatabase Open(string path, SqliteSettings? settings = null)
     {
         var full = FullPath(path);
@@ -63,8 +61,7 @@ public sealed class SqliteDatabase : IDisposable
     }
 
     /// <summary>
-    /// Completes when the file is open and all that was asked for before is durable; fails with what keeps it from
-    /// opening.
+    /// Completes when the file is open and all earlier writes are durable. Fails if the file cannot be opened.
     /// </summary>
     public Task Ready() => _file.Flush();
 
@@ -72,19 +69,19 @@ public sealed class SqliteDatabase : IDisposable
     public Task ProbeAfterFailure() => _file.ProbeAfterFailure();
 
     /// <summary>
-    /// Events of all ids with a higher ordering than this, in that order; at most so many. Orderings are given under
-    /// the one writer's lock: after a reader has seen one, no lower one can appear.
+    /// Reads up to max events of all IDs after the given ordering. A single writer assigns orderings, so once one is
+    /// visible, no lower one can appear.
     /// </summary>
     public Task<List<JournalRow>> After(long ordering, int max) => _file.Read(c => c.After(ordering, max));
 
-    /// <summary>The highest ordering given so far, also if that event was deleted; 0 if there never was any.</summary>
+    /// <summary>Returns the highest ordering ever assigned, including deleted events, or 0 if none.</summary>
     public Task<long> MaxOrdering() => _file.Read(c => c.MaxOrdering());
 
-    /// <summary>Events of one id from this sequence number on, in that order; at most so many.</summary>
+    /// <summary>Reads up to max events of one ID in order, starting at a sequence number.</summary>
     public Task<List<JournalRow>> Of(string persistenceId, long fromSequenceNr, int max) =>
         _file.Read(c => c.Of(persistenceId, fromSequenceNr, max));
 
-    /// <summary>Completes when nobody in this process has the file open any more, nor is still closing it.</summary>
+    /// <summary>Completes when this process has fully closed the file.</summary>
     public static Task WhenClosed(string path)
     {
         var full = FullPath(path);
@@ -123,7 +120,7 @@ public sealed class SqliteDatabase : IDisposable
         }
     }
 
-    /// <summary>One file, one key: a link is the file it leads to.</summary>
+    /// <summary>Returns the full path and resolves a symlink, so that each file has one key.</summary>
     internal static string FullPath(string path)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(path);

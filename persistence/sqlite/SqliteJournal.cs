@@ -9,9 +9,9 @@ using IpvlanActors.Rows;
 namespace IpvlanActors.Sqlite;
 
 /// <summary>
-/// The journal plug-in. What one actor sent at once (a WriteMessages, with one or more atomic writes) is stored as a
-/// whole or not at all, because Akka.Persistence tells its actor of a failure for all of it. What cannot be serialized
-/// is rejected before that, alone, and stored never.
+/// The SQLite journal plugin. Each WriteMessages batch is stored atomically, even if it has several atomic writes,
+/// because Akka.Persistence reports a failure for the whole batch. A write that cannot be serialized is rejected
+/// individually beforehand.
 /// </summary>
 [SuppressMessage(
     "Design",

@@ -6,20 +6,20 @@ using SQLitePCL;
 namespace IpvlanActors.Sqlite;
 
 /// <summary>
-/// A journal's file read without an actor system, while its daemon runs or is down, and copied. It never writes to it,
-/// and takes no lock that a writer would have to wait for.
+/// Reads and copies a journal file without an actor system. It never modifies the file or blocks a writer, so the
+/// daemon may be running.
 /// </summary>
 public static class SqliteJournalFile
 {
     /// <summary>
-    /// A read ends its transaction after so many rows, so that a slow consumer never keeps the log from being reused.
+    /// The number of rows per read transaction. Short transactions keep a slow consumer from blocking WAL reuse.
     /// </summary>
     private const int Chunk = 1000;
 
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Whether there is a journal to read: a first start that was cut short leaves a file without tables.
+    /// Returns whether the file contains a journal. An interrupted first start can leave a file without tables.
     /// </summary>
     public static bool Exists(string path)
     {
@@ -29,9 +29,7 @@ public static class SqliteJournalFile
         return (long)connection.Scalar("SELECT COUNT(*) FROM sqlite_schema WHERE name = 'event_journal'")! > 0;
     }
 
-    /// <summary>
-    /// All events with this ordering or a higher one, in that order; those written meanwhile come too.
-    /// </summary>
+    /// <summary>Reads all events in order from the given ordering, including those written during the read.</summary>
     public static IEnumerable<JournalRow> Read(string path, long fromOrdering = 0)
     {
         using var connection = Open(path);
@@ -52,7 +50,7 @@ public static class SqliteJournalFile
         }
     }
 
-    /// <summary>All events of one id with this sequence number or a higher one, in that order.</summary>
+    /// <summary>Reads all events of one ID in order, starting at a sequence number.</summary>
     public static IEnumerable<JournalRow> ReadOf(string path, string persistenceId, long fromSequenceNr = 0)
     {
         using var connection = Open(path);
@@ -73,7 +71,7 @@ public static class SqliteJournalFile
         }
     }
 
-    /// <summary>The highest ordering given so far, also if that event was deleted; 0 if there never was any.</summary>
+    /// <summary>Returns the highest ordering ever assigned, including deleted events, or 0 if none.</summary>
     public static long MaxOrdering(string path)
     {
         using var connection = Open(path);
@@ -97,8 +95,8 @@ public static class SqliteJournalFile
     }
 
     /// <summary>
-    /// Which copy of ours the file is: a number that each gets by chance; 0: none, or not there yet. It stays with the
-    /// file wherever that is put, so that a restored one is told from the one that it replaces.
+    /// Returns the random ID assigned to a backup, or 0 for an original or missing file. It is stored in the file, so
+    /// it distinguishes a restored journal from the one it replaces.
     /// </summary>
     public static int CopyNumber(string path)
     {
@@ -109,8 +107,8 @@ public static class SqliteJournalFile
     }
 
     /// <summary>
-    /// Copies the file as it is at this moment, events and snapshots, while it is being written. The copy gets its name
-    /// only when it is whole and on the disk, and a <see cref="CopyNumber"/>.
+    /// Takes a consistent online copy of the events and snapshots, with a new <see cref="CopyNumber"/>. The destination
+    /// appears only once the copy is complete and durable.
     /// </summary>
     /// <exception cref="IOException">The destination exists.</exception>
     public static void Backup(string source, string destination)
@@ -149,15 +147,14 @@ public static class SqliteJournalFile
             );
         }
 
-        // SQLite does not: to it the copy is a by-product
+        // Do not rely on SQLite to fsync the output of VACUUM INTO.
         using var copy = new FileStream(destination, FileMode.Open, FileAccess.ReadWrite);
         copy.Flush(flushToDisk: true);
     }
 
     /// <summary>
-    /// A file in WAL mode is read through a shared index, which SQLite makes where it is missing. Where it may not, as
-    /// in a directory that is not ours, nobody can be writing if there is no log either: then the file is read as one
-    /// that nothing changes.
+    /// Opens the file read-only. WAL mode needs a shared-memory index, which SQLite cannot create in a read-only
+    /// directory. If there is also no WAL, no writer can be active, so the file is opened as immutable.
     /// </summary>
     internal static SqliteConnection Open(string path)
     {
@@ -180,7 +177,7 @@ public static class SqliteJournalFile
 
     private static bool HasLog(string path) => new FileInfo(path + "-wal") is { Exists: true, Length: > 0 };
 
-    /// <summary>Opening touches nothing yet; the first statement does.</summary>
+    /// <summary>Runs a query to surface errors, because SQLite defers file access until the first statement.</summary>
     private static SqliteConnection Probe(SqliteConnection connection)
     {
         try

@@ -3,8 +3,8 @@ using IpvlanActors.Sqlite.Storage;
 namespace IpvlanActors.Sqlite;
 
 /// <summary>
-/// A journal's file as it is at one moment, whoever goes on writing: for questions whose answers must fit together. To
-/// be let go soon, since the writer's log cannot be used again while somebody looks at the past.
+/// A consistent view of a journal file, unaffected by concurrent writes. Dispose of it promptly, because an open read
+/// transaction prevents WAL reuse.
 /// </summary>
 public sealed class SqliteJournalMoment : IDisposable
 {
@@ -17,14 +17,14 @@ public sealed class SqliteJournalMoment : IDisposable
     public static SqliteJournalMoment Open(string path)
     {
         var connection = SqliteJournalFile.Open(path);
-        connection.Execute("BEGIN"); // what is read first is the moment
+        connection.Execute("BEGIN"); // the first read establishes the snapshot
         return new(new(connection));
     }
 
-    /// <summary>All persistence ids that begin so, in their order, found without a look at their events.</summary>
+    /// <summary>Returns the sorted persistence IDs with the given prefix, without reading their events.</summary>
     public IReadOnlyList<string> Ids(string beginning) => _connection.Ids(beginning);
 
-    /// <summary>All events of one id with this sequence number or a higher one, in that order.</summary>
+    /// <summary>Reads all events of one ID in order, starting at a sequence number.</summary>
     public IEnumerable<JournalRow> Events(string persistenceId, long fromSequenceNr = 0)
     {
         for (
@@ -38,10 +38,10 @@ public sealed class SqliteJournalMoment : IDisposable
         }
     }
 
-    /// <summary>0: it has none.</summary>
+    /// <summary>Returns the highest sequence number, or 0 if the ID has no events.</summary>
     public long LastSequenceNr(string persistenceId) => _connection.HighestSequenceNr(persistenceId);
 
-    /// <summary>The newest snapshot of one id; none: it has none.</summary>
+    /// <summary>Returns the ID's latest snapshot, or null if there is none.</summary>
     public JournalSnapshot? Snapshot(string persistenceId) =>
         _connection.LoadSnapshot(new(persistenceId, 0, long.MaxValue, 0, long.MaxValue)) is { } row
             ? new(row.SequenceNr, row.Payload.SerializerId, row.Payload.Manifest, row.Payload.Bytes)
@@ -50,5 +50,5 @@ public sealed class SqliteJournalMoment : IDisposable
     public void Dispose() => _connection.Dispose();
 }
 
-/// <param name="SequenceNr">Of the last event that is in it.</param>
+/// <param name="SequenceNr">The sequence number of the last event included.</param>
 public sealed record JournalSnapshot(long SequenceNr, int SerializerId, string Manifest, byte[] Payload);

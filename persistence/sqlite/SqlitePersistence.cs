@@ -2,7 +2,7 @@ using Akka.Configuration;
 
 namespace IpvlanActors.Sqlite;
 
-/// <summary>Where the plug-in is found in the configuration, and what it is set to unless told otherwise.</summary>
+/// <summary>The plugins' configuration paths and defaults.</summary>
 public static class SqlitePersistence
 {
     public const string JournalPlugin = "akka.persistence.journal.sqlite";
@@ -12,7 +12,7 @@ public static class SqlitePersistence
     public static Config DefaultConfig { get; } =
         ConfigurationFactory.FromResource("IpvlanActors.Sqlite.reference.conf", typeof(SqlitePersistence).Assembly);
 
-    /// <summary>All that an actor system needs to keep its journal and its snapshots in one file.</summary>
+    /// <summary>Returns a configuration that stores the journal and snapshots in one file.</summary>
     public static Config ConfigFor(string path)
     {
         var quoted = path.Replace("\\", "\\\\", StringComparison.Ordinal)

@@ -2,17 +2,17 @@ using Akka.Configuration;
 
 namespace IpvlanActors.Sqlite;
 
-/// <summary>How much of what was acknowledged survives what.</summary>
+/// <summary>The durability of acknowledged writes.</summary>
 public enum Synchronous : byte
 {
-    /// <summary>Survives the process, not a power cut.</summary>
+    /// <summary>Survives a process crash, but not a power failure.</summary>
     Normal = 1,
 
     /// <summary>Survives a power cut: each commit is on the disk before it is acknowledged.</summary>
     Full = 2,
 }
 
-/// <summary>How a database file is written and read; reference.conf says what each setting is for.</summary>
+/// <summary>Database file settings. See reference.conf for their descriptions.</summary>
 public sealed record SqliteSettings
 {
     public Synchronous Synchronous { get; init; } = Synchronous.Full;

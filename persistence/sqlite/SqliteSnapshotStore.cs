@@ -7,8 +7,7 @@ using IpvlanActors.Rows;
 namespace IpvlanActors.Sqlite;
 
 /// <summary>
-/// The snapshot store plug-in. Its writes join the groups of the journal in the same file, so neither locks the other
-/// out.
+/// The SQLite snapshot store plugin. It shares the journal's group commits, so the two never contend for the file.
 /// </summary>
 public sealed class SqliteSnapshotStore : SnapshotStore
 {

@@ -8,9 +8,9 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>
-/// What the journals of one file owe each other at any moment, also in the middle of a join or a crash: an address is
-/// allocated before its endpoint is written, and released after the endpoint is removed; a block is claimed before it
-/// is received, and surrendered before it is released.
+/// Checks the invariants between the event streams in one file, which hold even during a join or after a crash. An
+/// address is allocated before its endpoint is created and released after it is removed. A block is claimed before it
+/// is received and surrendered before it is released.
 /// </summary>
 internal sealed class CrossChecks
 {
@@ -43,7 +43,7 @@ internal sealed class CrossChecks
 
     public IEnumerable<string> Problems() => [.. Addresses(), .. Endpoints(), .. Blocks(), .. Names()];
 
-    /// <summary>What a crash at the wrong moment leaves behind, and the node puts right.</summary>
+    /// <summary>Lists leftovers of interrupted operations, which the node repairs automatically.</summary>
     public IEnumerable<string> Notes()
     {
         var known = _endpoints.Select(e => e.Endpoint).ToHashSet();
@@ -119,7 +119,7 @@ internal sealed class CrossChecks
         }
     }
 
-    /// <summary>Only where the registry's journal lies in the same file.</summary>
+    /// <summary>Checks block ownership if the registry's journal is in the same file.</summary>
     private IEnumerable<string> Blocks()
     {
         // After a merge or a takeover the registry runs elsewhere, and its journal in this file is only history.
@@ -139,7 +139,7 @@ internal sealed class CrossChecks
                     yield return $"{block} of network {network.Short} is held here with epoch {own.Epoch}, and "
                         + "owned by nobody";
                 }
-                else if (owner.Host != _host.Id || owner.Epoch < own.Epoch) // a higher one: the answer is still to come
+                else if (owner.Host != _host.Id || owner.Epoch < own.Epoch) // higher: the reply is still pending
                 {
                     yield return $"{block} of network {network.Short} is held here with epoch {own.Epoch}, and "
                         + $"owned by host {owner.Host} with epoch {owner.Epoch}";

@@ -8,12 +8,12 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>
-/// What a state forbids its next event to be. Deciders keep to it when they write; this finds what got into a file in
-/// another way: a second writer, a restored copy, a hand.
+/// Validates each event against the preceding state. Deciders never violate these rules, so a violation indicates a
+/// second writer, a restored copy or a manual edit.
 /// </summary>
 internal static class EventRules
 {
-    /// <returns>Nothing, if the event may follow.</returns>
+    /// <returns>The violations, or an empty sequence if the event is valid.</returns>
     public static IEnumerable<string> Broken(string persistenceId, object state, object @event) =>
         (state, @event) switch
         {
@@ -107,7 +107,7 @@ internal static class EventRules
             yield return $"{e.Block} lies in no subnet of the network";
         if (Used(state, e.Epoch) is { } used)
             yield return used;
-        // released in the same write: then it is inherited, with what is lent of it
+        // A block released in the same write is inherited together with its loans.
         var isInherited = state.CoolingDown.TryGetValue(e.Block, out var cooldown) && cooldown.Since == e.Stamp.At;
         var others = state.Owners.Where(b => b.Key != e.Block ? !isInherited : b.Value.Host != e.Owner);
         foreach (var (block, owner) in others.Where(b => b.Key.Overlaps(e.Block)))

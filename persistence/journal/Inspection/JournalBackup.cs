@@ -2,12 +2,10 @@ using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>
-/// A copy of a journal, made while its daemon runs or is down, and read once before anybody relies on it.
-/// </summary>
+/// <summary>A verified copy of a journal. It can be taken while the daemon is running.</summary>
 public sealed record JournalBackup(string File, long Events, long Bytes)
 {
-    /// <exception cref="IOException">The destination exists, or the copy is not a whole journal.</exception>
+    /// <exception cref="IOException">The destination exists, or the copy is corrupt.</exception>
     public static JournalBackup Make(string path, string destination, IProgress<JournalProgress>? progress = null)
     {
         progress?.Report(new("copying"));

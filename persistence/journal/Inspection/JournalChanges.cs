@@ -1,10 +1,10 @@
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>What somebody has asked for, in the order in which it was written.</summary>
-/// <param name="By">What was looked for in the names of those who asked.</param>
+/// <summary>The events requested by matching callers, in journal order.</summary>
+/// <param name="By">The text searched for in caller names.</param>
 public sealed record JournalChanges(string By, IReadOnlyList<JournalChanges.Change> Events)
 {
-    /// <param name="Facts">What it says, in words.</param>
+    /// <param name="Facts">A human-readable description of the event.</param>
     public sealed record Change(
         string PersistenceId,
         long SequenceNr,

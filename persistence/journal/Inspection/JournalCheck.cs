@@ -8,18 +8,16 @@ using Microsoft.Data.Sqlite;
 
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>One thing that was looked at.</summary>
+/// <summary>The result of one check.</summary>
 public sealed record JournalChecked(string What, string Found, ImmutableArray<string> Problems);
 
-/// <param name="Notes">Remarkable, but no damage.</param>
+/// <param name="Notes">Informational findings that do not indicate corruption.</param>
 public sealed record JournalReport(ImmutableArray<JournalChecked> Checks, ImmutableArray<string> Notes)
 {
     public bool IsSound => Checks.All(c => c.Problems.IsEmpty);
 }
 
-/// <summary>
-/// Reads a whole journal, its daemon running or not, and finds what should not be there. Changes nothing.
-/// </summary>
+/// <summary>Verifies a whole journal without modifying it. The daemon may be running.</summary>
 public sealed class JournalCheck
 {
     private readonly Dictionary<string, Subject> _subjects = new(StringComparer.Ordinal);
@@ -112,7 +110,10 @@ public sealed class JournalCheck
         _last[row.PersistenceId] = Math.Max(last, row.SequenceNr);
     }
 
-    /// <summary>After a gap or an unreadable event a state is a guess, so nothing is judged by it any more.</summary>
+    /// <summary>
+    /// Validates and applies an event. State rules are skipped after a gap or unreadable event, as the state is
+    /// unreliable.
+    /// </summary>
     private void Fold(JournalRow row, object @event)
     {
         if (!_subjects.TryGetValue(row.PersistenceId, out var subject))

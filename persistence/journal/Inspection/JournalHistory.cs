@@ -1,10 +1,10 @@
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>The events of one persistence id, as <c>journal show</c> gives them to programs.</summary>
+/// <summary>The events of one persistence ID, for the JSON output of <c>journal show</c>.</summary>
 public sealed record JournalHistory(string PersistenceId, IReadOnlyList<JournalHistory.Entry> Events)
 {
-    /// <param name="Facts">What it says, in words.</param>
-    /// <param name="Event">Null: this version cannot read it.</param>
+    /// <param name="Facts">A human-readable description of the event.</param>
+    /// <param name="Event">The event, or null if this version cannot read it.</param>
     public sealed record Entry(
         long SequenceNr,
         DateTimeOffset At,

@@ -14,8 +14,7 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>
-/// Events and states as JSON, to be read by people: addresses and ids as they are written, enums by name, and only what
-/// is stored, not what follows from it.
+/// Formats events and states as readable JSON: addresses and IDs as text, enums by name, and no computed properties.
 /// </summary>
 public static class JournalJson
 {
@@ -51,7 +50,7 @@ public static class JournalJson
     public static string Write(object value) =>
         PrintableText.Escape(JsonSerializer.Serialize(value, Indented.GetTypeInfo(value.GetType())));
 
-    /// <summary>In one line.</summary>
+    /// <summary>Serializes the value on a single line.</summary>
     public static string WriteLine(object value) =>
         PrintableText.Escape(JsonSerializer.Serialize(value, Options.GetTypeInfo(value.GetType())));
 
@@ -97,7 +96,10 @@ public static class JournalJson
             writer.WritePropertyName(value.ToString()!);
     }
 
-    /// <summary>A hash map has another order in every process; two replays are to be compared line by line.</summary>
+    /// <summary>
+    /// Sorts the entries, because hash order varies between processes and replay output must be comparable line by
+    /// line.
+    /// </summary>
     private sealed class InOrder : JsonConverter<ImmutableDictionary<EndpointId, AddressHolder>>
     {
         public override ImmutableDictionary<EndpointId, AddressHolder> Read(

@@ -10,8 +10,8 @@ using IpvlanActors.Journal.Transfer;
 namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>
-/// What <see cref="JournalJson"/> can write, generated at build time, since ipvland is native: reports, states, and
-/// every event.
+/// Source-generated metadata for the reports, states and events that <see cref="JournalJson"/> writes. Required for
+/// NativeAOT.
 /// </summary>
 [JsonSerializable(typeof(JournalListing[]))]
 [JsonSerializable(typeof(JournalChanges))]

@@ -5,9 +5,9 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>One persistence id of a journal.</summary>
-/// <param name="LastAt">When its last event was decided.</param>
-/// <param name="Name">What people call it; empty if nothing.</param>
+/// <summary>A summary of one persistence ID in a journal.</summary>
+/// <param name="LastAt">The time of its last event.</param>
+/// <param name="Name">The entity's display name, or empty if it has none.</param>
 public sealed record JournalListing(
     string PersistenceId,
     long Events,
@@ -16,7 +16,7 @@ public sealed record JournalListing(
     string Name
 )
 {
-    /// <summary>All of them, sorted.</summary>
+    /// <summary>Lists all persistence IDs in sorted order.</summary>
     public static IReadOnlyList<JournalListing> Of(string path)
     {
         var ids = new SortedDictionary<string, JournalListing>(StringComparer.Ordinal);

@@ -3,12 +3,12 @@ using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>A row, and what it says.</summary>
-/// <param name="Event">None: another serializer's, or unreadable.</param>
-/// <param name="Unreadable">Why it cannot be read.</param>
+/// <summary>A journal row and its decoded event.</summary>
+/// <param name="Event">The event, or null if the row is unreadable or belongs to another serializer.</param>
+/// <param name="Unreadable">The decoding error, if any.</param>
 public sealed record JournalEntry(JournalRow Row, object? Event, string? Unreadable)
 {
-    /// <summary>When it was decided; when it was written, if that is all that can be read.</summary>
+    /// <summary>The event's timestamp, or the row's write time if the event was not decoded.</summary>
     public DateTimeOffset At =>
         Event is { } e
             ? JournalEvents.StampOf(e).At
@@ -22,15 +22,15 @@ public sealed record JournalEntry(JournalRow Row, object? Event, string? Unreada
 /// <summary>The events of a journal's file in the order in which they were written, without an actor system.</summary>
 public static class JournalReader
 {
-    /// <summary>Every row comes, also one that cannot be read.</summary>
+    /// <summary>Reads all rows, including unreadable ones.</summary>
     public static IEnumerable<JournalEntry> Read(string path, IProgress<JournalProgress>? progress = null) =>
         JournalProgress.Tell(SqliteJournalFile.Read(path), path, "reading", progress).Select(Read);
 
-    /// <summary>Those of one id, from a sequence number on.</summary>
+    /// <summary>Reads the rows of one persistence ID, starting at a sequence number.</summary>
     public static IEnumerable<JournalEntry> Read(string path, string persistenceId, long from = 0) =>
         SqliteJournalFile.ReadOf(path, persistenceId, from).Select(Read);
 
-    /// <exception cref="UnreadableEventException">Says in which row.</exception>
+    /// <exception cref="UnreadableEventException">The row cannot be decoded. The message identifies it.</exception>
     public static object Decode(JournalRow row)
     {
         try
@@ -44,7 +44,7 @@ public static class JournalReader
     }
 
     /// <summary>
-    /// The id that is or begins with this text, or that of what is called so; or why there is no such one.
+    /// Resolves a persistence ID, a unique prefix or an entity name. Returns the ID or an error message.
     /// </summary>
     public static (string? Id, string? Why) Find(string path, string text)
     {
@@ -70,7 +70,8 @@ public static class JournalReader
     }
 
     /// <summary>
-    /// A network itself comes before what this host has of it; where the registry is elsewhere, there is only that.
+    /// Finds IDs by name. Prefers a network's cluster-wide stream to its host stream, which is the only one present if
+    /// the registry runs elsewhere.
     /// </summary>
     private static List<string> Named(string path, string name)
     {
@@ -86,7 +87,7 @@ public static class JournalReader
             + $"({string.Join(", ", ids.Take(Shown))}{(ids.Count > Shown ? ", ..." : "")})";
     }
 
-    /// <summary>Never throws: what cannot be read says why.</summary>
+    /// <summary>Decodes a row. Errors are returned in the entry instead of thrown.</summary>
     public static JournalEntry Read(JournalRow row)
     {
         if (row.SerializerId != JournalSerializer.Id)

@@ -1,13 +1,13 @@
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>What an actor was at some time: the fold of its first events.</summary>
-/// <param name="SequenceNr">The last event that is in it; 0: none.</param>
-/// <param name="Last">The last event that there is.</param>
+/// <summary>An actor's past state, obtained by replaying its events up to a sequence number.</summary>
+/// <param name="SequenceNr">The last event applied, or 0 if none.</param>
+/// <param name="Last">The last sequence number in the journal.</param>
 public sealed record JournalReplay(string PersistenceId, long SequenceNr, long Last, object State)
 {
-    /// <param name="to">The last event to take in.</param>
-    /// <exception cref="UnreadableEventException">One of those events cannot be read.</exception>
-    /// <exception cref="ArgumentException">The id is of no kind of ours.</exception>
+    /// <param name="to">The last sequence number to apply.</param>
+    /// <exception cref="UnreadableEventException">An event in that range cannot be read.</exception>
+    /// <exception cref="ArgumentException">The persistence ID is not of a known kind.</exception>
     public static JournalReplay Of(string path, string persistenceId, long to = long.MaxValue)
     {
         var subject = Subject.Of(persistenceId)
@@ -23,6 +23,6 @@ public sealed record JournalReplay(string PersistenceId, long SequenceNr, long L
         return new(persistenceId, taken, last, subject.State);
     }
 
-    /// <summary>The state, indented.</summary>
+    /// <summary>Formats the state as indented JSON.</summary>
     public string ToJson() => JournalJson.Write(State);
 }

@@ -9,19 +9,19 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>Events in words: one event, one line.</summary>
+/// <summary>Formats each event as one line of text.</summary>
 public static class JournalText
 {
     private const int ShortId = 12;
 
-    /// <summary>Time, sequence number, name, facts.</summary>
+    /// <summary>Formats the time, sequence number, event name and description.</summary>
     public static string Line(JournalEntry entry) =>
         string.Create(
             CultureInfo.InvariantCulture,
             $"{Time(entry.At)} {entry.Row.SequenceNr, 6}  {entry.Row.Manifest, -19} {Facts(entry)}{Asked(entry.Asker)}"
         );
 
-    /// <summary>Behind the facts; nothing, if nobody asked for it.</summary>
+    /// <summary>Returns the suffix that names the caller, or an empty string if the node initiated the event.</summary>
     public static string Asked(string asker) => asker == Stamp.Node ? "" : $" [asked by {asker}]";
 
     public static string Time(DateTimeOffset time) =>

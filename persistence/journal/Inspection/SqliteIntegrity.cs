@@ -2,10 +2,10 @@ using Microsoft.Data.Sqlite;
 
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>What SQLite itself has to say about a file.</summary>
+/// <summary>Runs low-level SQLite checks on a journal file.</summary>
 internal static class SqliteIntegrity
 {
-    /// <summary>The lines of <c>PRAGMA integrity_check</c>, none if all is well.</summary>
+    /// <summary>Returns the errors from <c>PRAGMA integrity_check</c>.</summary>
     public static IReadOnlyList<string> Problems(string path)
     {
         using var connection = Open(path);
@@ -18,7 +18,7 @@ internal static class SqliteIntegrity
         return lines is ["ok"] ? [] : lines;
     }
 
-    /// <summary>For each id whose first events were deleted on purpose, the last of those.</summary>
+    /// <summary>Returns the highest intentionally deleted sequence number of each persistence ID.</summary>
     public static IReadOnlyDictionary<string, long> DeletedTo(string path)
     {
         using var connection = Open(path);

@@ -6,12 +6,12 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>Whoever one persistence id is about, as far as its events have been read.</summary>
+/// <summary>The replayed state of the entity behind one persistence ID.</summary>
 internal abstract class Subject
 {
     public abstract object State { get; }
 
-    /// <summary>Which subject an id belongs to; none of ours: null.</summary>
+    /// <summary>Creates the subject for a persistence ID, or returns null if its kind is unknown.</summary>
     public static Subject? Of(string persistenceId) =>
         persistenceId switch
         {
@@ -38,7 +38,7 @@ internal abstract class Subject
             _ => null,
         };
 
-    /// <returns>False: it is not an event of this subject's family, and changed nothing.</returns>
+    /// <returns>False if the event belongs to another kind of entity and was ignored.</returns>
     public abstract bool Evolve(object @event);
 
     private sealed class Decided<TDecider, TCommand, TEvent, TState> : Subject

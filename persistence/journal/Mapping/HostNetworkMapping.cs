@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Ipam;
 
 namespace IpvlanActors.Journal.Mapping;
 
-/// <summary>A host's part of a network, whole.</summary>
+/// <summary>Maps the complete state of a network on one host to and from its snapshot.</summary>
 internal static class HostNetworkMapping
 {
     public static Schema.HostNetwork ToProto(this HostNetworkState state) =>

@@ -6,7 +6,7 @@ using static IpvlanActors.Journal.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Journal.Mapping;
 
-/// <summary>A network as it was asked for, and the link it hangs on.</summary>
+/// <summary>Maps network specifications and parent links to and from protobuf.</summary>
 internal static class SpecMapping
 {
     public static Schema.NetworkSpec ToProto(this NetworkSpec spec) =>

@@ -5,8 +5,8 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Journal.Mapping;
 
 /// <summary>
-/// Addresses, ids, stamps and numbers of enums. Reading is strict: bytes that no version of ours writes are told, not
-/// guessed at, since what is read here decides what the kernel is to hold.
+/// Maps addresses, IDs, stamps and enums. Parsing rejects any value that no version writes, because the result
+/// determines the kernel's configuration.
 /// </summary>
 internal static class ValuesMapping
 {
@@ -60,7 +60,7 @@ internal static class ValuesMapping
     public static InterfaceAddress ToDomain(this Schema.InterfaceAddress proto) =>
         new(proto.Address.ToIp(), CheckedLength(proto.Address, proto.Length));
 
-    /// <summary>Of a cluster; none is no bytes.</summary>
+    /// <summary>Encodes a cluster ID. The default ID is encoded as empty bytes.</summary>
     public static ByteString ToBytes(this Guid cluster) =>
         cluster == default ? ByteString.Empty : new HostId(cluster).ToBytes();
 
@@ -83,7 +83,7 @@ internal static class ValuesMapping
 
     public static EndpointId ToEndpointId(this ByteString bytes) => EndpointId.From(ToGuid(bytes, "an endpoint id"));
 
-    /// <summary>An enum by its number, if this version knows it.</summary>
+    /// <summary>Converts a number to an enum value, and throws if this version does not define it.</summary>
     public static TEnum Known<TEnum>(int number)
         where TEnum : struct, Enum
     {

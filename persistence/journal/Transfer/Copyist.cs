@@ -4,10 +4,10 @@ using Akka.Persistence;
 namespace IpvlanActors.Journal.Transfer;
 
 /// <summary>
-/// Reads and continues one id of a journal, whatever plug-in keeps it. Answers <see cref="Read"/> and
+/// Reads and appends the events of one persistence ID through any journal plugin. Handles <see cref="Read"/> and
 /// <see cref="Append"/>.
 /// </summary>
-/// <param name="failed">Told when the journal fails, upon which the actor stops.</param>
+/// <param name="failed">Called when the journal fails, after which the actor stops.</param>
 internal sealed class Copyist(string id, Action<Exception> failed) : UntypedPersistentActor
 {
     private readonly List<ExportedEvent> _events = [];

@@ -6,9 +6,8 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Journal.Transfer;
 
 /// <summary>
-/// Events in a text file that is the same whichever journal they come from: a line that says what it is, a line of JSON
-/// for each event, and a last line with their number and the SHA-256 of all lines before it, without which it is not
-/// whole.
+/// A storage-independent export format: a header line, one JSON line per event, and a trailer with the event count and
+/// the SHA-256 of the preceding lines, which detects truncation.
 /// </summary>
 public static class ExportFile
 {
@@ -38,9 +37,9 @@ public static class ExportFile
         }
     }
 
-    /// <returns>Each id's events in order, from its first; all of them can be read.</returns>
-    /// <exception cref="InvalidDataException">It is not an export, not whole, or was changed.</exception>
-    /// <exception cref="UnreadableEventException">This version does not know such an event.</exception>
+    /// <returns>The events, verified to be readable and numbered consecutively from 1 for each ID.</returns>
+    /// <exception cref="InvalidDataException">The file is not an export, or is truncated or modified.</exception>
+    /// <exception cref="UnreadableEventException">This version cannot read an event.</exception>
     public static IReadOnlyList<ExportedEvent> Read(string path)
     {
         var lines = File.ReadAllLines(path);

@@ -2,17 +2,17 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Journal.Transfer;
 
-/// <summary>An event on its way from one journal to another.</summary>
-/// <param name="Payload">As <see cref="JournalEvents"/> writes it.</param>
+/// <summary>An event being transferred between journals.</summary>
+/// <param name="Payload">The event as serialized by <see cref="JournalEvents"/>.</param>
 public sealed record ExportedEvent(string PersistenceId, long SequenceNr, string Manifest, byte[] Payload)
 {
     public static ExportedEvent Of(string id, long number, object @event) =>
         new(id, number, JournalEvents.Manifest(@event), JournalEvents.Write(@event));
 
-    /// <summary>Of the cluster, and not of one host.</summary>
+    /// <summary>Returns whether the ID holds cluster-wide state rather than host state.</summary>
     public static bool IsOfRegistry(string id) => id == PersistenceIds.Registry || PersistenceIds.IsNetwork(id, out _);
 
-    /// <exception cref="UnreadableEventException">Says which one.</exception>
+    /// <exception cref="UnreadableEventException">The payload cannot be decoded.</exception>
     public object Read()
     {
         try
@@ -26,7 +26,7 @@ public sealed record ExportedEvent(string PersistenceId, long SequenceNr, string
     }
 
     /// <summary>
-    /// Whether both say the same. Not a comparison of bytes: an older version may have written one of them.
+    /// Compares two events after reserializing them, because an older version may have written different bytes.
     /// </summary>
     public bool SaysTheSameAs(ExportedEvent other) =>
         (PersistenceId, SequenceNr) == (other.PersistenceId, other.SequenceNr)

@@ -5,24 +5,20 @@ using IpvlanActors.Journal.Inspection;
 
 namespace IpvlanActors.Journal.Transfer;
 
-/// <summary>What was taken out of a journal, or put into one.</summary>
-/// <param name="Events">Of all of them together.</param>
-/// <param name="AlreadyThere">
-/// How many of these the journal had already, from an import before that did not come to its end.
-/// </param>
+/// <summary>The result of an export or import.</summary>
+/// <param name="Events">The total number of events across all IDs.</param>
+/// <param name="AlreadyThere">How many were already in the journal, such as from an interrupted import.</param>
 public sealed record TransferReport(string File, int Ids, int Events, int AlreadyThere);
 
 /// <summary>
-/// Events from one journal to another, so that a cluster can move from one profile to the next: the registry and its
-/// networks, or all that a host's file has.
+/// Copies events between journals, so that a cluster can change its storage profile. Transfers either the registry and
+/// its networks, or a host's whole journal.
 /// </summary>
 public static class JournalTransfer
 {
-    /// <summary>From a host's file, its daemon up or down.</summary>
+    /// <summary>Exports from a host's journal file. The daemon may be running.</summary>
     /// <exception cref="IOException">The file cannot be read, or the destination exists.</exception>
-    /// <exception cref="UnreadableEventException">
-    /// An event cannot be read, so neither could it be after an import.
-    /// </exception>
+    /// <exception cref="UnreadableEventException">An event is unreadable, and would remain so after import.</exception>
     public static TransferReport Export(
         string journal,
         string destination,
@@ -42,7 +38,7 @@ public static class JournalTransfer
             ]
         );
 
-    /// <summary>The registry and its networks, from wherever a plug-in finds them; nobody may be writing.</summary>
+    /// <summary>Exports the registry and its networks through a journal plugin. No writer may be active.</summary>
     /// <exception cref="IOException">The journal cannot be read, or the destination exists.</exception>
     public static async Task<TransferReport> Export(
         Config persistence,
@@ -60,11 +56,10 @@ public static class JournalTransfer
     }
 
     /// <summary>
-    /// Into a journal that has nothing of these ids, or the beginning of it: of a registry that was there before it
-    /// moved elsewhere, or of an import that was cut short. The registry comes last, so that one half imported has
-    /// none yet.
+    /// Imports events. For each ID, the journal must be empty or hold a prefix of the export, as left by a former
+    /// registry or an interrupted import. The registry is written last, so a partial import does not contain it.
     /// </summary>
-    /// <exception cref="IOException">The journal has other events of these ids; then nothing is written.</exception>
+    /// <exception cref="IOException">The journal has conflicting events. Nothing is written.</exception>
     public static async Task<TransferReport> Import(
         string file,
         Config persistence,

@@ -3,7 +3,7 @@ using Akka.Configuration;
 
 namespace IpvlanActors.Journal.Transfer;
 
-/// <summary>A journal that nobody else writes, by its plug-in: the same for a file and for a database.</summary>
+/// <summary>Accesses a file or database journal through its plugin. There must be no other writer.</summary>
 internal sealed class OpenJournal : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
@@ -27,7 +27,7 @@ internal sealed class OpenJournal : IAsyncDisposable
     public async Task<IReadOnlyList<ExportedEvent>> Read(string id) =>
         (ExportedEvent[])await Ask(id, new Copyist.Read());
 
-    /// <summary>All or nothing, and only if the id has no events that the caller does not know of.</summary>
+    /// <summary>Appends events atomically. The ID must have no events that the caller has not read.</summary>
     /// <exception cref="IOException">The journal cannot be written.</exception>
     public Task Append(string id, IReadOnlyCollection<ExportedEvent> events) => Ask(id, new Copyist.Append(events));
 

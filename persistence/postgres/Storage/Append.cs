@@ -2,12 +2,8 @@ using IpvlanActors.Rows;
 
 namespace IpvlanActors.Postgres.Storage;
 
-/// <summary>
-/// What one actor wrote at once, and what became of it: told to whoever has the writer's turn after it.
-/// </summary>
-/// <param name="After">
-/// The number of the id's row before these, without which they are refused; 0: they are its first.
-/// </param>
+/// <summary>One actor's write batch and its outcome, which the caller reads once it holds the writer lock.</summary>
+/// <param name="After">The sequence number that must already be stored, or 0 for the ID's first rows.</param>
 internal sealed record Append(IReadOnlyList<EventRow> Rows, long After)
 {
     public bool IsDone { get; private set; }

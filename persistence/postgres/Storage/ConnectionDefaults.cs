@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace IpvlanActors.Postgres.Storage;
 
-/// <summary>What a connection string is completed by. Whatever it says itself counts.</summary>
+/// <summary>Adds defaults to a connection string. Explicit values take precedence.</summary>
 internal static class ConnectionDefaults
 {
     public static NpgsqlConnectionStringBuilder Of(string connectionString)
@@ -11,7 +11,7 @@ internal static class ConnectionDefaults
         var settings = new NpgsqlConnectionStringBuilder(connectionString);
         var said = new DbConnectionStringBuilder { ConnectionString = settings.ConnectionString };
         if (!said.ContainsKey("Timeout"))
-            settings.Timeout = 4; // less than a journal has for a write, so that a second host gets its turn
+            settings.Timeout = 4; // below the journal's write timeout, leaving time to try a second host
         if (settings.Host?.Contains(',', StringComparison.Ordinal) != true)
             return settings;
         if (
@@ -19,15 +19,15 @@ internal static class ConnectionDefaults
             && Environment.GetEnvironmentVariable("PGTARGETSESSIONATTRS") is null
         )
         {
-            settings.TargetSessionAttributes = "primary"; // else the first that answers, though it may be a standby
+            settings.TargetSessionAttributes = "primary"; // the default could connect to a standby
         }
 
         if (!said.ContainsKey("Host Recheck Seconds"))
-            settings.HostRecheckSeconds = 1; // for so long a standby is taken for one, also when it was promoted
+            settings.HostRecheckSeconds = 1; // a promoted server is treated as a standby for this long
         return settings;
     }
 
-    /// <summary>For people: no user, no password.</summary>
+    /// <summary>Returns the database and server names for display, without credentials.</summary>
     public static string NameOf(string connectionString)
     {
         var settings = new NpgsqlConnectionStringBuilder(connectionString);

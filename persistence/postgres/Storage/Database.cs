@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace IpvlanActors.Postgres.Storage;
 
-/// <summary>A database that has our tables as soon as anything is asked of it.</summary>
+/// <summary>Provides database access and creates the tables on first use.</summary>
 internal sealed class Database(string connectionString, Health health) : IDisposable
 {
     private readonly NpgsqlDataSource _source = Source(connectionString);
@@ -16,17 +16,17 @@ internal sealed class Database(string connectionString, Health health) : IDispos
 
     public Health Health => health;
 
-    /// <summary>With all that a connection string may ask for, and only the types that our tables have.</summary>
+    /// <summary>Builds a data source with TLS and integrated security, but only the basic type mappings.</summary>
     public static NpgsqlDataSource Source(string connectionString) =>
         new NpgsqlSlimDataSourceBuilder(ConnectionDefaults.Of(connectionString).ConnectionString)
             .EnableTransportSecurity()
             .EnableIntegratedSecurity()
             .Build();
 
-    /// <summary>In their id's turn.</summary>
+    /// <summary>Runs the work after all earlier operations on the same ID.</summary>
     public Task<T> Take<T>(string persistenceId, Func<Task<T>> work) => _order.Take(persistenceId, work);
 
-    /// <summary>All of them or none, in their id's turn.</summary>
+    /// <summary>Executes the statements atomically, after earlier operations on the same ID.</summary>
     public Task<int> Write(
         string persistenceId,
         IEnumerable<NpgsqlBatchCommand> statements,
@@ -37,7 +37,7 @@ internal sealed class Database(string connectionString, Health health) : IDispos
             return await Execute(connection, statements, cancellationToken);
         });
 
-    /// <summary>The first row of the answer, or none, in its id's turn.</summary>
+    /// <summary>Returns the first row or the default value, after earlier operations on the same ID.</summary>
     public Task<T?> First<T>(
         string persistenceId,
         Func<NpgsqlBatchCommand> question,
@@ -51,7 +51,7 @@ internal sealed class Database(string connectionString, Health health) : IDispos
             )
         );
 
-    /// <summary>Row by row, as they come.</summary>
+    /// <summary>Streams the rows of a query.</summary>
     public async IAsyncEnumerable<T> Read<T>(
         NpgsqlBatchCommand question,
         Func<NpgsqlDataReader, T> row,
@@ -65,7 +65,7 @@ internal sealed class Database(string connectionString, Health health) : IDispos
             yield return row(rows);
     }
 
-    /// <summary>What is sent in one batch is one transaction, and one way there and back.</summary>
+    /// <summary>Executes the statements in one transaction and one round trip.</summary>
     public async Task<int> Execute(
         NpgsqlConnection connection,
         IEnumerable<NpgsqlBatchCommand> statements,
@@ -100,7 +100,7 @@ internal sealed class Database(string connectionString, Health health) : IDispos
 
     public void Dispose() => _source.Dispose();
 
-    /// <summary>Looks first: who may only read and write them must not need the right to make them.</summary>
+    /// <summary>Checks for the tables first, so that no CREATE privilege is needed if they exist.</summary>
     private static async Task Make(
         string exists,
         string create,
@@ -116,10 +116,12 @@ internal sealed class Database(string connectionString, Health health) : IDispos
     }
 
     /// <summary>
-    /// Whether the database answers is known from whatever is asked of it. A server that ended has closed all
-    /// connections that are kept.
+    /// Runs an operation and updates the health status. An outage clears the pool, whose connections are dead if the
+    /// server stopped.
     /// </summary>
-    /// <param name="isProof">A connection that was kept opens without a word from the server.</param>
+    /// <param name="isProof">
+    /// Whether success proves availability. Opening a pooled connection does not contact the server.
+    /// </param>
     private async Task<T> Told<T>(Func<Task<T>> work, bool isProof = true)
     {
         try

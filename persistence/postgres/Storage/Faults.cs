@@ -3,12 +3,12 @@ using Npgsql;
 
 namespace IpvlanActors.Postgres.Storage;
 
-/// <summary>What an exception says of the database, of a statement, or of who may write.</summary>
+/// <summary>Classifies PostgreSQL errors.</summary>
 internal static class Faults
 {
     /// <summary>
-    /// It cannot be reached, does not let us in, is starting or stopping, is a replica, or had to give up a
-    /// transaction: later it may take the same.
+    /// Returns whether a retry may succeed: the database is unreachable, denies login, is starting or stopping, is a
+    /// replica, or rolled back the transaction.
     /// </summary>
     public static bool IsAway(Exception fault) =>
         fault switch
@@ -20,18 +20,16 @@ internal static class Faults
         };
 
     /// <summary>
-    /// Whether a transaction that ended so may have taken effect: it had no answer, or the server stopped.
+    /// Returns whether the transaction may have committed, because no reply arrived or the server stopped.
     /// </summary>
     public static bool LeavesOpen(Exception fault) =>
         fault is not PostgresException e || e.SqlState[..2] is "08" or "57";
 
-    /// <summary>
-    /// In the data of an exception it tells whoever asked for the write that nothing of it is stored.
-    /// </summary>
+    /// <summary>The Exception.Data key that signals that no part of the write was stored.</summary>
     private const string Undone = "IpvlanActors.Undone";
 
     /// <summary>
-    /// Only a write that was sent and never answered may be stored all the same: it ends with a time-out.
+    /// Marks the write as not stored, except after a timeout, which means that it was sent but never acknowledged.
     /// </summary>
     public static void Mark(Exception fault)
     {
@@ -39,7 +37,7 @@ internal static class Faults
             fault.Data[Undone] = true;
     }
 
-    /// <summary>Of a database that was restored to a time before terms, too.</summary>
+    /// <summary>Matches a failed term check, including a restore from before the term table existed.</summary>
     public static bool IsOfTerm(PostgresException fault) =>
         fault.ConstraintName == TermTable.IsOwn || fault.SqlState == PostgresErrorCodes.UndefinedTable;
 
@@ -49,12 +47,12 @@ internal static class Faults
     public static bool IsOfRights(PostgresException fault) =>
         fault.SqlState == PostgresErrorCodes.InsufficientPrivilege;
 
-    /// <summary>The innermost cause says what is wrong, the outer ones that there is something.</summary>
+    /// <summary>Returns the innermost exception's message, which is the most specific.</summary>
     public static string Reason(Exception fault) =>
         fault is PostgresException e ? e.MessageText
         : fault.InnerException is { } inner ? Reason(inner)
         : fault.Message;
 }
 
-/// <summary>Nothing can be appended before the next term begins. The message says why.</summary>
+/// <summary>Thrown when appends are blocked until a new term begins. The message gives the reason.</summary>
 internal sealed class TermEndedException(string message) : Exception(message);

@@ -2,9 +2,7 @@ using Akka.Event;
 
 namespace IpvlanActors.Postgres.Storage;
 
-/// <summary>
-/// Says, once, when the database goes away and when it is back, to the log and to whoever monitors it.
-/// </summary>
+/// <summary>Tracks database availability, notifies the monitor, and logs each outage and recovery once.</summary>
 internal sealed class Health(string database, PostgresMonitor monitor, ILoggingAdapter log)
 {
     private readonly Lock _lock = new();
@@ -12,7 +10,7 @@ internal sealed class Health(string database, PostgresMonitor monitor, ILoggingA
 
     public bool IsAway => Volatile.Read(ref _status).AwaySince is not null;
 
-    /// <summary>Where a sentence needs it: which database, and since when it is away.</summary>
+    /// <summary>The database name and any current outage, for use in messages.</summary>
     public string Words => Volatile.Read(ref _status).ToString();
 
     public void Answers()
@@ -31,7 +29,7 @@ internal sealed class Health(string database, PostgresMonitor monitor, ILoggingA
             log.Error("{Database} is away: {Why}", database, why);
     }
 
-    /// <summary>Nobody looks any more, so nobody is to be told what may have changed.</summary>
+    /// <summary>Clears the outage when monitoring stops, so that a stale status is not reported.</summary>
     public void Close()
     {
         lock (_lock)
@@ -44,7 +42,7 @@ internal sealed class Health(string database, PostgresMonitor monitor, ILoggingA
             Become(_status with { Failures = _status.Failures + 1 });
     }
 
-    /// <summary>The user may not make or use the table of terms. Things go on without it.</summary>
+    /// <summary>Warns that the user cannot create or use the term table. Writes continue without terms.</summary>
     public void LacksTerms(string user, string why)
     {
         var advice =
@@ -63,7 +61,7 @@ internal sealed class Health(string database, PostgresMonitor monitor, ILoggingA
         monitor.Lost(what);
     }
 
-    /// <returns>Since when it was away before.</returns>
+    /// <returns>The start of the outage before this update, or null if there was none.</returns>
     private DateTimeOffset? Become(DateTimeOffset? since, string why)
     {
         lock (_lock)

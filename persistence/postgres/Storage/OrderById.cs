@@ -3,14 +3,16 @@ using System.Collections.Concurrent;
 namespace IpvlanActors.Postgres.Storage;
 
 /// <summary>
-/// What is asked about one id is done in the order in which it was asked; ids do not wait for each other. So a recovery
-/// sees every write that its id had under way, also one on which its actor has given up.
+/// Serializes operations per persistence ID, while different IDs run concurrently. Recovery therefore sees every
+/// earlier write for its ID, including one that the actor has timed out on.
 /// </summary>
 internal sealed class OrderById
 {
     private readonly ConcurrentDictionary<string, Task> _last = new(StringComparer.Ordinal);
 
-    /// <summary>Called by the plug-in's actor only, which does one thing at a time until it has to wait.</summary>
+    /// <summary>
+    /// Queues the work. Only the plugin's actor calls this, so the code before the first await never runs concurrently.
+    /// </summary>
     public async Task<T> Take<T>(string id, Func<Task<T>> work)
     {
         var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -3,17 +3,17 @@ using System.Diagnostics;
 namespace IpvlanActors.Postgres.Storage;
 
 /// <summary>
-/// For what may be asked again, whatever became of it: what only reads, and what only the last asking of counts.
+/// Retries operations that are safe to repeat: reads, and writes where only the last attempt matters.
 /// </summary>
 internal static class Patience
 {
-    /// <summary>Less than a journal's circuit breaker has.</summary>
+    /// <summary>Shorter than the call timeout of the journal's circuit breaker.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(7);
 
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// Asks until the database answers: connections that were kept are those of a server that may have ended.
+    /// Retries while the database is unavailable, which includes stale pooled connections after a server restart.
     /// </summary>
     public static async Task<T> Ask<T>(Func<Task<T>> question, CancellationToken cancellationToken)
     {
@@ -25,7 +25,7 @@ internal static class Patience
             }
             catch (Exception e) when (Faults.IsAway(e) && Stopwatch.GetElapsedTime(asked) < Limit)
             {
-                // it may be back at any moment, and then the first who asks is to be served
+                // Retry, so that the request succeeds as soon as the database is back.
             }
         }
     }

@@ -1,21 +1,21 @@
 namespace IpvlanActors.Postgres.Storage;
 
 /// <summary>
-/// The tables of Akka.Persistence.Sql, column by column and index by index, because the databases of earlier versions
-/// have them, and hosts of both versions may take turns. That is also why a deletion keeps its last row, marked as
-/// deleted: the highest number is read from it, and stays taken.
+/// The exact schema of Akka.Persistence.Sql, which earlier versions used, so that old and new hosts can share a
+/// database. As in that plugin, a deletion keeps its last row marked as deleted to preserve the highest sequence
+/// number.
 /// </summary>
 internal static class Schema
 {
-    /// <summary>The name of the unique key stands for its table: a database without it is not ready.</summary>
+    /// <summary>Checks for the journal's unique index rather than its table, which is unusable without it.</summary>
     public const string Exists = """
         SELECT to_regclass('journal_uq') IS NOT NULL AND to_regclass('tags') IS NOT NULL AND to_regclass('snapshot') IS NOT NULL
         """;
 
     /// <summary>
-    /// One transaction. The lock, whose number means nothing, lets hosts that start at once do this one after the
-    /// other: IF NOT EXISTS alone fails when the other has not committed yet. The index by itself is for a table that
-    /// an earlier version was stopped in the middle of making.
+    /// Creates the schema in one transaction. The advisory lock, with an arbitrary key, serializes hosts that start
+    /// together, because IF NOT EXISTS fails against an uncommitted creation. The separate unique index completes a
+    /// table that an earlier version left half-created.
     /// </summary>
     public const string Create = """
         SELECT pg_advisory_xact_lock(7206149358);
@@ -60,8 +60,8 @@ internal static class Schema
         """;
 
     /// <summary>
-    /// The first of a write: without the row before it, $8, its number is null, which no row may have. Of a server that
-    /// lost commits it is refused even by a writer that has no term.
+    /// Inserts the first event of a write. If its predecessor ($8) is missing, the sequence number is null and the
+    /// insert fails. This detects lost commits even for a writer without a term.
     /// </summary>
     public const string InsertNextEvent = """
         INSERT INTO journal (persistence_id, sequence_number, created, deleted, message, manifest, identifier, writer_uuid)

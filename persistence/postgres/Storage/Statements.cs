@@ -4,11 +4,11 @@ using NpgsqlTypes;
 
 namespace IpvlanActors.Postgres.Storage;
 
-/// <summary>The statements of <see cref="Schema"/> with their values, and the rows that they answer with.</summary>
+/// <summary>Binds parameters to the statements of <see cref="Schema"/> and parses their result rows.</summary>
 internal static class Statements
 {
-    /// <summary>One transaction: within a term its next one, else any.</summary>
-    /// <param name="writer">Which journal wrote it.</param>
+    /// <summary>Builds one append transaction, starting with the term check if there is a term.</summary>
+    /// <param name="writer">The ID of the journal instance that writes.</param>
     public static IEnumerable<NpgsqlBatchCommand> Append(Term? term, string writer, IEnumerable<Append> appends)
     {
         if (term is not null)

@@ -1,20 +1,19 @@
 namespace IpvlanActors.Postgres.Storage;
 
 /// <summary>
-/// Who may append, in a table with one row. Its writer counts its transactions there, in each of them, so that the
-/// database itself refuses two kinds of append: by a writer whose term is over, and after a hole, which is what a
-/// failover to a replica without the last commits leaves. The count sees a hole wherever it is, by whatever pooler or
-/// proxy the new server is reached; rows of other ids, the server's timeline (a restored copy has the old one) and a
-/// look at each new connection do not.
+/// A single-row table that identifies the current writer. Every append transaction increments its counter, so the
+/// database rejects both a superseded writer and an append after lost commits, such as after a failover to a lagging
+/// replica. The counter detects a gap in any ID, through any pooler or proxy. Checking per-ID rows, the server's
+/// timeline (which a restored copy keeps) or each new connection would not.
 /// </summary>
 internal static class TermTable
 {
-    /// <summary>The constraint by which an append is refused.</summary>
+    /// <summary>The name of the constraint that rejects an append.</summary>
     public const string IsOwn = "journal_term_is_own";
 
     public const string Exists = "SELECT to_regclass('journal_term') IS NOT NULL";
 
-    /// <summary>Also told to an administrator when the daemon's user may not make tables.</summary>
+    /// <summary>Also shown to the administrator if the daemon's user cannot create tables.</summary>
     public const string Create =
         "CREATE TABLE IF NOT EXISTS journal_term (only_row BOOLEAN PRIMARY KEY DEFAULT TRUE CHECK (only_row), term "
         + "BIGINT NOT NULL, "
@@ -23,12 +22,11 @@ internal static class TermTable
         + IsOwn
         + " CHECK (writes >= 0))";
 
-    /// <summary>One after the other: see <see cref="Schema.Create"/>.</summary>
+    /// <summary>Creates the table under an advisory lock. See <see cref="Schema.Create"/>.</summary>
     public const string CreateOnce = "SELECT pg_advisory_xact_lock(7206149358); " + Create;
 
     /// <summary>
-    /// Waits for an append that is under way, so that whoever reads after it reads all that there will be of earlier
-    /// terms.
+    /// Starts a term. It waits for any append in progress, so later reads see all writes of earlier terms.
     /// </summary>
     public const string Begin = """
         INSERT INTO journal_term AS last (term, writer, host, writes) VALUES (1, $1, $2, 0)
@@ -37,7 +35,8 @@ internal static class TermTable
         """;
 
     /// <summary>
-    /// Breaks the constraint, and so ends the transaction, unless the writer and its count are those of the row.
+    /// Increments the counter if the writer and count match. Otherwise violates the constraint to abort the
+    /// transaction.
     /// </summary>
     public const string Append =
         "UPDATE journal_term SET writes = CASE WHEN writer = $1 AND writes = $2 THEN writes + 1 ELSE -1 END";
@@ -46,6 +45,6 @@ internal static class TermTable
 }
 
 /// <summary>The row of <see cref="TermTable"/>.</summary>
-/// <param name="Writer">Of this term, and of no other: a number may come again after a failover.</param>
-/// <param name="Writes">How many transactions it has committed.</param>
+/// <param name="Writer">A unique ID for this term, since term numbers can repeat after a failover.</param>
+/// <param name="Writes">The number of transactions committed in this term.</param>
 internal sealed record Term(long Number, string Writer, string Host, DateTime Since, long Writes);

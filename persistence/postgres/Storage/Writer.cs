@@ -7,11 +7,10 @@ using Npgsql;
 namespace IpvlanActors.Postgres.Storage;
 
 /// <summary>
-/// Appends events, one transaction after the other; who comes while one is under way shares the next. Within a term
-/// each transaction has a number (<see cref="TermTable"/>), so that one whose answer was lost is asked for again, and
-/// stored once.
+/// Appends events with group commit: writes that arrive during a transaction share the next one. Transactions in a term
+/// are numbered (<see cref="TermTable"/>), so one whose reply was lost can be retried and is stored exactly once.
 /// </summary>
-/// <param name="host">Who writes, for whoever is displaced by it.</param>
+/// <param name="host">This host's name, which is reported to the writer that it supersedes.</param>
 internal sealed class Writer(Database database, string host, PostgresMonitor monitor) : IDisposable
 {
     private const int MostTogether = 500;
@@ -20,12 +19,12 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     private readonly ConcurrentQueue<Append> _waiting = [];
     private readonly SemaphoreSlim _turn = new(1);
 
-    /// <summary>None: whoever writes does so without one, as hosts of earlier versions do.</summary>
+    /// <summary>The current term, or null when writing without one, as earlier versions do.</summary>
     private Term? _term;
 
     private bool _hasBegun;
 
-    /// <summary>Why nothing more is written in this term.</summary>
+    /// <summary>Why writes are blocked for the rest of this term, or null.</summary>
     private string? _ended;
 
     /// <returns>How many rows are stored.</returns>
@@ -35,7 +34,7 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         await _turn.WaitAsync();
         try
         {
-            while (!append.IsDone) // else whoever had the turn has taken it along
+            while (!append.IsDone) // the previous lock holder may have committed it already
                 await StoreTogether(Next());
         }
         finally
@@ -49,7 +48,7 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     }
 
     /// <summary>
-    /// Waits for the database for a while. What is read after it is all that earlier terms have written.
+    /// Starts a term, retrying briefly during an outage. Later reads see all writes of earlier terms.
     /// </summary>
     public async Task Begin(CancellationToken cancellationToken)
     {
@@ -67,7 +66,7 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     }
 
     /// <summary>
-    /// Whether the database is there and the term goes on: looked at now and then, since nobody may write for long.
+    /// Checks that the database is available and the term is current. Called periodically, because writes may be rare.
     /// </summary>
     public async Task Look()
     {
@@ -82,7 +81,7 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         }
         catch (Exception e) when (e is TermEndedException || Faults.IsAway(e))
         {
-            // it is told, and whoever writes next hears of it
+            // The error is already recorded, and the next write reports it.
         }
         finally
         {
@@ -100,7 +99,9 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         return next;
     }
 
-    /// <summary>What the database refuses for one of them it has stored for none, so each is tried by itself.</summary>
+    /// <summary>
+    /// Stores the appends in one transaction. If one is rejected, all roll back and are retried individually.
+    /// </summary>
     private async Task StoreTogether(List<Append> appends)
     {
         try
@@ -163,8 +164,11 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
             monitor.Term = _term = _term with { Writes = _term.Writes + 1 };
     }
 
-    /// <summary>A transaction that was sent may still come to the database, but not into another term.</summary>
-    /// <param name="isOpen">Nobody knows whether it took effect.</param>
+    /// <summary>
+    /// Returns the final error. An unknown outcome ends the term, so the transaction cannot commit once the next
+    /// begins.
+    /// </summary>
+    /// <param name="isOpen">Whether the transaction's outcome is unknown.</param>
     private Exception GiveUp(bool isOpen, Exception cause)
     {
         if (!isOpen)
@@ -174,11 +178,9 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         return new TimeoutException(database.Health.Words, cause);
     }
 
-    /// <returns>
-    /// Whether the transaction after the last that is known is committed: then an answer was lost, not a write.
-    /// </returns>
-    /// <exception cref="TermEndedException">The row is not as this term has left it.</exception>
-    /// <param name="isOpen">It was sent, and not answered.</param>
+    /// <param name="isOpen">Whether the transaction was sent without a reply.</param>
+    /// <returns>True if the transaction committed and only its reply was lost.</returns>
+    /// <exception cref="TermEndedException">Another writer took over, or commits were lost.</exception>
     private async Task<bool> IsStored(bool isOpen)
     {
         var (own, now) = (_term!, await Holder(CancellationToken.None));
@@ -216,14 +218,14 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         if (_hasBegun)
         {
             database.Health.LostCommits(what);
-            monitor.Term = null; // it is told
+            monitor.Term = null; // do not report the loss again in the next term
             _ended = why;
         }
 
         return new(why);
     }
 
-    /// <returns>None: the database has no place for terms that we may use.</returns>
+    /// <returns>The new term, or null if the user lacks privileges for the term table.</returns>
     private async Task<Term?> TakeNextTerm(CancellationToken cancellationToken)
     {
         try
@@ -263,7 +265,7 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         }
         catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.UndefinedTable)
         {
-            return null; // restored to a time before terms
+            return null; // restored from before the term table existed
         }
     }
 }

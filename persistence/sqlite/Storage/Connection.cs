@@ -4,16 +4,14 @@ using Microsoft.Data.Sqlite;
 
 namespace IpvlanActors.Sqlite.Storage;
 
-/// <summary>
-/// Opening a file, and commands that are compiled once and used by one thread for as long as it lives.
-/// </summary>
+/// <summary>Helpers for opening connections and preparing statements, which a single thread then reuses.</summary>
 internal static class Connection
 {
-    /// <summary>Never pooled by the library: whoever opens it owns it, and closing it closes the file.</summary>
+    /// <summary>Opens an unpooled connection, so that disposing it closes the file.</summary>
     public static SqliteConnection Open(string path, SqliteOpenMode mode, TimeSpan busyTimeout)
     {
-        // SQLite itself waits for a lock; the library, which would look again every 150 ms for this many seconds, has
-        // then waited enough
+        // SQLite's busy_timeout handles lock waits, so minimize Microsoft.Data.Sqlite's own retry loop, which polls
+        // every 150 ms for DefaultTimeout seconds.
         var text = new SqliteConnectionStringBuilder
         {
             DataSource = path,

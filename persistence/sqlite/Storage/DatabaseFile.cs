@@ -1,8 +1,6 @@
 namespace IpvlanActors.Sqlite.Storage;
 
-/// <summary>
-/// A database file as this process has it open: one writer, some readers, and the threads they run on.
-/// </summary>
+/// <summary>An open database file with its writer, readers and their threads.</summary>
 internal sealed class DatabaseFile
 {
     private readonly Writer _writer;
@@ -10,7 +8,7 @@ internal sealed class DatabaseFile
     private readonly Thread _thread;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <param name="predecessor">The same file, opened and closed before, whose writer may still be finishing.</param>
+    /// <param name="predecessor">The previous instance for this file, whose writer may still be finishing.</param>
     public DatabaseFile(string path, SqliteSettings settings, DatabaseFile? predecessor)
     {
         Path = path;
@@ -18,7 +16,7 @@ internal sealed class DatabaseFile
         _writer = new(path, settings);
         _readers = new(path, settings);
         var before = predecessor?._thread;
-        // in the background: a process that ends without closing loses only what nobody was told was safe
+        // A background thread is safe: exiting without closing loses only unacknowledged writes.
         _thread = new(() => Run(before))
         {
             IsBackground = true,
@@ -31,7 +29,7 @@ internal sealed class DatabaseFile
 
     public SqliteSettings Settings { get; }
 
-    /// <summary>Everything asked for is done and the file is free for another process.</summary>
+    /// <summary>Completes when all requests have finished and the file lock is released.</summary>
     public Task Closed => _closed.Task;
 
     public event Action Written
@@ -61,8 +59,7 @@ internal sealed class DatabaseFile
     }
 
     /// <summary>
-    /// Reads after what this id's actor has on its way, else a restarted actor could find a number free that is being
-    /// written.
+    /// Reads after the ID's pending writes, so that a restarted actor cannot reuse a sequence number being written.
     /// </summary>
     public async Task<T> ReadAfterWritesOf<T>(string persistenceId, Func<ReadConnection, T> read)
     {

@@ -3,12 +3,12 @@ using SQLitePCL;
 
 namespace IpvlanActors.Sqlite.Storage;
 
-/// <summary>Whose fault an error is: the statement's own, the whole transaction's, or the file's.</summary>
+/// <summary>Classifies errors by scope: statement, transaction or file.</summary>
 internal static class Faults
 {
     /// <summary>
-    /// The statement alone was undone and its transaction goes on: a constraint refused it, or it was too big. SQLite
-    /// promises that of no other error; disk full and I/O errors may have rolled everything back.
+    /// Returns whether only the statement was rolled back, as after a constraint or size violation. Other errors, such
+    /// as a full disk or an I/O error, may roll back the whole transaction.
     /// </summary>
     public static bool IsOfStatement(Exception e) =>
         e switch
@@ -22,14 +22,12 @@ internal static class Faults
             _ => true,
         };
 
-    /// <summary>
-    /// In the data of an exception it tells whoever asked for the write that nothing of it is on disk.
-    /// </summary>
+    /// <summary>The Exception.Data key that signals that no part of the write was stored.</summary>
     private const string Undone = "IpvlanActors.Undone";
 
     /// <summary>
-    /// What fails at the file may be on disk all the same: a commit whose fsync failed is found there by the next
-    /// opener.
+    /// Marks the write as not stored, except after a file error: a commit whose fsync failed may be visible after
+    /// reopening.
     /// </summary>
     public static void Mark(Exception e)
     {
@@ -37,9 +35,7 @@ internal static class Faults
             e.Data[Undone] = true;
     }
 
-    /// <summary>
-    /// The file cannot be reached or trusted through this connection: open it anew before the next try.
-    /// </summary>
+    /// <summary>Returns whether the connection is unusable and must be reopened before a retry.</summary>
     public static bool IsOfFile(Exception e) =>
         e is IOException
         || (

@@ -1,14 +1,13 @@
 namespace IpvlanActors.Sqlite.Storage;
 
 /// <summary>
-/// The right to write a database file, held by one process at a time: an flock on a file beside it, which the kernel
-/// frees however the process ends. Not on the database itself, since closing any descriptor of that file would drop the
-/// locks SQLite holds on it. The file stays when the lock goes: removing it would let two processes lock two files of
-/// one name.
+/// An exclusive write lock for a database, held with flock so that the kernel releases it when the process exits. It
+/// uses a separate file, because closing any descriptor of the database would drop SQLite's own locks. The file is
+/// never deleted, since two processes could then lock different files with the same name.
 /// </summary>
 internal sealed class LockFile : IDisposable
 {
-    /// <summary>EAGAIN, by which flock says that another holds it; .NET hands on the kernel's number.</summary>
+    /// <summary>EAGAIN, which flock returns if the lock is held. .NET exposes the errno as the HResult.</summary>
     private const int WouldBlock = 11;
 
     private readonly FileStream _stream;

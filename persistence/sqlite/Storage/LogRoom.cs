@@ -1,8 +1,8 @@
 namespace IpvlanActors.Sqlite.Storage;
 
 /// <summary>
-/// Room for the write-ahead log, taken at once. While a file grows, each fsync also writes the file system's own
-/// records of it: the first thousand commits took twice as long as all later ones, which go over the same bytes again.
+/// Preallocates the write-ahead log. While a file grows, each fsync also writes file system metadata, which made the
+/// first thousand commits twice as slow as later ones.
 /// </summary>
 internal static class LogRoom
 {
@@ -12,11 +12,11 @@ internal static class LogRoom
     private const int Frame = 4096 + 24;
 
     /// <summary>
-    /// Zeros behind what is there; a log ends for SQLite where the checksums do. Only while nobody writes. Where there
-    /// is no room, all stays as it is.
+    /// Pads the log with zeros, which SQLite ignores because their checksums are invalid. No writer may be active. If
+    /// the disk is full, the log is left unchanged.
     /// </summary>
-    /// <param name="path">Of the database.</param>
-    /// <param name="pages">As many as the log has before it is begun anew.</param>
+    /// <param name="path">The path of the database.</param>
+    /// <param name="pages">The number of pages that the log holds before it restarts.</param>
     public static void Take(string path, int pages)
     {
         using var log = File.OpenHandle(

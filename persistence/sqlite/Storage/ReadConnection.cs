@@ -3,7 +3,7 @@ using Microsoft.Data.Sqlite;
 
 namespace IpvlanActors.Sqlite.Storage;
 
-/// <summary>A connection that reads what is committed, and its statements. One reader's thread alone uses it.</summary>
+/// <summary>A read-only connection and its prepared statements. Used by one reader thread only.</summary>
 internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
 {
     private SqliteCommand? _highest;
@@ -48,7 +48,7 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
         }
     }
 
-    /// <summary>Events of all ids, those that were written first, first.</summary>
+    /// <summary>Reads the events of all IDs in write order.</summary>
     public List<JournalRow> After(long ordering, int max)
     {
         _after ??= connection.Prepare(Schema.ReadAfter, ("$after", SqliteType.Integer), ("$max", SqliteType.Integer));
@@ -93,7 +93,7 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
 
     public void Dispose() => connection.Dispose();
 
-    /// <summary>Of a statement with the columns of <see cref="Schema.ReadAfter"/>.</summary>
+    /// <summary>Reads the rows of a query with the columns of <see cref="Schema.ReadAfter"/>.</summary>
     public static List<JournalRow> Journal(SqliteCommand command)
     {
         using var rows = command.ExecuteReader();
@@ -117,7 +117,7 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
     }
 
     /// <summary>
-    /// Columns 2 to 4. Files of Akka.Persistence.Sqlite may have no serializer's id, from before it had any.
+    /// Reads the payload from columns 2 to 4. Old Akka.Persistence.Sqlite rows may lack a serializer ID.
     /// </summary>
     private static SerializedPayload Payload(SqliteDataReader rows) =>
         new(

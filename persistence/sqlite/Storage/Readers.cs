@@ -1,8 +1,8 @@
 namespace IpvlanActors.Sqlite.Storage;
 
 /// <summary>
-/// Threads that read, each with its own connection, so that a recovery waits for the disk on none of the actors'
-/// threads. A thread is started when a read finds no idle one, up to the limit, and stays.
+/// A pool of reader threads, each with its own connection, so that recovery never blocks an actor thread on disk I/O.
+/// Threads start on demand, up to the limit, and run until the pool is closed.
 /// </summary>
 internal sealed class Readers(string path, SqliteSettings settings)
 {
@@ -27,7 +27,7 @@ internal sealed class Readers(string path, SqliteSettings settings)
         return result.Task;
     }
 
-    /// <summary>Finishes what was asked for, then ends the threads.</summary>
+    /// <summary>Completes the queued reads, then stops the threads.</summary>
     public void Close()
     {
         lock (_gate)

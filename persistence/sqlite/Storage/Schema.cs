@@ -1,18 +1,12 @@
 namespace IpvlanActors.Sqlite.Storage;
 
-/// <summary>
-/// The tables and columns of Akka.Persistence.Sqlite, so that its files can be read by us and ours by its tools.
-/// <para>
-/// <c>ordering</c> is a plain rowid, without AUTOINCREMENT, which would rewrite a page of sqlite_sequence in every
-/// commit. SQLite then numbers a row one above the highest there is, so a number would come again only after the newest
-/// row of the whole table were removed; that row is therefore kept as a tombstone (is_deleted = 1, no payload) when its
-/// turn comes, until a later deletion finds it no longer the newest.
-/// </para>
-/// <para>
-/// Deleting events removes their numbers from the unique key too. The trigger keeps refusing them, so that a writer
-/// that slept through a deletion is still found out.
-/// </para>
-/// </summary>
+/// <summary>The schema of Akka.Persistence.Sqlite, so that files are compatible in both directions.</summary>
+/// <remarks>
+/// <c>ordering</c> is a plain rowid, because AUTOINCREMENT would rewrite a page of sqlite_sequence on every commit.
+/// SQLite reuses a rowid only if the table's newest row is removed, so that row becomes a tombstone (is_deleted = 1, no
+/// payload) until a later deletion finds a newer one. Deleted sequence numbers also leave the unique index, so a
+/// trigger rejects them to detect a stale writer.
+/// </remarks>
 internal static class Schema
 {
     public const string Create = """
@@ -50,14 +44,14 @@ internal static class Schema
         VALUES ($id, $nr, 0, $manifest, $timestamp, $payload, $tags, $serializer)
         """;
 
-    /// <summary>The highest number that the id ever had among its events and its deleted ones.</summary>
+    /// <summary>Selects the ID's highest sequence number, including deleted events.</summary>
     public const string Highest = """
         SELECT MAX(
             IFNULL((SELECT MAX(sequence_nr) FROM event_journal WHERE persistence_id = $id), 0),
             IFNULL((SELECT MAX(sequence_nr) FROM journal_metadata WHERE persistence_id = $id), 0))
         """;
 
-    /// <summary>Remembers the highest number among those about to go; one row for each id.</summary>
+    /// <summary>Records the highest sequence number about to be deleted, in one row per ID.</summary>
     public const string RememberDeleted = """
         INSERT OR IGNORE INTO journal_metadata (persistence_id, sequence_nr)
             SELECT persistence_id, MAX(sequence_nr) FROM event_journal
@@ -81,17 +75,17 @@ internal static class Schema
     private const string WholeRow =
         "SELECT ordering, persistence_id, sequence_nr, timestamp, manifest, serializer_id, payload FROM event_journal";
 
-    /// <summary>In the order in which the whole file was written, whoever wrote.</summary>
+    /// <summary>Selects the events of all IDs in write order.</summary>
     public const string ReadAfter =
         WholeRow + " WHERE ordering > $after AND is_deleted = 0 ORDER BY ordering LIMIT $max";
 
-    /// <summary>Of one id.</summary>
+    /// <summary>Selects the events of one ID.</summary>
     public const string ReadOf =
         WholeRow
         + " WHERE persistence_id = $id AND sequence_nr >= $from AND is_deleted = 0 ORDER BY sequence_nr LIMIT $max";
 
     /// <summary>
-    /// Every id from one on, in their order: one step in the index for each, however many events it has.
+    /// Selects the IDs in order from a starting value, with one index lookup per ID regardless of its event count.
     /// </summary>
     public const string Ids = """
         WITH RECURSIVE ids (id) AS (
@@ -101,7 +95,7 @@ internal static class Schema
         SELECT id FROM ids WHERE id IS NOT NULL
         """;
 
-    /// <summary>The highest ordering given so far, also if that event was deleted.</summary>
+    /// <summary>Selects the highest ordering ever assigned, including deleted events.</summary>
     public const string MaxOrdering = "SELECT IFNULL(MAX(ordering), 0) FROM event_journal";
 
     public const string SaveSnapshot = """

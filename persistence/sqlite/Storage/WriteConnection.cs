@@ -5,10 +5,10 @@ using SQLitePCL;
 
 namespace IpvlanActors.Sqlite.Storage;
 
-/// <summary>The one connection that writes, and its statements. The writer's thread alone uses it.</summary>
+/// <summary>The write connection and its prepared statements. Used by the writer thread only.</summary>
 internal sealed class WriteConnection : IDisposable
 {
-    /// <summary>A log that one flood has made larger is cut back to this at the next chance.</summary>
+    /// <summary>The size to which the WAL is truncated after a burst of writes has enlarged it.</summary>
     private const long LogSizeKept = 32 * 1024 * 1024;
 
     private readonly SqliteConnection _connection;
@@ -71,7 +71,7 @@ internal sealed class WriteConnection : IDisposable
         var connection = Connection.Open(path, SqliteOpenMode.ReadWriteCreate, settings.BusyTimeout);
         try
         {
-            // SQLite keeps the old mode where it cannot have this one, and says so only in its answer
+            // If WAL is unavailable, SQLite returns the previous mode instead of an error.
             if (connection.Scalar("PRAGMA journal_mode = WAL") is not "wal" and var mode)
             {
                 throw new NotSupportedException(
@@ -86,7 +86,7 @@ internal sealed class WriteConnection : IDisposable
                 PRAGMA journal_size_limit = {Connection.Number(LogSizeKept)};
                 """
             );
-            connection.Execute($"BEGIN IMMEDIATE; {Schema.Create} COMMIT"); // all tables or none, whenever it is killed
+            connection.Execute($"BEGIN IMMEDIATE; {Schema.Create} COMMIT"); // atomic, even if the process is killed
             LogRoom.Take(path, settings.WalAutocheckpoint);
             return new(connection);
         }
@@ -110,7 +110,7 @@ internal sealed class WriteConnection : IDisposable
     }
 
     /// <summary>
-    /// Runs statements of which, if one fails, none is done, while what the transaction did before stays.
+    /// Runs statements in a savepoint, so that a failure rolls back only these and not the whole transaction.
     /// </summary>
     private void Together(Action<WriteConnection> statements)
     {
@@ -128,7 +128,7 @@ internal sealed class WriteConnection : IDisposable
         _connection.Execute("RELEASE together");
     }
 
-    /// <summary>All of them or none. One alone leaves nothing behind when it fails, and needs no savepoint.</summary>
+    /// <summary>Inserts rows atomically. A single insert is already atomic and needs no savepoint.</summary>
     public void Insert(List<EventRow> rows)
     {
         if (rows.Count == 1)
@@ -186,7 +186,7 @@ internal sealed class WriteConnection : IDisposable
 
     public void RemoveProbe() => _connection.Execute("DROP TABLE IF EXISTS write_probe");
 
-    /// <summary>Any statement, for tests that make the file fail or ask how it is set.</summary>
+    /// <summary>Runs arbitrary SQL, for tests that inject faults or read settings.</summary>
     public object? Scalar(string sql) => _connection.Scalar(sql);
 
     public void Dispose() => _connection.Dispose();

@@ -1,13 +1,12 @@
 namespace IpvlanActors.Sqlite.Storage;
 
 /// <summary>
-/// What the writer does as a whole or not at all; <see cref="Done"/> tells once it is durable, or why it is not.
+/// An atomic unit of work for the writer. <see cref="Done"/> completes when it is durable or has failed.
 /// </summary>
-/// <param name="persistenceId">Whose rows it writes; reads of that id wait for it. Null if nobody's.</param>
-/// <param name="rows">How many rows; with none it is no write, and only waits for those before it.</param>
+/// <param name="persistenceId">The ID whose reads must wait for this job, or null.</param>
+/// <param name="rows">The number of rows. A job with none only waits for earlier jobs.</param>
 /// <param name="run">
-/// The statements, which undo themselves if one fails. Run again by itself when it was in a group that failed for
-/// another's fault.
+/// Runs the statements and rolls them back if one fails. It is called again on its own if its group fails.
 /// </param>
 internal sealed class WriteJob(
     string? persistenceId,
@@ -27,12 +26,12 @@ internal sealed class WriteJob(
 
     public Task Done => _done.Task;
 
-    /// <summary>Set while its group is still open: this one failed for a fault of its own.</summary>
+    /// <summary>This job's own error, held until its group completes.</summary>
     public Exception? Failure { get; set; }
 
     public void Run(WriteConnection connection)
     {
-        // who asked has been told of a timeout by now and has stopped: writing would only make its guess wrong
+        // The caller has already timed out and stopped, so do not store a write that it considers failed.
         abandoned.ThrowIfCancellationRequested();
         run(connection);
     }

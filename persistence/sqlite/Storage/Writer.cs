@@ -3,15 +3,13 @@ using Microsoft.Data.Sqlite;
 namespace IpvlanActors.Sqlite.Storage;
 
 /// <summary>
-/// The only writer of a database file in this process, on a thread of its own. Whatever waits when it is free becomes
-/// one transaction; nothing waits for company. Since an fsync takes longer than a hundred inserts, those who come
-/// during one share the next, and nobody has to tune a delay.
+/// The process's only writer for a database file, on a dedicated thread. It commits all queued jobs as one transaction
+/// and never waits for more. An fsync takes longer than a hundred inserts, so jobs that arrive during one share the
+/// next, with no batching delay to tune.
 /// </summary>
 internal sealed class Writer(string path, SqliteSettings settings)
 {
-    /// <summary>
-    /// With large payloads a group ends here, so that the log does not grow by a thousand of them at once.
-    /// </summary>
+    /// <summary>Caps a group's size, so that large payloads do not inflate the WAL.</summary>
     private const long MaxGroupBytes = 8 * 1024 * 1024;
 
     private readonly object _gate = new();
@@ -27,9 +25,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
     private long _rows;
     private long _failures;
 
-    /// <summary>
-    /// Raised on the writer's thread whenever events may have been added, after whoever wrote them was told.
-    /// </summary>
+    /// <summary>Raised on the writer thread when events may have been added, after their jobs have completed.</summary>
     public event Action? Written;
 
     /// <summary>Once true the file exists with its tables, and may be read.</summary>
@@ -68,14 +64,14 @@ internal sealed class Writer(string path, SqliteSettings settings)
         _writeFailure = null;
     }
 
-    /// <summary>The last write of this id that is not settled yet, whichever actor system asked for it.</summary>
+    /// <summary>Returns the ID's last pending write from any actor system, or null.</summary>
     public Task? PendingOf(string persistenceId)
     {
         lock (_gate)
             return _lastOf.TryGetValue(persistenceId, out var job) ? job.Done : null;
     }
 
-    /// <summary>Writes until it is closed and nothing waits any more; then lets go of the file.</summary>
+    /// <summary>Processes jobs until the writer is closed and the queue is empty, then releases the file.</summary>
     public void Run(Action beforeClosing)
     {
         OpenAhead();
@@ -97,7 +93,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
     }
 
     /// <summary>
-    /// While the actor system is still starting. A failure is told to whoever asks first, who tries again.
+    /// Opens the file while the actor system starts. On failure, the first request retries and receives the error.
     /// </summary>
     private void OpenAhead()
     {
@@ -153,8 +149,8 @@ internal sealed class Writer(string path, SqliteSettings settings)
     }
 
     /// <summary>
-    /// One of them, or all together, were more than the file could take: each gets its own try and its own answer.
-    /// Unless the file itself is out of reach, which asking a thousand times would not mend.
+    /// Retries each job of a failed group in its own transaction, so that each gets its own result. A file-level error
+    /// fails the remaining jobs without further attempts.
     /// </summary>
     private void CommitSingly()
     {
@@ -260,7 +256,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
         }
         catch (Exception)
         {
-            // nothing acknowledged is lost by a connection that will not close: it is in the file or in its log
+            // A failed close loses nothing: acknowledged writes are in the database or its WAL.
         }
 
         _connection = null;
