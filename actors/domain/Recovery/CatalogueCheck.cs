@@ -25,7 +25,11 @@ public static class CatalogueCheck
                     || next.Tombstones.All.Contains(new LiftedRevocation(r.Key, r.Value.At))
                 )
                 && next.Hosts.ChangedSince(current.Hosts)
-                    .All(h => next.Hosts.ContainsKey(h) || next.Tombstones.HostRemovals.ContainsKey(h))
+                    .All(h =>
+                        next.Hosts.ContainsKey(h)
+                            ? !IsSuccessor(h, current, next, view)
+                            : next.Tombstones.HostRemovals.ContainsKey(h)
+                    )
                 && next.Networks.ChangedSince(current.Networks).All(n => IsPreserved(n, current, next))
             );
     }
@@ -90,6 +94,15 @@ public static class CatalogueCheck
                 && BlockCheck.LoansIn(entry, b.Key, self).Any(l => b.Value.Used.ContainsKey(l.Key.First))
             );
     }
+
+    /// <summary>
+    /// Returns whether the host is a later identity of this machine: it was wiped and then restored. The catalogue
+    /// lists this machine's blocks under that identity until the next merge.
+    /// </summary>
+    private static bool IsSuccessor(HostId host, Catalogue current, Catalogue next, HostView view) =>
+        !current.Hosts.ContainsKey(host)
+        && view.Host.Id is { } self
+        && current.Hosts.GetValueOrDefault(self)?.Name == next.Hosts[host].Name;
 
     private static bool IsPreserved(NetworkId network, Catalogue current, Catalogue next)
     {

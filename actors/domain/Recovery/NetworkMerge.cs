@@ -117,7 +117,8 @@ internal static class NetworkMerge
 
     /// <summary>
     /// Each host keeps its own ID for a unified network, so no host may have both. Only networks from different
-    /// clusters guarantee that, and hosts of version 0.9 or older do not understand aliases.
+    /// clusters guarantee that, and only until they have coexisted in a conflict. Hosts of version 0.9 or older do not
+    /// understand aliases.
     /// </summary>
     private static bool CanUnify(
         MergeDraft draft,
@@ -131,7 +132,9 @@ internal static class NetworkMerge
             .Select(e => e.Report)
             .OfType<HostReport>()
             .ToList();
+        var conflicts = draft.Catalogues.SelectMany(c => c.Conflicts).Concat(draft.State.Conflicts);
         return Exists(draft, twin)
+            && !conflicts.Any(c => c.Kind == ConflictKind.Network && c.Network == draft.Resolve(sources[0].Network))
             && !NetworkDifferences.Between(sources[0].Spec!, draft.State.Networks[twin]).Any()
             && reports.Exists(draft.IsForeign)
             && !reports.Exists(r => r.IsLegacy)
@@ -158,6 +161,6 @@ internal static class NetworkMerge
                 orphans.Add(ConflictTexts.Orphan(draft, source.Network, host, [.. source.InUse.Order()]));
         }
 
-        draft.Conflicts.AddRange(orphans.OrderBy(c => (c.Network, c.Hosts[0])));
+        draft.Conflicts.AddRange(orphans);
     }
 }

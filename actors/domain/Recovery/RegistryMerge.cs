@@ -43,8 +43,12 @@ public static class RegistryMerge
         foreach (var lost in draft.Heirs.Keys)
             draft.Emit(new HostForgotten(now, lost));
         RecordMergedClusters(draft);
-        if (!draft.Conflicts.SequenceEqual(draft.State.Conflicts))
-            draft.Emit(new ConflictsChanged(now, [.. draft.Conflicts]));
+        ImmutableArray<Conflict> conflicts =
+        [
+            .. draft.Conflicts.OrderBy(c => (c.Kind, c.Network)).ThenBy(c => c.Text, StringComparer.Ordinal),
+        ];
+        if (!conflicts.SequenceEqual(draft.State.Conflicts))
+            draft.Emit(new ConflictsChanged(now, conflicts));
         RaiseVersion(draft);
         return draft.ToResult([]);
     }

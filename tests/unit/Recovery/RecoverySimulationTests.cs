@@ -45,6 +45,18 @@ public class RecoverySimulationTests(ITestOutputHelper output)
         "Create 1 115; Create 0 43; Merge 1 0; Backup 1 56; Wipe 1 108; Settle 1 86; JoinFixed 1 78; "
             + "Promote 1 8; Restore 1 16"
     )]
+    [InlineData(
+        "Create 2 91; JoinFixed 2 5; Merge 2 0; Settle 0 23; Backup 2 21; Wipe 2 45; Settle 0 99; "
+            + "Restore 1 59; Receive 2 98"
+    )]
+    [InlineData(
+        "Create 1 64; Create 0 29; Create 2 50; Backup 2 35; Backup 1 103; JoinFixed 1 61; JoinFixed 2 27; "
+            + "Merge 2 3; Restore 0 63; Merge 1 23"
+    )]
+    [InlineData(
+        "Create 0 114; JoinFixed 0 25; Merge 2 0; Cut 2 53; Promote 2 8; Create 1 49; Merge 1 62; "
+            + "Settle 2 92; Create 2 67"
+    )]
     public void Recorded_history_keeps_every_invariant(string steps) => Assert.Null(History.Run(History.Parse(steps)));
 
     [Theory]
