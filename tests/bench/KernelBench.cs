@@ -67,7 +67,7 @@ internal static class KernelBench
             .. plugs.Cast<PlugSlave>().Select(p => new UnplugSlave(p.Slave.Network, p.Slave.Endpoint, p.Slave.Sandbox)),
         ];
         var times = Rounds(5, () =>
-            (Time(() => Check(kernel.Apply(plugs))), 1, Time(() => Check(kernel.Apply(unplugs))))
+            (Time(() => Check(kernel.Apply(plugs))), double.NaN, Time(() => Check(kernel.Apply(unplugs))))
         );
         Report($"{Sandboxes} slaves", times, Sandboxes);
         Array.ForEach(paths, p => Iproute($"netns del {p}"));

@@ -17,7 +17,7 @@ public sealed partial class RegistryActorTests
     {
         await StartForGood();
         var other = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
-        await Fails("block-claim.journaled", Claim(One, Id('a')));
+        await Fails("block-claim.journaled", () => Claim(One, Id('a')));
         var again = Assert.IsType<BlockGranted>(await Again(() => Claim(One, Id('a'))));
         Assert.NotEqual(other.Block, again.Block);
         Assert.Equal(2, (await Catalogue()).Networks[Id('a')].Blocks.Count);
@@ -29,7 +29,7 @@ public sealed partial class RegistryActorTests
         await StartForGood();
         var block = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
         var release = new ReleaseBlocksRequest(At(Two), Id('a'), [new(block.Block, block.Epoch)]);
-        await Fails("block-release.released", Ask(release));
+        await Fails("block-release.released", () => Ask(release));
         Assert.IsType<BlocksReleased>(await Again(() => Ask(release)));
         Assert.Empty((await Catalogue()).Networks[Id('a')].Blocks);
     }
@@ -42,7 +42,7 @@ public sealed partial class RegistryActorTests
         await StartForGood();
         await Claim(One, Id('a'));
         await Claim(Two, Id('a'));
-        await Fails(point, Ask(new ForgetHostRequest(At(One), Two)));
+        await Fails(point, () => Ask(new ForgetHostRequest(At(One), Two)));
         await AwaitAssertAsync(
             async () => Assert.Equal(One, Assert.Single((await Catalogue()).Networks[Id('a')].Blocks).Value.Host),
             Patience
@@ -60,7 +60,7 @@ public sealed partial class RegistryActorTests
         _hosts.Known[Two] = two;
         await Claim(Two, Id('a'));
         var borrow = new ClaimBlockRequest(At(One), Id('a'), Subnet, Ip.Parse("10.1.0.9"));
-        var first = Fails(point, Ask(borrow));
+        var first = Fails(point, () => Ask(borrow));
         if (isAsked)
             await Agree();
         await first;
@@ -115,10 +115,10 @@ public sealed partial class RegistryActorTests
     }
 
     /// <summary>Injects a fault and asserts that the caller promptly learns that the outcome is unknown.</summary>
-    private async Task Fails(string point, Task<IClusterMessage> asked)
+    private async Task Fails(string point, Func<Task<IClusterMessage>> request)
     {
         (_crashAt, _crash) = (point, new InvalidOperationException("a mistake"));
-        var refusal = Assert.IsType<RegistryRefused>(await asked.WaitAsync(TimeSpan.FromSeconds(5))).Reason;
+        var refusal = Assert.IsType<RegistryRefused>(await request().WaitAsync(TimeSpan.FromSeconds(5))).Reason;
         Assert.True(
             RefusalCodes.HasStopped(refusal.Code) || point.StartsWith("host-forget", StringComparison.Ordinal),
             refusal.ToString()
