@@ -4,20 +4,20 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime;
 
-/// <summary>Who asks for a command, and what they may do. The journal keeps the name with each change.</summary>
-/// <param name="Name">As <c>user root</c>, <c>token ops</c>, <c>certificate ci</c>, <c>docker</c>.</param>
+/// <summary>The identity and rights of a caller. The journal records the name with each change.</summary>
+/// <param name="Name">For example <c>user root</c>, <c>token ops</c>, <c>certificate ci</c> or <c>docker</c>.</param>
 public sealed record Asker(string Name)
 {
     private const int LongestName = 120;
 
     private static readonly AsyncLocal<Asker?> Flow = new();
 
-    /// <summary>What ipvland does by itself.</summary>
+    /// <summary>The identity used for operations that ipvland starts itself.</summary>
     public static readonly Asker Node = new(Stamp.Node);
 
     /// <summary>
-    /// Whose request is being answered. It follows what is awaited, but no message to another actor: those carry the
-    /// name.
+    /// The caller of the current request. It flows across awaits but not to other actors, so actor messages carry the
+    /// caller's name.
     /// </summary>
     public static Asker Current
     {

@@ -1,6 +1,6 @@
 namespace IpvlanActors.Runtime;
 
-/// <summary>Tells those who wait that a value has changed. Costs next to nothing while nobody waits.</summary>
+/// <summary>Notifies waiters that a value has changed. Signaling is cheap when there are no waiters.</summary>
 internal sealed class ChangeSignal
 {
     private TaskCompletionSource? _next;
@@ -15,6 +15,6 @@ internal sealed class ChangeSignal
         }
     }
 
-    /// <summary>Call it after the value was written.</summary>
+    /// <summary>Wakes all waiters. Call this after writing the value.</summary>
     public void Raise() => Interlocked.Exchange(ref _next, null)?.SetResult();
 }

@@ -6,50 +6,52 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Runtime;
 
-// For container runtimes that keep ids of their own, ask for addresses before there is an endpoint, and move links
-// themselves, as Docker does.
+// Commands for container runtimes such as Docker that use their own IDs, request addresses before an endpoint exists,
+// and move links themselves.
 
 /// <summary>
-/// The runtime has the network on the asked node too, and calls it <paramref name="Key"/>. Answered by
-/// <see cref="NetworkReply"/>; asked again it changes nothing.
+/// Records that the local runtime knows the network as <paramref name="Key"/>. Idempotent. The reply is
+/// <see cref="NetworkReply"/>.
 /// </summary>
-/// <param name="Network">A name, an id, or a beginning of an id that fits one network only.</param>
-/// <param name="IsMaker">The runtime made the network, and removes it from the cluster when it removes its own.</param>
-/// <param name="Asked">What the runtime was told of its own, which must not contradict the network.</param>
+/// <param name="Network">A name, an ID or a unique ID prefix.</param>
+/// <param name="IsMaker">
+/// Whether the runtime created the network, so that unbinding removes it from the cluster.
+/// </param>
+/// <param name="Asked">The runtime's own network configuration, which must not conflict with the network.</param>
 public sealed record BindNetworkCommand(string Network, string Key, bool IsMaker, RuntimeNetwork Asked) : INodeCommand;
 
 /// <summary>
-/// The runtime has removed its network. One that it made goes from the cluster, unless it is used elsewhere; answered
-/// by <see cref="NetworkReply"/>, also if no network is called so.
+/// Reports that the runtime removed its network. A network that the runtime created is removed from the cluster unless
+/// it is used elsewhere. The reply is <see cref="NetworkReply"/>, even for an unknown key.
 /// </summary>
 public sealed record UnbindNetworkCommand(string Key) : INodeCommand;
 
 /// <summary>
-/// A subnet for a network that names none, before that network exists. Answered by <see cref="SubnetReply"/>.
+/// Chooses a default subnet for a network that does not exist yet. The reply is <see cref="SubnetReply"/>.
 /// </summary>
-/// <param name="Avoid">What was answered before, and not used yet.</param>
+/// <param name="Avoid">Subnets returned earlier that are not in use yet.</param>
 public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix> Avoid) : INodeCommand;
 
 /// <summary>
-/// An address for an endpoint that does not exist yet. Whoever creates an endpoint with it takes it over; if nobody
-/// does in a minute, or before the node starts again, it is free. Answered by <see cref="AddressReply"/>.
+/// Reserves an address until an endpoint is created with it. The reservation expires after a minute or when the node
+/// restarts. The reply is <see cref="AddressReply"/>.
 /// </summary>
-/// <param name="Wanted">None: the lowest free.</param>
+/// <param name="Wanted">The requested address, or null for the lowest free one.</param>
 public sealed record ReserveAddressCommand(string Network, IpFamily Family, Ip? Wanted) : INodeCommand;
 
 /// <summary>
-/// Nobody will create an endpoint with it. What an endpoint holds stays its own. Answered by
+/// Releases an unused reservation. An address held by an endpoint is unaffected. The reply is
 /// <see cref="AddressReply"/>.
 /// </summary>
 public sealed record ReleaseReservationCommand(string Network, Ip Address) : INodeCommand;
 
 /// <summary>
-/// Creates an endpoint with exactly these addresses, reserved or free, without joining it. Answered by
-/// <see cref="EndpointReply"/>; asked again it changes nothing.
+/// Creates an endpoint with exactly these reserved or free addresses, without joining it. Idempotent. The reply is
+/// <see cref="EndpointReply"/>.
 /// </summary>
-/// <param name="Mac">Refused if there is any: slaves share their parent's.</param>
+/// <param name="Mac">Rejected if set, because ipvlan links share their parent's MAC address.</param>
 /// <param name="BringsDefault">
-/// Whether the container's default route is to lead by it; null: as the network says.
+/// Whether the endpoint provides the container's default route, or null to use the network's setting.
 /// </param>
 public sealed record CreateEndpointCommand(
     string Network,
@@ -65,28 +67,28 @@ public sealed record CreateEndpointCommand(
 }
 
 /// <summary>
-/// Makes the endpoint's link in the host's own namespace; the runtime moves it to the sandbox, names and addresses it,
-/// and moves it back before it removes the endpoint. Answered by <see cref="HandOverReply"/>; asked again it changes
-/// nothing.
+/// Creates the endpoint's link in the host namespace. The runtime moves it into the sandbox, sets its name and
+/// addresses, and moves it back before removing the endpoint. Idempotent. The reply is <see cref="HandOverReply"/>.
 /// </summary>
-/// <param name="Sandbox">A path that will lead to the container's namespace, if it does not yet.</param>
+/// <param name="Sandbox">The path of the container's namespace, which may not exist yet.</param>
 public sealed record HandOverEndpointCommand(EndpointId Endpoint, string Sandbox) : INodeCommand
 {
     /// <summary>
-    /// The runtime is told a default route by each of a container's networks, and sets the one that its user prefers.
+    /// Whether the runtime accepts a default route from each of a container's networks and installs the one that the
+    /// user prefers.
     /// </summary>
     public bool PicksDefault { get; init; }
 }
 
 /// <summary>
-/// The runtime knows the endpoint no more, and has not said so at the time. Answered by <see cref="EndpointReply"/>.
+/// Removes an endpoint that the runtime deleted without notifying the node. The reply is <see cref="EndpointReply"/>.
 /// </summary>
 public sealed record ForgetEndpointCommand(EndpointId Endpoint) : INodeCommand;
 
-/// <param name="Routes">What the runtime is to put on the link beside the connected ones.</param>
+/// <param name="Routes">Routes that the runtime must install in addition to the connected routes.</param>
 public sealed record HandOverReply(EndpointState Endpoint, LinkName Link, ImmutableArray<Route> Routes);
 
-/// <summary>With the length of its subnet.</summary>
+/// <summary>An address with the prefix length of its subnet.</summary>
 public sealed record AddressReply(InterfaceAddress Address);
 
 public sealed record SubnetReply(Prefix Subnet);

@@ -5,14 +5,16 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// What an exception that has come as far as an API is to whoever asked there: an internal error, most likely a bug,
-/// unless an answer was merely late.
+/// Converts exceptions that reach an API into refusals. Anything other than a timeout is an internal error and most
+/// likely a bug.
 /// </summary>
 public static class Faults
 {
-    /// <param name="asked">What was asked for.</param>
-    /// <param name="changes">It was to change something: if it was merely late, nobody knows whether it has. Else it
-    /// can just be asked again.</param>
+    /// <param name="asked">The name of the operation.</param>
+    /// <param name="changes">
+    /// Whether the operation changes state. If so, its outcome is unknown after a timeout. Otherwise it is safe to
+    /// retry.
+    /// </param>
     public static Refusal Refuse(ILoggingAdapter log, Exception e, string asked, bool changes)
     {
         var cause = e is AggregateException { InnerException: { } inner } ? inner : e;

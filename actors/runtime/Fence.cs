@@ -4,8 +4,8 @@ using IpvlanActors.Domain.Hosts;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// Why a host may give out no new address: it cannot be sure that it is the one host that it says it is, or that it
-/// remembers all that it gave out. Its endpoints stay as they are, since taking them away would help nobody.
+/// Determines whether a host must stop allocating addresses because its identity may be duplicated or its journal may
+/// be missing allocations. Existing endpoints are kept, since removing them would not help.
 /// </summary>
 public static class Fence
 {

@@ -12,15 +12,15 @@ using IpvlanActors.Runtime.Routes;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// The journal of the host itself: who it is, how often it started, and whether the registry has confirmed what it
-/// knows. A journal that was copied, moved or restored does not know what has happened since: it is confirmed once the
-/// registry has accepted this host, and a catalogue no older than that answer has been compared with it.
+/// Journals the host's identity, its start count and whether the registry has confirmed its state. A copied, moved or
+/// restored journal may be stale. It is confirmed once the registry has accepted this host and the journal has been
+/// compared with a catalogue at least as recent as that acceptance.
 /// </summary>
 internal sealed class HostActor(NodeContext node)
     : DeciderActor<HostDecider, HostCommand, HostEvent, HostState>(PersistenceIds.Host),
         IWithTimers
 {
-    /// <summary>Whoever wants an address meanwhile is answered in this time.</summary>
+    /// <summary>The longest time that an address request waits for the confirmation.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
     private readonly TaskCompletionSource<Done> _confirmation = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -32,8 +32,8 @@ internal sealed class HostActor(NodeContext node)
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>
-    /// Stopped by a journal that failed it is made anew, or a host that must be confirmed would never be. It needs no
-    /// other <see cref="Start"/>: what it was told it is told again, since the host registers all the time.
+    /// Re-creates the actor after a journal failure, so that the host can still be confirmed. No second
+    /// <see cref="Start"/> is needed, because periodic registration delivers the same information again.
     /// </summary>
     public static Props Supervised(NodeContext node) => new Supervised(Props.Create<HostActor>(node)).Props;
 
@@ -45,7 +45,7 @@ internal sealed class HostActor(NodeContext node)
 
     protected override void Happened(HostEvent @event) => node.View.Update(view => view.With(State));
 
-    /// <summary>A write that was said to have failed may be on disk all the same.</summary>
+    /// <summary>Refreshes the view, because a write reported as failed may have reached the disk.</summary>
     protected override void OnRecover(object message)
     {
         base.OnRecover(message);
@@ -113,8 +113,8 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>
-    /// A machine that was off may have been taken for dead, and its blocks given to others. The registry says so; where
-    /// none is to be had, the host goes on with what its journal says.
+    /// Waits for the registry after a reboot, because the host's blocks may have been reassigned while it was down. If
+    /// no registry is available, the host continues with the state in its journal.
     /// </summary>
     private void AwaitConfirmation()
     {
@@ -124,8 +124,8 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>
-    /// Whoever waits is answered in time. But as long as the registry's word is on its way, also when others are found
-    /// late, that is a refusal.
+    /// Releases waiting requests after the timeout. They are refused for as long as a registry reply is still expected,
+    /// including when other hosts are discovered late.
     /// </summary>
     private void WaitOn()
     {
@@ -144,8 +144,8 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>
-    /// A start on record that is not below this one is another instance's, unless this instance has been accepted with
-    /// it before.
+    /// Handles acceptance by the registry. A recorded incarnation at or above the current one belongs to another
+    /// instance, unless this instance was already accepted with it.
     /// </summary>
     private void Accepted(HostKnown known)
     {
@@ -161,9 +161,7 @@ internal sealed class HostActor(NodeContext node)
         Look();
     }
 
-    /// <summary>
-    /// Nobody but the registry says that a host is gone; what was said before this start is in the journal.
-    /// </summary>
+    /// <summary>Persists the member list. Keeps the journaled list until the registry provides a current one.</summary>
     private void Remember(Guid cluster, long term)
     {
         // During a merge, the catalogue still lists the hosts of the previous cluster.
@@ -202,7 +200,7 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>
-    /// Says so, once, when this host becomes fenced and when it is no more; what it kept to itself is told then.
+    /// Logs and publishes changes of the fence. When it is lifted, advertises the routes that were withheld.
     /// </summary>
     private void Look()
     {
@@ -221,7 +219,7 @@ internal sealed class HostActor(NodeContext node)
         Context.System.EventStream.Publish(OwnRoutesChanged.Instance);
     }
 
-    /// <summary>Answered by the <see cref="HostState"/> of the new incarnation.</summary>
+    /// <summary>Records a start. The reply is the <see cref="HostState"/> of the new incarnation.</summary>
     internal sealed class Start : INoSerializationVerificationNeeded
     {
         public static readonly Start Instance = new();

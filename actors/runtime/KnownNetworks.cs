@@ -7,9 +7,9 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// The networks that a host knows, by name: those that are attached, and those of the catalogue. Each look first takes
-/// in what has changed since the last, so it costs the same however many there are. An attached one may be missing from
-/// the catalogue while the registry is away.
+/// Indexes attached and catalogued networks by name. Each lookup applies only the changes since the previous one, so
+/// its cost is independent of the number of networks. An attached network may be missing from the catalogue while the
+/// registry is unavailable.
 /// </summary>
 public sealed class KnownNetworks
 {
@@ -19,7 +19,8 @@ public sealed class KnownNetworks
     private SortedMap<NetworkId, CatalogueEntry> _registered = SortedMap<NetworkId, CatalogueEntry>.Empty;
 
     /// <summary>
-    /// Names are unique in the cluster, but for the moment in which one goes from a removed network to a new one.
+    /// Returns the networks with this name. Names are unique, except briefly when a new network reuses the name of a
+    /// removed one.
     /// </summary>
     public ImmutableArray<NetworkId> Named(string name, HostView view, Catalogue catalogue)
     {

@@ -16,11 +16,11 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime;
 
-/// <summary>What a node needs from the machine that it runs on.</summary>
-/// <param name="OpenKernel">Opens one more way into the kernel; each lane has its own.</param>
-/// <param name="DefaultLink">The link of the default route now.</param>
+/// <summary>The machine-specific dependencies of a node.</summary>
+/// <param name="OpenKernel">Opens a kernel connection. Each netlink worker has its own.</param>
+/// <param name="DefaultLink">Returns the link of the current default route.</param>
 /// <param name="Surroundings">Routes and name servers that a default subnet must not overlap.</param>
-/// <param name="ClusterConfig">Of the second actor system.</param>
+/// <param name="ClusterConfig">The configuration of the cluster actor system.</param>
 public sealed record NodeMachine(
     Func<IKernel> OpenKernel,
     Func<LinkName?> DefaultLink,
@@ -29,24 +29,23 @@ public sealed record NodeMachine(
 )
 {
     /// <summary>
-    /// What the connection to the cluster takes beside its configuration, such as credentials; asked for at each of its
-    /// starts. When it throws, the connection is tried again later and the exception's text is shown to the operator.
+    /// Provides additional setup, such as credentials, each time the cluster connection starts. If it throws, the
+    /// connection is retried later and the exception message is shown to the operator.
     /// </summary>
     public Func<ActorSystemSetup> ClusterSetup { get; init; } = static () => ActorSystemSetup.Empty;
 
     /// <summary>
-    /// Asks the database of the registry which one it is; none where the registry has none, or never runs.
+    /// Queries the identity of the registry database. Null if there is no such database or the registry never runs
+    /// here.
     /// </summary>
     public Func<TimeSpan, Task<string>>? RegistryStore { get; init; }
 
     public ProbeSettings Probe { get; init; } = ProbeSettings.Off;
 
-    /// <summary>
-    /// Whoever reaches the cluster's port may give commands; see <see cref="Clients.ClientApiActor"/>.
-    /// </summary>
+    /// <summary>Whether the cluster port accepts client commands. See <see cref="Clients.ClientApiActor"/>.</summary>
     public bool ServesClients { get; init; }
 
-    /// <summary>Opens the host's journal for those who follow it.</summary>
+    /// <summary>Opens the host's journal for event subscribers.</summary>
     public required Func<IHistory> OpenHistory { get; init; }
 }
 
@@ -54,7 +53,7 @@ public sealed record NodeMachine(
 /// <param name="Commands">Answers <see cref="INodeCommand"/>s.</param>
 public sealed record NodeReady(IActorRef Commands, long Incarnation) : INoSerializationVerificationNeeded;
 
-/// <summary>Answered by <see cref="NodeReady"/>, once.</summary>
+/// <summary>Starts the node. The reply is a single <see cref="NodeReady"/>.</summary>
 public sealed class StartNode : INoSerializationVerificationNeeded
 {
     private StartNode() { }
@@ -63,15 +62,15 @@ public sealed class StartNode : INoSerializationVerificationNeeded
 }
 
 /// <summary>
-/// Parent of everything on a host. Starts in this order: the journal has been replayed into the view before, then the
-/// kernel is brought in sync, then the APIs may open. Whoever has a journal, children or somebody who waits is a
-/// <see cref="Supervised"/> one; the others are restarted in their place, which costs nobody anything.
+/// The root actor of a host. After the journal has been replayed into the view, it synchronizes the kernel and then
+/// lets the APIs open. Children that have a journal, children of their own or waiting callers are
+/// <see cref="Supervised"/>. The others can safely be restarted in place.
 /// </summary>
 public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedActor
 {
     /// <summary>
-    /// A delete waits for a grace period of the kernel, and the more wait at once the better: 100 a second by 4 lanes,
-    /// 172 to 193 by 8. By 12 it is 246, but one alone then takes 24 ms instead of 20, and a join 6 instead of 4.
+    /// Link deletions wait for a kernel grace period, so concurrency helps: 100/s with 4 workers, 172 to 193/s with 8.
+    /// With 12 the rate is 246/s, but a single deletion takes 24 ms instead of 20, and a join 6 ms instead of 4.
     /// </summary>
     private const int DeleteLanes = 8;
     private const string CatalogueName = "catalogue";
@@ -116,7 +115,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         }
     }
 
-    /// <summary>A node that could not start says so, and is started again by whoever started it.</summary>
+    /// <summary>Reports a failed start to the caller, which is responsible for retrying.</summary>
     protected override void PreRestart(Exception reason, object message)
     {
         if (message is Started started)
@@ -180,7 +179,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
             .PipeTo(asker, success: _ => new NodeReady(commands, incarnation));
     }
 
-    /// <summary>What the host tells its connection to the cluster but once is told to each instance of it.</summary>
+    /// <summary>Replays messages that the host sends only once to each new cluster supervisor.</summary>
     private Supervised Cluster =>
         new(
             Props.Create(() =>

@@ -8,27 +8,28 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// What any API, or any service, may ask of a node. Answered by the reply named, or by <see cref="Refused"/>.
+/// A request to a node from any API or service. The reply is the documented type or <see cref="Refused"/>.
 /// </summary>
 public interface INodeCommand;
 
 /// <summary>
-/// Answered by <see cref="NetworkReply"/> when the network is journaled and its parent link stands on the asked node.
+/// Creates a network. The reply is <see cref="NetworkReply"/> once it is journaled and its parent link exists on this
+/// node.
 /// </summary>
 public sealed record CreateNetworkCommand(NetworkRequest Request) : INodeCommand
 {
-    /// <summary>None: a new one. Asked again with the id of a network of that name, it changes nothing.</summary>
+    /// <summary>The network ID, or null to generate one. Repeating an existing ID and name changes nothing.</summary>
     public NetworkId? Id { get; init; }
 
     /// <summary>
-    /// Asked again with the same key and in the same words, it is not done again and answered as before; in other
-    /// words, it is refused. Known as long as the network is.
+    /// The idempotency key, valid while the network exists. An identical request with the same key returns the original
+    /// result, and a different request is refused.
     /// </summary>
     public string? Key { get; init; }
 }
 
-/// <summary>Answered by <see cref="NetworkReply"/>. Refused while any endpoint of it exists on any host.</summary>
-/// <param name="Network">A name, an id, or a beginning of an id that fits one network only.</param>
+/// <summary>Removes a network unless it has endpoints on any host. The reply is <see cref="NetworkReply"/>.</summary>
+/// <param name="Network">A name, an ID or a unique ID prefix.</param>
 public sealed record RemoveNetworkCommand(string Network) : INodeCommand;
 
 /// <summary>Restores a removed network. Answered by <see cref="NetworkReply"/>.</summary>
@@ -36,11 +37,11 @@ public sealed record RemoveNetworkCommand(string Network) : INodeCommand;
 public sealed record RecoverNetworkCommand(string Network) : INodeCommand;
 
 /// <summary>
-/// Create, allocate and join in one; answered by <see cref="EndpointReply"/> when the container has its link. Asked
-/// again with the same name and namespace it changes nothing.
+/// Creates an endpoint, allocates its addresses and joins it. The reply is <see cref="EndpointReply"/> once the
+/// container has its link. Idempotent for the same name and namespace.
 /// </summary>
-/// <param name="Netns">A path, a name under /run/netns, or <c>pid:N</c>; of the asked node.</param>
-/// <param name="Name">None: the first 12 digits of the new id.</param>
+/// <param name="Netns">A path, a name under /run/netns, or <c>pid:N</c>, resolved on the receiving node.</param>
+/// <param name="Name">The endpoint name, or null for the first 12 digits of the new ID.</param>
 public sealed record JoinEndpointCommand(
     string Network,
     string Netns,
@@ -51,87 +52,85 @@ public sealed record JoinEndpointCommand(
 ) : INodeCommand
 {
     /// <summary>
-    /// How the network is to be, and whether it is made if it is not there. None: it must be there, and may be
-    /// anything.
+    /// The expected network configuration, and whether to create a missing network. If null, the network must exist and
+    /// any configuration is accepted.
     /// </summary>
     public ExpectedNetwork? Wish { get; init; }
 
-    /// <summary>An endpoint that has the name already is a refusal.</summary>
+    /// <summary>Whether to refuse the join if an endpoint with this name already exists.</summary>
     public bool MustBeNew { get; init; }
 
     /// <summary>
-    /// All addresses that it is to have, in the place of <see cref="Ip"/> and <see cref="Ip6"/>: each an address, a
-    /// subnet of the network (any of it), or 0.0.0.0/0 or ::/0 (any of the family).
+    /// All requested addresses, replacing <see cref="Ip"/> and <see cref="Ip6"/>. Each entry is an address, a subnet to
+    /// allocate from, or 0.0.0.0/0 or ::/0 for any address of that family.
     /// </summary>
     public ImmutableArray<string>? Addresses { get; init; }
 
     /// <summary>
-    /// Routes in the place of the network's own, in iproute2's words (<c>10.0.0.0/8 via 10.1.0.1</c>). None: the
-    /// network's own.
+    /// Routes in iproute2 syntax (<c>10.0.0.0/8 via 10.1.0.1</c>) that replace the network's routes, or null to keep
+    /// them.
     /// </summary>
     public ImmutableArray<string>? Routes { get; init; }
 
     /// <summary>See <see cref="Domain.Endpoints.EndpointJoined.BringsDefault"/>.</summary>
     public bool? BringsDefault { get; init; }
 
-    /// <summary>What the container may receive and send; a burst of 0 is the usual one.</summary>
+    /// <summary>The container's ingress and egress limits. A burst of 0 selects the default.</summary>
     public Bandwidth? Bandwidth { get; init; }
 
-    /// <summary>As that of <see cref="CreateNetworkCommand"/>. Known as long as the endpoint is.</summary>
+    /// <summary>The idempotency key, valid while the endpoint exists. See <see cref="CreateNetworkCommand"/>.</summary>
     public string? Key { get; init; }
 }
 
-/// <summary>
-/// The container loses its link, the endpoint keeps its addresses. Answered by <see cref="EndpointReply"/>.
-/// </summary>
+/// <summary>Deletes an endpoint's link but keeps its addresses. The reply is <see cref="EndpointReply"/>.</summary>
 public sealed record LeaveEndpointCommand(string Endpoint) : INodeCommand;
 
-/// <summary>The endpoint goes, and its addresses are free. Answered by <see cref="EndpointReply"/>.</summary>
+/// <summary>Removes an endpoint and releases its addresses. The reply is <see cref="EndpointReply"/>.</summary>
 public sealed record RemoveEndpointCommand(string Endpoint) : INodeCommand
 {
-    /// <summary>Only an endpoint of this network is meant. None: of any.</summary>
+    /// <summary>The network to search for the endpoint, or null for all networks.</summary>
     public string? Network { get; init; }
 }
 
 /// <summary>
-/// Whether the endpoint is joined, and the kernel has all of it: answered by <see cref="EndpointReply"/>. What is
-/// missing is a refusal, and nothing is mended by asking.
+/// Checks that an endpoint is joined and fully configured in the kernel, without repairing it. The reply is
+/// <see cref="EndpointReply"/>, or a refusal if anything is missing.
 /// </summary>
-/// <param name="Network">Only an endpoint of this network is meant.</param>
+/// <param name="Network">The network to search for the endpoint.</param>
 public sealed record CheckEndpointCommand(string Endpoint, string Network) : INodeCommand
 {
-    /// <summary>How the network is to be. None: it may be anything.</summary>
+    /// <summary>The expected network configuration, or null to accept any.</summary>
     public ExpectedNetwork? Wish { get; init; }
 }
 
 /// <summary>
-/// Whether an endpoint could join now: the network is here and whole, or could be made, and has addresses left.
-/// Answered by <see cref="NetworkReply"/>.
+/// Checks that an endpoint could join now: the network is attached and healthy or could be created, and has free
+/// addresses. The reply is <see cref="NetworkReply"/>.
 /// </summary>
 public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Wish) : INodeCommand
 {
     /// <summary>
-    /// What the endpoint would ask for, as in <see cref="JoinEndpointCommand.Addresses"/>; none: one of each family.
+    /// The addresses to check, as in <see cref="JoinEndpointCommand.Addresses"/>, or empty for one per family.
     /// </summary>
     public ImmutableArray<string> Addresses { get; init; } = [];
 }
 
 /// <summary>
-/// Gives a dead host up: its blocks are taken from it, and others may claim them after a cool-down. Refused while that
-/// host can be reached. Answered by <see cref="HostReply"/>.
+/// Removes a dead host. Other hosts may claim its blocks after a cooldown. Refused while the host is reachable. The
+/// reply is <see cref="HostReply"/>.
 /// </summary>
-/// <param name="Host">A name, or an id.</param>
+/// <param name="Host">A name or an ID.</param>
 public sealed record ForgetHostCommand(string Host) : INodeCommand;
 
 /// <summary>
-/// The asked node gives everything up and leaves the cluster, until it is started again. Refused while it has
-/// endpoints. Answered by <see cref="HostReply"/>.
+/// Releases this node's resources and leaves the cluster until the next start. Refused while the node has endpoints.
+/// The reply is <see cref="HostReply"/>.
 /// </summary>
 public sealed record LeaveClusterCommand : INodeCommand;
 
 /// <summary>
-/// The asked node looks for its cluster, and begins it again without waiting for others. Answered by <see
-/// cref="HostReply"/>.
+/// Makes a node that is searching for its cluster re-form it without waiting for other hosts. The reply is
+/// <see cref="HostReply"/>.
 /// </summary>
 public sealed record FormClusterCommand : INodeCommand;
 
@@ -153,10 +152,10 @@ public sealed record PromoteHostCommand : INodeCommand;
 public sealed record PromotedReply(string Host, ImmutableArray<string> WaitingFor);
 
 /// <summary>
-/// No host of the cluster lets the holder of certificates or tokens in any more, or all do it again. Answered by
-/// <see cref="AccessReply"/> when the asked node does so; the others follow at once.
+/// Revokes or restores a credential holder's access on all hosts. The reply is <see cref="AccessReply"/> once this node
+/// enforces the change. The other hosts follow immediately.
 /// </summary>
-/// <param name="Holder">A name; or the SHA-256 of a single certificate or token, in hex.</param>
+/// <param name="Holder">A name, or the hexadecimal SHA-256 hash of one certificate or token.</param>
 public sealed record ChangeAccessCommand(string Holder, bool IsRevoked) : INodeCommand;
 
 public sealed record AccessReply(string Holder);
@@ -165,20 +164,21 @@ public sealed record HostReply(HostId Host, string Name);
 
 public sealed record NetworkReply(NetworkId Network, string Name);
 
-/// <summary>The endpoint as it is now, or last was.</summary>
+/// <summary>The current state of an endpoint, or its last state if it was removed.</summary>
 public sealed record EndpointReply(EndpointState Endpoint)
 {
-    /// <summary>Of the endpoint's link, which are its parent's. Empty where nobody has seen that yet.</summary>
+    /// <summary>The link's MAC address, inherited from its parent, or empty if not known yet.</summary>
     public string Mac { get; init; } = "";
 
-    /// <summary>0: not seen yet.</summary>
+    /// <summary>The link's MTU, or 0 if not known yet.</summary>
     public int Mtu { get; init; }
 }
 
 /// <summary>
-/// Nothing was changed, unless a reason says that it may have been: after a failure, or when an answer was late.
+/// The reply to a refused command. Nothing was changed, unless a reason reports an unknown outcome after a failure or
+/// timeout.
 /// </summary>
-/// <param name="Reasons">All of them, at least one.</param>
+/// <param name="Reasons">All reasons for the refusal. Never empty.</param>
 public sealed record Refused(ImmutableArray<Refusal> Reasons)
 {
     public Refused(Refusal reason)

@@ -9,13 +9,9 @@ using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime;
 
-/// <summary>
-/// What every actor of the host system knows: who this host is, what time it is, what has happened here.
-/// </summary>
-/// <param name="AddressCooldown">How long a released address waits before it is given out again by itself.</param>
-/// <param name="CrashPoint">
-/// Called with the name of each point where a crash would be most awkward; a test makes one happen.
-/// </param>
+/// <summary>The identity, clock and read models shared by all actors of the host system.</summary>
+/// <param name="AddressCooldown">The delay before a released address is automatically allocated again.</param>
+/// <param name="CrashPoint">Called with the name of each critical point, so that tests can inject a crash.</param>
 public sealed record NodeContext(
     HostId Host,
     string HostName,
@@ -26,25 +22,25 @@ public sealed record NodeContext(
     Action<string> CrashPoint
 )
 {
-    /// <summary>Which file on which machine the journal lies in; empty: nobody looked.</summary>
+    /// <summary>Identifies the journal file and its machine. Empty if not determined.</summary>
     public string Journal { get; init; } = "";
 
     /// <inheritdoc cref="HostRegistered.Machine"/>
     public string Machine { get; init; } = "";
 
-    /// <summary>Of this start of the node, and of no other: not of one on a copy of its journal either.</summary>
+    /// <summary>
+    /// Uniquely identifies this run of the node, even among nodes started from copies of its journal.
+    /// </summary>
     public Guid InstanceId { get; } = Guid.NewGuid();
 
-    /// <summary>How long a block that a host gave back waits before another may claim it.</summary>
+    /// <summary>The delay before another host may claim a released block.</summary>
     public TimeSpan BlockCooldown { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>
-    /// Networks that exist by their own journals in the registry's store, but for those that are known.
-    /// </summary>
+    /// <summary>Finds networks that have a journal in the registry's store, excluding those already known.</summary>
     public Func<Func<NetworkId, bool>, Task<ImmutableArray<NetworkId>>> FindNetworks { get; init; } =
         static _ => Task.FromResult(ImmutableArray<NetworkId>.Empty);
 
-    /// <summary>Where subnets of networks come from that name none.</summary>
+    /// <summary>The pools for networks that do not specify a subnet.</summary>
     public DefaultPools Pools { get; init; } = DefaultPools.Of(Host, []);
 
     /// <inheritdoc cref="BlockAnnouncements.Table"/>
@@ -56,14 +52,12 @@ public sealed record NodeContext(
 
     public HostViewStore View => ReadModels.View;
 
-    /// <summary>
-    /// What the registry's word means for this host's blocks. A test lets a node hear only half of it.
-    /// </summary>
+    /// <summary>Checks this host's blocks against the catalogue. Tests substitute an incomplete check.</summary>
     public BlockJudge CheckBlocks { get; init; } = BlockCheck.Of;
 
     /// <summary>
-    /// Which of these endpoints the journal has ever heard of. Where nobody looks, that is all: then none was made by a
-    /// lost journal.
+    /// Returns those of the given endpoints that have ever been in the journal. The default returns all, so that none
+    /// is attributed to a lost journal.
     /// </summary>
     public Func<ImmutableArray<EndpointId>, ImmutableHashSet<EndpointId>> Remembered { get; init; } =
         static endpoints => [.. endpoints];
@@ -72,7 +66,7 @@ public sealed record NodeContext(
     public Stamp Now(string asker = Stamp.Node) => new(Clock.GetUtcNow(), Host) { Asker = asker };
 }
 
-/// <summary>Nothing went wrong.</summary>
+/// <summary>A success reply without a value.</summary>
 public sealed record Done
 {
     private Done() { }

@@ -5,12 +5,12 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// Tells that the node works: the reconciler has come to the end of a run, which it does at least once a minute, and
-/// then the journal to that of a write. No timer speaks here, so one of them that hangs is silence.
+/// Sends a watchdog heartbeat after each reconciliation (at least once a minute) and a subsequent journal write. The
+/// heartbeat is not timer-driven, so it stops if the reconciler or the journal hangs.
 /// </summary>
 public sealed class PulseActor(Action beat) : UntypedActor
 {
-    /// <summary>A stream that has no events: to delete them is a write that changes nothing.</summary>
+    /// <summary>An empty event stream. Deleting its events is a write that changes nothing.</summary>
     private const string Nothing = "pulse";
 
     protected override void PreStart() => Context.System.EventStream.Subscribe(Self, typeof(KernelReport));
@@ -22,7 +22,7 @@ public sealed class PulseActor(Action beat) : UntypedActor
             case KernelReport:
                 Persistence.Instance.Apply(Context.System).JournalFor("").Tell(new DeleteMessagesTo(Nothing, 0, Self));
                 break;
-            // a full disk is an answer, too, and a restart would not empty it
+            // A failure such as a full disk shows that the journal responds, and a restart would not fix it.
             case DeleteMessagesSuccess or DeleteMessagesFailure { Cause: not TimeoutException }:
                 beat();
                 break;

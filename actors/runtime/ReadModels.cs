@@ -14,31 +14,29 @@ using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime;
 
-/// <summary>
-/// What the APIs show without asking any actor: each read model is written by one actor and read by whoever wants.
-/// </summary>
-/// <param name="View">Everything that happened on this host.</param>
+/// <summary>State that the APIs read without querying actors. Each model has one writer and many readers.</summary>
+/// <param name="View">The state built from this host's events.</param>
 public sealed record ReadModels(HostViewStore View)
 {
     private readonly KnownNetworks _known = new();
 
-    /// <summary>What the last run found and did.</summary>
+    /// <summary>The report of the last reconciliation.</summary>
     public Latest<KernelReport> Kernel { get; } = new(KernelReport.Empty);
 
     /// <summary>The newest catalogue that the registry sent, or that was kept from before this start.</summary>
     public Latest<Catalogue> Catalogue { get; } = new(Domain.Registry.Catalogue.Empty);
 
-    /// <summary>What the networks of <see cref="View"/> and <see cref="Catalogue"/> are called.</summary>
+    /// <summary>Finds networks by name in <see cref="View"/> and <see cref="Catalogue"/>.</summary>
     public ImmutableArray<NetworkId> Named(string network) => _known.Named(network, View.Current, Catalogue.Current);
 
-    /// <summary>Of a network of <see cref="View"/> or <see cref="Catalogue"/>.</summary>
+    /// <summary>
+    /// Returns a network's specification from <see cref="View"/> or <see cref="Catalogue"/>, or null.
+    /// </summary>
     public NetworkSpec? SpecOf(NetworkId network) =>
         View.Current.Networks.GetValueOrDefault(network)?.Spec
         ?? Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec;
 
-    /// <summary>
-    /// Whether the holder of a certificate or token is let in nowhere: see <see cref="AccessRevoked"/>.
-    /// </summary>
+    /// <summary>Returns whether a credential or its holder is revoked. See <see cref="AccessRevoked"/>.</summary>
     /// <param name="hash">SHA-256 of the certificate or token, in hex.</param>
     public bool IsRevoked(string name, string hash) =>
         Catalogue.Current.Revoked is { IsEmpty: false } revoked
@@ -64,10 +62,10 @@ public sealed record ReadModels(HostViewStore View)
         return condition();
     }
 
-    /// <summary>The newest catalogue that this start of the node has compared with its journal.</summary>
+    /// <summary>The latest catalogue compared with the journal since the node started.</summary>
     public Latest<CatalogueCompared> Compared { get; } = new(new CatalogueCompared(0));
 
-    /// <summary>What became of a route to each block of a peer, and what this host tells.</summary>
+    /// <summary>The status of the route to each peer block, and this host's own advertisements.</summary>
     public Latest<RouteReadModel> Routes { get; } = new(RouteReadModel.Empty);
 
     /// <summary>
@@ -80,10 +78,10 @@ public sealed record ReadModels(HostViewStore View)
         where block.Family == ad.Family
         select (block, ad);
 
-    /// <summary>Hops of the routes to peers that should stand, whether or not they are alive.</summary>
+    /// <summary>The next hops of all desired peer routes, including dead hops.</summary>
     public Latest<ImmutableHashSet<Hop>> Hops { get; } = new([]);
 
-    /// <summary>Which peers are there, and which hops to them are dead.</summary>
+    /// <summary>The health of each peer and the set of dead next hops.</summary>
     public Latest<PeerReadModel> Peers { get; } = new(PeerReadModel.Empty);
 
     public Latest<ClusterReadModel> Cluster { get; } = new(ClusterReadModel.Empty);
@@ -92,55 +90,54 @@ public sealed record ReadModels(HostViewStore View)
     public bool HasSeeds { get; internal set; }
 
     /// <summary>
-    /// Addresses of this host itself, as the last run saw them. The kernel would not complain of a container with one.
+    /// The host's own addresses as of the last reconciliation. The kernel does not prevent assigning one to a
+    /// container.
     /// </summary>
     public ImmutableArray<Ip> OwnAddresses => [.. Kernel.Current.Observed.Addresses.Select(a => a.Address.Address)];
 
     /// <summary>Addresses of other hosts, and whose each is: see <see cref="HostAddresses"/>.</summary>
     public Latest<ImmutableDictionary<Ip, HostId>> OtherHosts { get; } = new([]);
 
-    /// <summary>What the registry last said to this host about itself.</summary>
+    /// <summary>The registry's latest response to this host's registration.</summary>
     public Latest<RegistrationReadModel> Registration { get; } = new(RegistrationReadModel.Initial);
 
-    /// <summary>The registry's database, as the host sees it on which the registry runs.</summary>
+    /// <summary>The status of the registry database, as seen by the registry host.</summary>
     public Latest<DatabaseReadModel> Database { get; } = new(DatabaseReadModel.Fine);
 
     /// <summary>
-    /// What the registry's database lacks of what was committed to it; empty: nothing, or the registry has journaled
-    /// that it is in doubt.
+    /// Describes commits missing from the registry database. Empty if there are none, or once the registry has
+    /// journaled that its state is unverified.
     /// </summary>
     public Latest<string> LostCommits { get; } = new("");
 
     /// <summary>
-    /// Ends when the registry has said which blocks are still this host's, or need not be waited for: no new address is
-    /// given out before.
+    /// Completes when the registry has confirmed this host's blocks or the wait is no longer needed. No address is
+    /// allocated until then.
     /// </summary>
     public Latest<Task<Done>> Confirmation { get; } = new(Task.FromResult(Done.Instance));
 
-    /// <summary>Against the clock of the registry's host, as of this host's last registration.</summary>
+    /// <summary>The clock offset from the registry host, measured at the last registration.</summary>
     public Latest<RegistryClock> Clock { get; } = new(RegistryClock.Unknown);
 
     /// <summary>Conditions found by the daemon's own checks. <see cref="NodeHealth"/> has the full list.</summary>
     public ReportedConditions Reported { get; } = new();
 
     /// <summary>
-    /// Why this host may give out no new address and tell of no route; null: it may. What it gave out before stays.
+    /// The reason this host must not allocate addresses or advertise routes, or null if it may. Existing allocations
+    /// are unaffected.
     /// </summary>
     public Refusal? Fence => FenceRule(View.Current.Host, Cluster.Current, Registration.Current);
 
     public bool IsFenced => Fence is not null;
 
-    /// <summary>Whether this host may. A test lets a node go without, to see that the wrong is found.</summary>
+    /// <summary>The fencing rule. Tests disable it to verify that the resulting violations are detected.</summary>
     public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> FenceRule { get; init; } =
         Runtime.Fence.Of;
 
-    /// <summary>
-    /// Why containers that the journal does not know could not be taken back into it yet, by the endpoint that they are
-    /// to be.
-    /// </summary>
+    /// <summary>The reason each container missing from the journal has not been adopted yet, by endpoint ID.</summary>
     public Latest<ImmutableDictionary<EndpointId, Refusal>> Adoptions { get; } = new([]);
 
-    /// <summary>Whose link address has answered last for an address that this host should have for itself.</summary>
+    /// <summary>The MAC address that last responded for each of this host's addresses found in use elsewhere.</summary>
     public Latest<ImmutableDictionary<(NetworkId Network, Ip Address), string>> Answering { get; } = new([]);
 
     /// <summary>Address probes that could not run and have not succeeded since.</summary>
@@ -165,10 +162,10 @@ public sealed record ReadModels(HostViewStore View)
         new(ImmutableSortedDictionary<NetworkId, Refusal>.Empty);
 }
 
-/// <param name="Peers">What became of a route to each of a peer's blocks, by peer.</param>
-/// <param name="Own">By which next hops this host says that it is reached.</param>
+/// <param name="Peers">The status of the route to each block, by peer.</param>
+/// <param name="Own">The next hops that this host advertises.</param>
 /// <param name="Rejected">
-/// How many routes and route messages were rejected since the node started, by <see cref="RejectCodes"/>.
+/// The number of routes and route messages rejected since startup, by <see cref="RejectCodes"/>.
 /// </param>
 public sealed record RouteReadModel(
     ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> Peers,
@@ -183,10 +180,10 @@ public sealed record RouteReadModel(
             ImmutableSortedDictionary<string, long>.Empty.WithComparers(StringComparer.Ordinal)
         );
 
-    /// <summary>What an earlier instance of this node has left in the kernel, until its owners are heard.</summary>
+    /// <summary>Kernel routes from the previous run, kept until their owners send an update.</summary>
     public IReadOnlyList<Route> Kept { get; init; } = [];
 
-    /// <summary>Of hosts that say how they are reached.</summary>
+    /// <summary>The routes to hosts that have advertised their next hops.</summary>
     public IEnumerable<(HostId Owner, Prefix Block, RouteVerdict Verdict)> Told =>
         Peers.SelectMany(p => p.Value.Where(v => v.Value.IsTold).Select(v => (p.Key, v.Key, v.Value)));
 }
@@ -201,14 +198,12 @@ public sealed record PeerReadModel(
 {
     public static PeerReadModel Empty { get; } = new([], [], "");
 
-    /// <summary>
-    /// A peer that has been no member since this node started is stale: all that is known of it is older.
-    /// </summary>
+    /// <summary>Returns a peer's state. A peer that has not been a member since this node started is stale.</summary>
     public PeerState StateOf(HostId host) => Peers.TryGetValue(host, out var health) ? health.State : PeerState.Stale;
 }
 
-/// <param name="Registry">The address of the member that the registry runs on; none if it is not known.</param>
-/// <param name="Trouble">Why this host is in no cluster now; none if it is.</param>
+/// <param name="Registry">The address of the member that runs the registry, or null if unknown.</param>
+/// <param name="Trouble">The reason this host is not in a cluster, or null if it is.</param>
 public sealed record ClusterReadModel(ImmutableArray<ClusterMember> Members, string? Registry, string? Trouble = null)
 {
     public static ClusterReadModel Empty { get; } = new([], null);
@@ -216,10 +211,10 @@ public sealed record ClusterReadModel(ImmutableArray<ClusterMember> Members, str
     public bool IsRegistryHere => Members.Any(m => m.IsSelf && m.Address == Registry);
 }
 
-/// <param name="Status">Akka's word: Joining, WeaklyUp, Up, Leaving, Exiting, Down.</param>
+/// <param name="Status">The Akka member status: Joining, WeaklyUp, Up, Leaving, Exiting or Down.</param>
 /// <param name="Elder">
-/// Where the member is that bears the same host id, can be reached, and has been here longer: that one counts, and this
-/// one is a copy of it. None: there is no such member.
+/// The address of an older reachable member with the same host ID, or null. The older member takes precedence, and this
+/// one is treated as a copy.
 /// </param>
 public sealed record ClusterMember(
     HostId? Host,
@@ -231,10 +226,10 @@ public sealed record ClusterMember(
     string? Elder = null
 )
 {
-    /// <summary>Its certificate is of before there were roles.</summary>
+    /// <summary>Whether the member's certificate was issued before roles were introduced.</summary>
     public bool HasNoRole { get; init; }
 
-    /// <summary>None: it is known by a name.</summary>
+    /// <summary>The member's IP address, or null if it is addressed by host name.</summary>
     public Ip? Ip =>
         Domain.Addressing.Ip.TryParse(
             Address[(Address.IndexOf('@', StringComparison.Ordinal) + 1)..Math.Max(Address.LastIndexOf(':'), 0)]
@@ -245,10 +240,8 @@ public sealed record ClusterMember(
             : null;
 }
 
-/// <param name="Refusal">Why the registry does not accept this host; null: it does, or has not answered yet.</param>
-/// <param name="Later">
-/// The start of this host that the registry has on record although this journal has not come so far; 0: none.
-/// </param>
+/// <param name="Refusal">The registry's refusal, or null if it accepted this host or has not replied yet.</param>
+/// <param name="Later">The incarnation recorded by the registry if it is ahead of this journal, otherwise 0.</param>
 public sealed record RegistrationReadModel(Refusal? Refusal, long Later)
 {
     public static RegistrationReadModel Initial { get; } = new(null, 0);
@@ -257,7 +250,7 @@ public sealed record RegistrationReadModel(Refusal? Refusal, long Later)
     public bool IsPending => ReferenceEquals(this, Initial);
 
     /// <summary>
-    /// Whether the registry could do anything for this host when it was last asked; hosts ask every few seconds.
+    /// Whether the registry was operational at the last registration, which repeats every few seconds.
     /// </summary>
     public bool IsServed =>
         Refusal
@@ -265,22 +258,20 @@ public sealed record RegistrationReadModel(Refusal? Refusal, long Later)
                 Code: RefusalCodes.RegistryUnreachable or RefusalCodes.JournalFailed or RefusalCodes.OutcomeUnknown
             };
 
-    /// <summary>
-    /// The machine was off, and is about to hear from its cluster which blocks are still this host's.
-    /// </summary>
+    /// <summary>Whether the host has rebooted and still expects the cluster to confirm its blocks.</summary>
     public bool IsAwaited { get; init; }
 }
 
-/// <param name="Trouble">Which database is away, since when, and why; empty: none.</param>
-/// <param name="AwaySince">None: it answers, or the registry does not run here.</param>
-/// <param name="Advice">What its administrator should see to; empty: nothing.</param>
-/// <param name="Failures">Writes of the registry that failed.</param>
+/// <param name="Trouble">Which database is unavailable, since when and why. Empty if it is available.</param>
+/// <param name="AwaySince">Null if the database responds or the registry does not run here.</param>
+/// <param name="Advice">A recommendation for the database administrator, or empty.</param>
+/// <param name="Failures">The number of failed registry writes.</param>
 public sealed record DatabaseReadModel(string Trouble, DateTimeOffset? AwaySince, string Advice, long Failures)
 {
     public static DatabaseReadModel Fine { get; } = new("", null, "", 0);
 }
 
-/// <summary>The newest of something that one actor makes and many read.</summary>
+/// <summary>Holds the latest value that an actor has published for concurrent readers.</summary>
 public sealed class Latest<T>(T first)
     where T : class
 {
@@ -300,7 +291,7 @@ public sealed class Latest<T>(T first)
     /// <inheritdoc cref="ChangeSignal.Next"/>
     public Task NextChange => _changed.Next;
 
-    /// <summary>For one that several actors write to.</summary>
+    /// <summary>Updates the value atomically. Use this when there are several writers.</summary>
     public void Change(Func<T, T> change)
     {
         T seen;

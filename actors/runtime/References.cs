@@ -7,9 +7,7 @@ using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Runtime;
 
-/// <summary>
-/// What people type for a network or an endpoint: a name, an id, or a beginning of an id that fits one only.
-/// </summary>
+/// <summary>Resolves user-supplied references to networks and endpoints: a name, an ID or a unique ID prefix.</summary>
 public static class References
 {
     private const int ShortestBeginning = 2;
@@ -117,7 +115,7 @@ public static class References
         if (found.Count == 0)
             found = [.. known.Where(h => IsBeginning(text, h.ToString()))];
         if (found.Count == 0 && HostId.TryParse(text, out var id))
-            found = [id]; // forgotten already, perhaps not by every network
+            found = [id]; // Already forgotten, but possibly not by every network.
         return found.Count switch
         {
             1 => (found[0], null),
@@ -171,10 +169,10 @@ public static class References
             $"{endpoint.Endpoint.Short} in {view.Networks.GetValueOrDefault(endpoint.Network)?.Spec?.Name}";
     }
 
-    /// <summary>The endpoint of that very name in one network, which is given by its name or whole id.</summary>
+    /// <summary>Finds an endpoint by exact name in a network identified by its name or full ID.</summary>
     /// <remarks>
-    /// Programs ask this way, also for a network that is gone: the beginning of another's id would then remove that
-    /// one's endpoint.
+    /// Programs may pass the name of a removed network. Matching it as an ID prefix could then remove another network's
+    /// endpoint.
     /// </remarks>
     public static (EndpointState? Endpoint, Refusal? Refusal) Endpoint(string name, string network, ReadModels models)
     {
@@ -194,7 +192,7 @@ public static class References
             );
     }
 
-    /// <summary>The network that has this very id, also where another is named like it.</summary>
+    /// <summary>Matches a full ID, which takes precedence over a network with that string as its name.</summary>
     private static NetworkId? Whole(string text, ReadModels models) =>
         NetworkId.TryParse(text, out var id)
         && (models.View.Current.Networks.ContainsKey(id) || models.Catalogue.Current.Networks.ContainsKey(id))

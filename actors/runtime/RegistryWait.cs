@@ -1,8 +1,8 @@
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// Whether the registry will still say what this host owns, after its machine was off. On the way there each step has
-/// its own time, since a busy machine may need all of another step's.
+/// Tracks whether the registry can still be expected to confirm this host's blocks after a reboot. Each step has its
+/// own timeout, because on a busy machine one step could use up a shared one.
 /// </summary>
 internal sealed class RegistryWait(NodeContext node)
 {
@@ -14,10 +14,10 @@ internal sealed class RegistryWait(NodeContext node)
         /// <summary>No other host has answered yet.</summary>
         Searching,
 
-        /// <summary>One has, and this host is not a full member yet.</summary>
+        /// <summary>Another host has responded, but this host is not a full member yet.</summary>
         Joining,
 
-        /// <summary>The registry has been asked. It may be down.</summary>
+        /// <summary>A request has been sent to the registry, which may be down.</summary>
         Asking,
     }
 
@@ -28,10 +28,10 @@ internal sealed class RegistryWait(NodeContext node)
 
     public TimeSpan Elapsed => node.Clock.GetElapsedTime(_started);
 
-    /// <summary>As of the last <see cref="Look"/>.</summary>
+    /// <summary>Whether the step found by the last <see cref="Look"/> is still within its timeout.</summary>
     public bool IsComing => node.Clock.GetElapsedTime(_since) < PatienceWith(_step);
 
-    /// <summary>Another host of the cluster has answered.</summary>
+    /// <summary>Records that another host of the cluster has responded.</summary>
     public void Meet()
     {
         _hasMet = true;

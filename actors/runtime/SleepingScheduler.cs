@@ -7,17 +7,16 @@ using Akka.Event;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// Akka's scheduler by .NET's own timers: it wakes up when something is due, and what is repeated comes at the same
-/// moments, so that one waking up does for all. That of Akka wakes up at each of its ticks, whether or not there is
-/// anything to do, and is late by up to one.
+/// An Akka scheduler based on .NET timers. It wakes only when work is due, and aligns periodic work to share wakeups.
+/// Akka's default scheduler wakes on every tick, even when idle, and can be up to one tick late.
 /// </summary>
 public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
     : SchedulerBase(config, log),
         IDateTimeOffsetNowTimeProvider,
         IDisposable
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromDays(40); // of .NET's timers
-    private static readonly TimeSpan Beat = TimeSpan.FromMilliseconds(100); // at which what is repeated comes
+    private static readonly TimeSpan Longest = TimeSpan.FromDays(40); // Within the limit of .NET timers.
+    private static readonly TimeSpan Beat = TimeSpan.FromMilliseconds(100); // Aligns periodic work.
 
     private volatile bool _isStopped;
 
@@ -27,7 +26,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
 
     protected override DateTimeOffset TimeNow => DateTimeOffset.Now;
 
-    /// <summary>What is still waiting never comes.</summary>
+    /// <summary>Stops the scheduler and discards pending work.</summary>
     public void Dispose() => _isStopped = true;
 
     protected override void InternalScheduleTellOnce(
@@ -67,7 +66,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         ICancelable cancelable
     ) => Schedule(initialDelay, interval, action.Run, cancelable);
 
-    /// <param name="interval">Null: once.</param>
+    /// <param name="interval">The repeat interval, or null to run once.</param>
     private void Schedule(TimeSpan delay, TimeSpan? interval, Action action, ICancelable? cancelable)
     {
         if (_isStopped)
@@ -81,7 +80,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         }
     }
 
-    /// <summary>A little longer, until the next beat of the clock that .NET's timers go by.</summary>
+    /// <summary>Rounds a delay up to the next shared wakeup on the clock that .NET timers use.</summary>
     private static TimeSpan ToBeat(TimeSpan delay)
     {
         var due = Environment.TickCount64 + (long)delay.TotalMilliseconds;
@@ -90,7 +89,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
 
     private static TimeSpan Within(TimeSpan time) => time < Longest ? time : Longest;
 
-    /// <summary>Kept alive by the timer's own queue, as long as it is to come.</summary>
+    /// <summary>A scheduled action. The timer queue keeps it alive while it is pending.</summary>
     private sealed class Entry
     {
         private readonly SleepingScheduler _scheduler;
@@ -115,7 +114,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
 
         public void Start(TimeSpan delay, TimeSpan interval) => _timer.Change(delay, interval);
 
-        /// <summary>If the last time is not over yet, this one is left out.</summary>
+        /// <summary>Runs the action, unless its previous invocation is still running.</summary>
         private void Come()
         {
             if (_isOnce || _scheduler._isStopped)

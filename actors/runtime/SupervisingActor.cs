@@ -6,22 +6,22 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime;
 
-/// <summary>An actor that is always there, and how it is kept.</summary>
-/// <param name="Actor">Of each of its instances.</param>
+/// <summary>Supervision settings for an actor that must always be available.</summary>
+/// <param name="Actor">The props used to create each instance.</param>
 internal sealed record Supervised(Props Actor)
 {
-    /// <summary>Of these types the newest message is told to each new instance: nobody would say it again.</summary>
+    /// <summary>Message types whose latest message is replayed to each new instance, as it is not resent.</summary>
     public ImmutableArray<Type> Remembered { get; init; } = [];
 
     /// <summary>
-    /// What comes from outside alone. An instance that ends before it came to such a message leaves it to the next.
+    /// Matches external messages. Those that an instance leaves unprocessed are passed to the next instance.
     /// </summary>
     public Func<object, bool> IsForAnyInstance { get; init; } = static _ => false;
 
-    /// <summary>After such a message it is let go.</summary>
+    /// <summary>Matches shutdown messages. Once one has been forwarded, the child is not restarted.</summary>
     public Func<object, bool> IsLast { get; init; } = static _ => false;
 
-    /// <summary>What is asked while it waits to be started again is refused with this.</summary>
+    /// <summary>The refusal for requests that arrive while the actor is waiting to restart.</summary>
     public Refusal WhileDown { get; init; } =
         new(
             RefusalCodes.NotReady,
@@ -35,10 +35,9 @@ internal sealed record Supervised(Props Actor)
 }
 
 /// <summary>
-/// Stands for an actor to which others hold references. When that one throws, or its journal fails, it is stopped and
-/// made anew, at once and then more and more slowly. Each life has a reference of its own: what an earlier one had
-/// asked for, and what the children of that one still say, reaches nobody who would take it for news. Akka would
-/// restart it under the same reference.
+/// A stable proxy for an actor. If the actor throws or its journal fails, it is stopped and re-created, first
+/// immediately and then with backoff. Unlike with an Akka restart, each instance has its own reference, so late replies
+/// and messages from the children of a previous instance cannot reach the new one.
 /// </summary>
 internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IWithTimers
 {
@@ -56,7 +55,7 @@ internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IW
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>One that was killed on purpose stays so.</summary>
+    /// <summary>Stops a failed child. A child that was killed deliberately is not re-created.</summary>
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(e =>
         {

@@ -5,21 +5,23 @@ using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Runtime;
 
-/// <summary>Nobody will answer any more, and why.</summary>
+/// <summary>Indicates that a request will never receive a reply, and carries the reason.</summary>
 public sealed class UnansweredException(Refusal why) : AskTimeoutException(why.Text)
 {
     public Refusal Why { get; } = why;
 }
 
 /// <summary>
-/// Whoever asked an actor that failed hears so at once, instead of waiting until his patience ends. He hears no more
-/// than is known: what was asked for may have taken effect.
+/// Fails requests to a failed actor immediately, so that callers do not wait for a timeout. The refusal states whether
+/// the request may have taken effect.
 /// </summary>
 public static class Unanswered
 {
     private const string Askers = "temp";
 
-    /// <summary>What became of something that was under way when its actor stopped, nobody can say.</summary>
+    /// <summary>
+    /// The refusal for a request that was in progress when its actor stopped. Its outcome is unknown.
+    /// </summary>
     public static Refusal Interrupted { get; } =
         new(
             RefusalCodes.OutcomeUnknown,
@@ -27,7 +29,7 @@ public static class Unanswered
                 + "look, and ask again."
         );
 
-    /// <summary>It waited for something else, which failed.</summary>
+    /// <summary>The refusal for a request that was queued behind an operation that failed.</summary>
     public static Refusal NotBegun { get; } =
         new(
             RefusalCodes.JournalFailed,
@@ -35,13 +37,13 @@ public static class Unanswered
                 + "was done: ask again."
         );
 
-    /// <summary>As an answer within this host, where each question has an answer of its own type.</summary>
+    /// <summary>Wraps a refusal as a failure for local callers, which each expect a specific reply type.</summary>
     public static object InHost(Refusal why) => new Status.Failure(new UnansweredException(why));
 
-    /// <summary>As an answer of the registry and its networks.</summary>
+    /// <summary>Wraps a refusal as a reply from the registry or one of its network actors.</summary>
     public static object ByCluster(Refusal why) => new RegistryRefused(why);
 
-    /// <summary>Only to those who asked and wait: an actor that was merely told something expects no answer.</summary>
+    /// <summary>Replies only if the sender used Ask. A sender that used Tell expects no reply.</summary>
     public static void Tell(IActorRef? asker, object answer)
     {
         if (asker is not null && IsAsking(asker))
@@ -51,9 +53,7 @@ public static class Unanswered
     public static bool IsAsking(IActorRef asker) => asker.Path is { Elements: [Askers, ..] };
 }
 
-/// <summary>
-/// An actor that others ask: if it throws at a question, whoever asked hears that nobody knows what became of it.
-/// </summary>
+/// <summary>An actor that reports an unknown outcome to the caller if it throws while handling a request.</summary>
 public abstract class AskedActor : UntypedActor
 {
     protected override bool AroundReceive(Receive receive, object message)
@@ -71,8 +71,8 @@ public abstract class AskedActor : UntypedActor
 }
 
 /// <summary>
-/// Answers questions that reached nobody, because the actor had stopped that they were for. A
-/// <see cref="SupervisingActor"/> sees to those that were for its own.
+/// Fails requests that became dead letters because their recipient had stopped. A <see cref="SupervisingActor"/>
+/// handles those for its own child.
 /// </summary>
 internal sealed class UndeliveredActor(bool isMesh) : UntypedActor
 {

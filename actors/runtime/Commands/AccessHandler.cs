@@ -45,7 +45,7 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
             );
     }
 
-    /// <summary>A hash is written with colons and in capitals, too.</summary>
+    /// <summary>Normalizes a SHA-256 fingerprint, which may contain colons and uppercase digits.</summary>
     private static string Read(string holder)
     {
         var hex = holder.Split('=')[^1].Replace(":", "", StringComparison.Ordinal);

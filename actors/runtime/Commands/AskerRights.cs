@@ -37,9 +37,10 @@ internal sealed class AskerRights(ReadModels models)
             );
     }
 
-    /// <returns>
-    /// The name of the network that it changes; null: it changes more than one, or its endpoint is not known.
-    /// </returns>
+    /// <summary>
+    /// Returns the name of the network that the command changes, or null if it changes several networks or its endpoint
+    /// is unknown.
+    /// </summary>
     private (string? Network, Refusal? Unknown) NetworkOf(INodeCommand command) =>
         command switch
         {
@@ -52,7 +53,7 @@ internal sealed class AskerRights(ReadModels models)
             _ => default,
         };
 
-    /// <summary>One that is not known here has no other name than this.</summary>
+    /// <summary>Resolves a network reference to its name. An unknown reference is returned unchanged.</summary>
     private string Named(string network) =>
         References.Network(network, models) is (var id, null) ? Showing.NetworkName(id, models) : network;
 

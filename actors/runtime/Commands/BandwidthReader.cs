@@ -4,15 +4,15 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Checks the limits that a request gives for an endpoint, and chooses bursts that it leaves out.</summary>
+/// <summary>Validates an endpoint's requested rate limits and fills in default burst sizes.</summary>
 internal static class BandwidthReader
 {
     public static Bandwidth? Read(Bandwidth? given, List<Refusal> refusals) =>
         given is null ? null : new(Read("ingress", given.Ingress, refusals), Read("egress", given.Egress, refusals));
 
     /// <summary>
-    /// In L3S the kernel hands a container the packets of other machines behind its link, where no filter of the link
-    /// sees them.
+    /// Rejects ingress limits in L3S mode, where packets from other machines bypass the filters on the container's
+    /// link.
     /// </summary>
     public static Refusal? Check(Bandwidth? limits, NetworkSpec? network) =>
         limits?.Ingress is not null && network is { Mode: IpvlanMode.L3S }

@@ -5,7 +5,7 @@ using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Binds a network to the one by which a container runtime on this host, such as Docker, knows it.</summary>
+/// <summary>Binds a network to its counterpart in a local container runtime such as Docker.</summary>
 internal sealed class BindNetworkHandler(NodeContext node, CommandBackend backend, RemoveNetworkHandler removal)
 {
     public async Task<object> Handle(BindNetworkCommand command)
@@ -19,8 +19,8 @@ internal sealed class BindNetworkHandler(NodeContext node, CommandBackend backen
     }
 
     /// <summary>
-    /// A network that the runtime has created is removed from the cluster, unless others use it. If the registry does
-    /// not answer, the network stays bound, so that the runtime can try again.
+    /// Unbinds a network and, if the runtime created it and it is otherwise unused, removes it from the cluster. If the
+    /// registry does not respond, the network stays bound so that the runtime can retry.
     /// </summary>
     public async Task<object> Handle(UnbindNetworkCommand command)
     {

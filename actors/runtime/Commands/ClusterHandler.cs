@@ -8,7 +8,7 @@ using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Commands by which operators take hosts out of the cluster, or form the cluster again.</summary>
+/// <summary>Handles operator commands that remove hosts from the cluster or re-form it.</summary>
 /// <param name="cluster">This host's connection to the cluster.</param>
 internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, IActorRef cluster)
 {
@@ -35,15 +35,13 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
         }
     }
 
-    /// <summary>
-    /// One that was stopped just now is a member for some seconds more, here or where the registry is.
-    /// </summary>
+    /// <summary>A stopped host remains a member for a few seconds, here or on the registry host.</summary>
     private bool IsStopping(HostId host) =>
         node
             .ReadModels.Cluster.Current.Members.Where(m => m.Host == host)
             .All(m => m.Status is nameof(MemberStatus.Leaving) or nameof(MemberStatus.Exiting));
 
-    /// <summary>This host gives up its networks first, so that it owns nothing when the registry forgets it.</summary>
+    /// <summary>Detaches all networks first, so that this host owns nothing when the registry removes it.</summary>
     public async Task<object> LeaveCluster()
     {
         if (IsOnlyRegistryHost())

@@ -2,10 +2,10 @@ using IpvlanActors.Runtime.Load;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Limits how many commands run at the same time, through whichever API they come.</summary>
+/// <summary>Limits the number of concurrent commands across all APIs.</summary>
 internal sealed class CommandAdmission
 {
-    /// <summary>There are many, since most only wait for the registry or for the kernel, which costs little.</summary>
+    /// <summary>The limit is high because most commands only wait for the registry or the kernel.</summary>
     private const int AtOnce = 250;
 
     private const int Waiting = 1000;
@@ -27,7 +27,7 @@ internal sealed class CommandAdmission
     /// <summary>Removals free resources, so they neither wait behind other commands nor need free memory.</summary>
     private readonly ConcurrencyLimit _removals = new("removals", AtOnce, Waiting, most: 1);
 
-    /// <param name="gone">Cancelled when the client has gone: then a command that still waits is not begun.</param>
+    /// <param name="gone">Cancelled when the client disconnects. A queued command is then not started.</param>
     public async Task<object> Run(INodeCommand command, Func<Task<object>> handle, CancellationToken gone)
     {
         if (LimitOf(command) is not { } limit)
@@ -44,7 +44,7 @@ internal sealed class CommandAdmission
         }
     }
 
-    /// <returns>Null: no limit, since operators need these commands when the cluster is in trouble.</returns>
+    /// <summary>Returns the command's limit, or null for commands that operators need during an outage.</summary>
     private ConcurrencyLimit? LimitOf(INodeCommand command) =>
         command switch
         {

@@ -8,21 +8,20 @@ using IpvlanActors.Runtime.Networks;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// Asks the actors that carry out commands: the networks of this host, and the registry of the cluster. These know
-/// hosts by ids, for which refusals get the names that people know.
+/// Sends requests to this host's network actors and to the registry, and replaces host IDs in their refusals with host
+/// names.
 /// </summary>
 internal sealed class CommandBackend(NodeContext node, IActorRef networks, IActorRef registry)
 {
-    /// <summary>Clients wait longer, so that they receive an answer in any case.</summary>
+    /// <summary>Shorter than the client timeouts, so that clients always receive a response.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(50);
 
-    /// <summary>Asks one network of this host in the name of whoever asks this one.</summary>
-    /// <returns>As below.</returns>
+    /// <summary>Sends a request to one local network on behalf of the current caller.</summary>
     public Task<object> AskNetworks(AskedOfNetwork message) =>
         AskNetworks((object)(message with { Asker = Asker.Current.Name }));
 
-    /// <summary>Asks one network of this host, or all of them.</summary>
-    /// <returns>The reply for the client, which may be <see cref="Refused"/>; or <see cref="Done"/>.</returns>
+    /// <summary>Sends a request to one or all local networks.</summary>
+    /// <returns>The reply for the client, which may be <see cref="Refused"/>, or <see cref="Done"/>.</returns>
     public async Task<object> AskNetworks(object message) =>
         await networks.Ask<object>(message, Timeout) switch
         {
@@ -33,7 +32,6 @@ internal sealed class CommandBackend(NodeContext node, IActorRef networks, IActo
             var other => throw new InvalidOperationException($"unexpected answer {other.GetType().Name}"),
         };
 
-    /// <returns>The answer, or why the registry refuses.</returns>
     public async Task<(T? Answer, Refusal? Refusal)> AskRegistry<T>(IRegistryRequest request)
         where T : class, IClusterMessage =>
         await registry.Ask<IClusterMessage>(request, Timeout) switch
@@ -43,7 +41,7 @@ internal sealed class CommandBackend(NodeContext node, IActorRef networks, IActo
             var other => throw new InvalidOperationException($"unexpected answer {other.GetType().Name}"),
         };
 
-    /// <returns>Why the network cannot be attached to this host; null: it is attached.</returns>
+    /// <summary>Attaches the network to this host. Returns the refusal, or null on success.</summary>
     public async Task<Refusal?> Attach(NetworkGranted network) =>
         (await networks.Ask<AttachResult>(network, Timeout)).Refusal;
 

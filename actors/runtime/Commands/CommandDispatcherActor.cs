@@ -36,7 +36,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
     private readonly AccessHandler _access;
 
     /// <param name="surroundings">Routes and name servers that a default subnet must not overlap.</param>
-    /// <param name="watch">Answers those who follow what happens on this host.</param>
+    /// <param name="watch">The actor that serves watch requests.</param>
     public CommandDispatcherActor(
         NodeContext node,
         NetworkServices services,

@@ -6,8 +6,7 @@ using IpvlanActors.Runtime.Watching;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// Checks that no text and no list of a command is larger than <see cref="InputLimits"/> allow, before the command
-/// waits and before any of it is parsed.
+/// Checks a command's strings and lists against <see cref="InputLimits"/> before it is queued or parsed.
 /// </summary>
 internal static class CommandLimits
 {

@@ -35,7 +35,7 @@ internal sealed class CreateNetworkHandler(
             request = request with { Subnets = request.Subnets.Add(subnet.Value.ToString()) };
         }
 
-        // before anything is journaled anywhere, so that the usual mistakes change nothing
+        // Validate before writing to any journal, so that common errors have no side effects.
         var id = command.Id ?? NetworkId.From(Guid.NewGuid());
         var kernel = await services.Lanes.Links();
         var (spec, refusals) = Check(request, id, kernel);
@@ -64,7 +64,8 @@ internal sealed class CreateNetworkHandler(
     }
 
     /// <summary>
-    /// Whether this host could create the network. Only the registry knows whether the name and the subnets are free.
+    /// Checks whether this host could create the network. Only the registry can check that the name and subnets are
+    /// free.
     /// </summary>
     public async Task<object> Check(NetworkRequest request)
     {
@@ -87,13 +88,13 @@ internal sealed class CreateNetworkHandler(
         return refusal is null ? (spec, []) : (null, [refusal]);
     }
 
-    /// <summary>Of a request with mistakes the parent is checked too, so that all are reported together.</summary>
+    /// <summary>Validates the parent of an invalid request, so that all errors are reported together.</summary>
     private static ImmutableArray<Refusal> CheckParent(NetworkRequest request, ObservedKernel kernel)
     {
         var parent = request.Options.GetValueOrDefault("parent");
         var isOnHost = !request.Internal && request.Options.GetValueOrDefault("parent_in") != "container";
         if (!isOnHost || parent is null or "lo" or ParentChoice.Auto || !LinkName.TryParse(parent, out _))
-            return []; // there is none, or the options were refused for it already
+            return []; // No named parent, or option validation has already rejected it.
         return ParentRules.ChooseNamed(parent, kernel) is (_, { } refusal) ? [refusal] : [];
     }
 }

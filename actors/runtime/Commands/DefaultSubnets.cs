@@ -6,15 +6,15 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Subnets for networks that name none, where this host chooses them before the registry is asked.</summary>
+/// <summary>Chooses default subnets locally, before the registry is contacted.</summary>
 /// <param name="surroundings">Routes and name servers of this host.</param>
 internal sealed class DefaultSubnets(NodeContext node, KernelLanes kernel, Func<ImmutableArray<Prefix>> surroundings)
 {
     public ImmutableArray<Prefix> TakenHere(ObservedKernel observed) =>
         [.. observed.Addresses.Select(a => a.Address.Prefix), .. surroundings()];
 
-    /// <param name="avoid">What was chosen before, and is not a network yet.</param>
-    /// <returns>A subnet, or why there is none.</returns>
+    /// <param name="avoid">Subnets chosen earlier for networks that do not exist yet.</param>
+    /// <returns>A free subnet, or a refusal if there is none.</returns>
     public async Task<(Prefix? Subnet, Refusal? Refusal)> Choose(IpFamily family, ImmutableArray<Prefix> avoid)
     {
         var networks = node

@@ -7,9 +7,7 @@ using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>
-/// Parses the names, addresses and routes that a request gives for an endpoint, and reports everything that is wrong.
-/// </summary>
+/// <summary>Parses the names, addresses and routes in an endpoint request and reports all errors.</summary>
 internal static class EndpointRequestReader
 {
     /// <returns>The join without its sandbox, which is looked up in the kernel.</returns>
@@ -91,8 +89,10 @@ internal static class EndpointRequestReader
             : (new(network, command.Endpoint, ip4, ip6, command.BringsDefault) { Ports = command.Ports }, []);
     }
 
-    /// <param name="texts">As in <see cref="JoinEndpointCommand.Addresses"/>; empty: one of each family.</param>
-    /// <returns>For each address the prefix that it is to be from.</returns>
+    /// <param name="texts">
+    /// See <see cref="JoinEndpointCommand.Addresses"/>. An empty list requests one address per family.
+    /// </param>
+    /// <returns>The prefix to allocate each address from.</returns>
     public static (ImmutableArray<Prefix> Addresses, ImmutableArray<Refusal> Refusals) ReadAddresses(
         ImmutableArray<string> texts
     )

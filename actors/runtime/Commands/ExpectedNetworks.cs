@@ -5,21 +5,19 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// For clients that describe the network that they expect, as CNI does: it is created at its first use if they ask for
-/// that, and otherwise compared with what they expect.
+/// Serves clients such as CNI that describe the network they expect. Creates the network on first use if requested, and
+/// otherwise compares it with the description.
 /// </summary>
 internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler creation)
 {
     private static readonly TimeSpan AttachTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// By name: what becomes of networks that are being created, for all who use them at the same time.
-    /// </summary>
+    /// <summary>Network creations in progress, by name. Concurrent callers share the result.</summary>
     private readonly ConcurrentDictionary<string, TaskCompletionSource<Refused?>> _creating = new(
         StringComparer.Ordinal
     );
 
-    /// <returns>Null: the network is attached to this host, and as expected.</returns>
+    /// <returns>A refusal, or null if the network is attached to this host and matches the description.</returns>
     public async Task<Refused?> Ensure(string name, ExpectedNetwork expected)
     {
         if (Find(name) is null || _creating.ContainsKey(name))
@@ -37,11 +35,11 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
         return Find(name) is { } spec ? Compare(expected, spec) : NotFound(name);
     }
 
-    /// <summary>By its full name only: these clients never mean the beginning of an id.</summary>
+    /// <summary>Finds a network by its full name. These clients never pass an ID prefix.</summary>
     public NetworkSpec? Find(string name) =>
         node.ReadModels.Named(name).Select(node.ReadModels.SpecOf).FirstOrDefault(s => s is not null);
 
-    /// <returns>Null: the network is as expected.</returns>
+    /// <returns>The differences, or null if the network matches the description.</returns>
     public Refused? Compare(ExpectedNetwork expected, NetworkSpec spec)
     {
         var differences = NetworkLikeness.Differences(expected.Like with { Name = spec.Name }, spec, node.HostName);
@@ -83,7 +81,7 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
         {
             if (await creation.Handle(new(request)) is not Refused refused)
                 return null;
-            // another host may have created it at the same time: then it is attached here too
+            // Another host may have created the network concurrently. In that case it gets attached here too.
             var exists = refused.Reasons is [{ Code: RefusalCodes.NetworkExists }];
             return exists && await IsAttached(request.Name) ? null : refused;
         }

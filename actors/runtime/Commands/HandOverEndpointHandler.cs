@@ -8,7 +8,7 @@ using IpvlanActors.Runtime.Networks;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// For container runtimes that create an endpoint first, and then move its link into the container themselves.
+/// Serves container runtimes that create an endpoint and then move its link into the container themselves.
 /// </summary>
 internal sealed class HandOverEndpointHandler(NodeContext node, CommandBackend backend)
 {

@@ -5,13 +5,12 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// With the same key a client can send a request again without having it carried out twice. Nothing is stored for that:
-/// the id of the network or endpoint that the request creates begins with digits of the key's hash and of the request's
-/// hash, and ends with random ones, since an id is never used again. So each host that knows the network or endpoint
-/// knows the key, also after a restart, and for exactly as long.
+/// Lets a client retry a request without executing it twice. The key is not stored. Instead, the ID of the new network
+/// or endpoint consists of a hash of the key, a hash of the request, and random digits that prevent ID reuse. Any host
+/// can therefore recognize the key for as long as it knows the resource, even after a restart.
 /// </summary>
-/// <param name="Key">The first 12 digits of the id, which people see as the short id.</param>
-/// <param name="Request">The next 8.</param>
+/// <param name="Key">The first 12 digits of the ID, displayed as the short ID.</param>
+/// <param name="Request">The next 8 digits.</param>
 internal readonly record struct IdempotencyKey(string Key, string Request)
 {
     private const int KeyDigits = 12;
@@ -28,20 +27,20 @@ internal readonly record struct IdempotencyKey(string Key, string Request)
                     + $"characters; this one has {key.Length}: a new GUID for each new request will do."
             );
 
-    /// <param name="request">All that the request says, in one text.</param>
+    /// <param name="request">The whole request, serialized as a string.</param>
     public static IdempotencyKey Of(string key, string request) =>
         new(Digits(key, KeyDigits), Digits(request, RequestDigits));
 
     public Guid NewId() =>
         Guid.ParseExact(Key + Request + Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(RandomBytes)), "N");
 
-    /// <summary>In the order of ids, those that this key has made come next after this one.</summary>
+    /// <summary>The lower bound of the IDs generated from this key.</summary>
     public Guid FirstId => Guid.ParseExact(Key.PadRight(AllDigits, '0'), "N");
 
-    /// <summary>Whether a request with this key has created it.</summary>
+    /// <summary>Returns whether the ID was generated from this key.</summary>
     public bool Created(string id) => id.StartsWith(Key, StringComparison.Ordinal);
 
-    /// <summary>Whether that request said the same as this one.</summary>
+    /// <summary>Returns whether the ID was generated for an identical request.</summary>
     public bool IsSameRequest(string id) => id.AsSpan(KeyDigits).StartsWith(Request, StringComparison.Ordinal);
 
     private static string Digits(string text, int count) =>

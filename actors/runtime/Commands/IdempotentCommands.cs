@@ -7,8 +7,8 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// Commands with an idempotency key: sent again, perhaps because the answer was lost, they are not carried out again
-/// but answered as before. See <see cref="IdempotencyKey"/>.
+/// Handles commands with an <see cref="IdempotencyKey"/>. A retry, for example after a lost response, returns the
+/// original result without executing the command again.
 /// </summary>
 internal sealed class IdempotentCommands(
     NodeContext node,
@@ -28,7 +28,7 @@ internal sealed class IdempotentCommands(
                 var reply = await creation.Handle(command with { Id = NetworkId.From(key.NewId()) });
                 if (reply is not Refused { Reasons: [{ Code: RefusalCodes.NetworkExists }] })
                     return reply;
-                // perhaps it was created with the same key, and this host has not heard of it yet
+                // The network may have been created with the same key and not be visible on this host yet.
                 await WaitUntil(() => References.Network(command.Request.Name, node.ReadModels).Refusal is null);
                 if (NetworkOf(key) is not { } created)
                     return reply;
@@ -58,7 +58,7 @@ internal sealed class IdempotentCommands(
                 return KeyReused(command.Key!, $"endpoint {endpoint.Endpoint.Short}");
             if (endpoint.IsJoined)
                 return await details.AddTo(new(endpoint));
-            // it was cut short, and is to be finished
+            // The earlier attempt was interrupted, so complete it.
             var again = command with { Name = endpoint.Name, MustBeNew = false };
             return await joins.Handle(again, endpoint.Endpoint, trace);
         });

@@ -17,15 +17,15 @@ internal sealed class JoinEndpointHandler(
 )
 {
     /// <summary>
-    /// By the inode of the namespace: a container joins one network after the other, since the routes of the second
-    /// depend on those of the first.
+    /// Serializes joins per namespace inode, because the routes for a container's second network depend on those of its
+    /// first.
     /// </summary>
     private readonly KeyedLock<ulong> _joins = new();
 
     public Task<object> Handle(JoinEndpointCommand command, ActivityContext trace) =>
         Handle(command, EndpointId.From(Guid.NewGuid()), trace);
 
-    /// <param name="id">For a new endpoint. One that has the name already keeps its own.</param>
+    /// <param name="id">The ID for a new endpoint. An existing endpoint with the same name keeps its ID.</param>
     public async Task<object> Handle(JoinEndpointCommand command, EndpointId id, ActivityContext trace)
     {
         if (command.Wish is { } wish && await expected.Ensure(command.Network, wish) is { } refused)

@@ -1,8 +1,6 @@
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>
-/// Runs work for the same key one after the other, in the order of the calls. Different keys run in parallel.
-/// </summary>
+/// <summary>Runs work for the same key sequentially, in call order. Different keys run in parallel.</summary>
 internal sealed class KeyedLock<TKey>
     where TKey : notnull
 {

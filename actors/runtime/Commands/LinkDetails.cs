@@ -2,12 +2,12 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Adds to the reply about an endpoint what the kernel knows of its link.</summary>
+/// <summary>Adds the link's MAC address and MTU to an endpoint reply.</summary>
 internal sealed class LinkDetails(NodeContext node, KernelLanes kernel)
 {
     /// <summary>
-    /// The link has the MAC address of its parent, and its MTU unless the network sets another. A parent that was just
-    /// created is not in the read model yet, so the kernel is asked.
+    /// The link inherits its parent's MAC address and, unless the network overrides it, its MTU. A newly created parent
+    /// is not in the read model yet, so this falls back to querying the kernel.
     /// </summary>
     public async Task<EndpointReply> AddTo(EndpointReply reply)
     {

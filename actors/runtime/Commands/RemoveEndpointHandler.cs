@@ -9,7 +9,7 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Takes the link from a container. The endpoint keeps its addresses, or is removed with them.</summary>
+/// <summary>Disconnects a container, and either keeps or removes its endpoint and addresses.</summary>
 internal sealed class RemoveEndpointHandler(NodeContext node, IActorRef reconciler, CommandBackend backend)
 {
     private static readonly TimeSpan ReconcileTimeout = TimeSpan.FromSeconds(50);
@@ -43,8 +43,8 @@ internal sealed class RemoveEndpointHandler(NodeContext node, IActorRef reconcil
     }
 
     /// <summary>
-    /// Whether another endpoint of the container now brings its default route. The reconciler would set that by itself,
-    /// but only within a minute.
+    /// Returns whether another endpoint must now provide the container's default route. The reconciler would otherwise
+    /// take up to a minute to install it.
     /// </summary>
     private bool NeedsDefaultRoute(EndpointState left, Sandbox sandbox)
     {
@@ -53,7 +53,9 @@ internal sealed class RemoveEndpointHandler(NodeContext node, IActorRef reconcil
             .Any(e => left.BringsDefault == true || !ContainerRoutes.Inherited(e, view).IsEmpty);
     }
 
-    /// <summary>If it were removed, the host would create it again at once, with another address.</summary>
+    /// <summary>
+    /// Refuses to remove the host's own endpoint, which would be re-created immediately with another address.
+    /// </summary>
     private Refusal IsOfHost(EndpointState endpoint)
     {
         var network = Showing.NetworkName(endpoint.Network, node.ReadModels);

@@ -16,7 +16,7 @@ internal sealed class RemoveNetworkHandler(NodeContext node, CommandBackend back
         return await Remove(id) is { } refusal ? new Refused(refusal) : new NetworkReply(id, name);
     }
 
-    /// <returns>Why the network remains; null: it is removed, and detached from this host.</returns>
+    /// <summary>Removes the network and detaches it from this host. Returns the refusal, or null on success.</summary>
     public async Task<Refusal?> Remove(NetworkId network)
     {
         var (removed, refusal) = await backend.AskRegistry<NetworkGone>(

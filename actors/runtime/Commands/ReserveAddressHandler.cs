@@ -3,7 +3,7 @@ using IpvlanActors.Runtime.Networks;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// For container runtimes that ask for a subnet before they create a network, and for an address before they create an
+/// Serves container runtimes that request a subnet before creating a network, and an address before creating an
 /// endpoint.
 /// </summary>
 internal sealed class ReserveAddressHandler(NodeContext node, CommandBackend backend, DefaultSubnets subnets)
@@ -22,7 +22,7 @@ internal sealed class ReserveAddressHandler(NodeContext node, CommandBackend bac
             : new Refused(unknown);
     }
 
-    /// <summary>An address of a network that was removed is free already.</summary>
+    /// <summary>Releases a reservation. Also succeeds if the network has been removed.</summary>
     public async Task<object> Handle(ReleaseReservationCommand command)
     {
         var (id, unknown) = References.Network(command.Network, node.ReadModels);

@@ -9,8 +9,8 @@ using IpvlanActors.Runtime.Endpoints;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Gives an endpoint its addresses: from blocks of this host if one has any left, else from a block that it claims
-/// first, and if there is no free block, from another host that lends one.
+/// Allocates an endpoint's addresses from this host's blocks. Claims a new block if they are full, and borrows an
+/// address from another host if no block is free.
 /// </summary>
 internal sealed class AddressAllocator(
     IHostNetwork network,
@@ -27,9 +27,10 @@ internal sealed class AddressAllocator(
             "the network is not attached on this host; ipvlanctl network inspect says why."
         );
 
-    /// <param name="command">What to ask for. It is called for each try, since much may change between two.</param>
+    /// <param name="command">Builds the command. Called for each attempt, because state may change in between.</param>
     /// <param name="then">
-    /// With the holder, once its addresses are on disk. Otherwise <paramref name="asker"/> hears why not.
+    /// Called with the holder once its addresses are persisted. On failure, <paramref name="asker"/> receives the
+    /// refusal instead.
     /// </param>
     public void Allocate(Func<AllocateAddresses> command, Action<EndpointId> then, IActorRef asker) =>
         Try(new(command, Shortage.None, then, asker));
@@ -91,7 +92,7 @@ internal sealed class AddressAllocator(
     private void Decide(AllocateAddresses command, bool isNew, Allocation allocation)
     {
         if (isNew)
-            endpoints.Start(command.Endpoint); // it reads its journal while the addresses are written
+            endpoints.Start(command.Endpoint); // The actor recovers while the addresses are persisted.
         network.Decide(command, refusal =>
         {
             node.CrashPoint("endpoint-join.allocated");

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Ipam;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Lends single addresses of this host's blocks to other hosts, which find no free ones in a subnet without free
+/// Lends individual addresses from this host's blocks to hosts that have run out of addresses in a subnet with no free
 /// blocks.
 /// </summary>
 internal sealed class AddressLending(IHostNetwork network, NodeContext node, BlockOwnership ownership)
@@ -26,7 +26,7 @@ internal sealed class AddressLending(IHostNetwork network, NodeContext node, Blo
         {
             node.CrashPoint("loan.lent-out");
             asker.Tell((object?)refusal ?? Done.Instance);
-            ownership.Compare(); // the request may have been on its way until its loan was over
+            ownership.Compare(); // The loan may have ended while the request was in transit.
         });
     }
 }

@@ -11,16 +11,16 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Keeps addresses from being given out that are in use elsewhere. A host that was given up for dead, or that has lost
-/// its data directory, may have containers that run on; so when its block is granted to this host, the network is asked
-/// who answers for the block's addresses.
+/// Prevents the allocation of addresses that are in use elsewhere. A host that was declared dead or lost its data
+/// directory may still have running containers, so the addresses of its former blocks are probed when those are granted
+/// to this host.
 /// </summary>
 internal sealed class AddressProbe(IHostNetwork network, NodeContext node, KernelLanes lanes)
 {
     private int _running;
 
-    /// <param name="wanted">The address that the block was claimed for, if it was for one.</param>
-    /// <param name="then">With the addresses that are in use, and the link address that answered for each.</param>
+    /// <param name="wanted">The address that the block was claimed for, if any.</param>
+    /// <param name="then">Called with the addresses in use and the MAC address that responded for each.</param>
     /// <param name="failed">Called instead if the probe cannot run. The block must not be used then.</param>
     public void FindInUse(
         BlockGranted granted,
@@ -52,12 +52,12 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Kerne
             Probe(parent.Name, spec, addresses, answers => then(BlockProbe.InUse(answers, addresses.Length)), failed);
     }
 
-    /// <param name="before">The host that had the block.</param>
+    /// <param name="before">The previous owner of the block.</param>
     public void Keep(ImmutableDictionary<Ip, string> inUse, HostId? before)
     {
         foreach (var (address, mac) in inUse)
         {
-            // what nobody would be given anyway (a gateway, a host) is refused here, and may answer
+            // Gateway and host addresses may respond too. They are never allocated, so the refusal is harmless.
             var keep = new LendOutAddress(
                 node.Now(),
                 address,

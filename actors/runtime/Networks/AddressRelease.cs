@@ -6,7 +6,7 @@ using IpvlanActors.Runtime.Endpoints;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>Releases the addresses of endpoints that have been removed, or never came to be.</summary>
+/// <summary>Releases the addresses of endpoints that were removed or whose creation failed.</summary>
 internal sealed class AddressRelease(IHostNetwork network, NodeContext node, EndpointActors endpoints)
 {
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(50);
@@ -23,9 +23,9 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
     }
 
     /// <summary>
-    /// Addresses without an endpoint: a crash fell between the two journals, or one of them could not write. The view
-    /// has both. An endpoint that is just being made has an actor, and a reservation its timer, as soon as its
-    /// addresses are on disk.
+    /// Releases addresses left without an endpoint by a crash between the two journal writes, or by a failure of
+    /// either. The view covers both journals. Pending allocations are not orphans: once their addresses are persisted,
+    /// a new endpoint has an actor and a reservation has a timer.
     /// </summary>
     public void ReleaseOrphans()
     {
@@ -46,7 +46,7 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
             !known.ContainsKey(endpoint) && !endpoints.Has(endpoint) && !network.Timers.IsTimerActive(endpoint);
     }
 
-    /// <summary>A borrowed address goes back as soon as its cooldown is over, for its owner waits.</summary>
+    /// <summary>Schedules a check that returns a borrowed address to its owner as soon as its cooldown ends.</summary>
     private void CheckAfterCooldown() =>
         network.Timers.StartSingleTimer(
             nameof(CheckAfterCooldown),

@@ -9,10 +9,7 @@ using IpvlanActors.Runtime.Endpoints;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>
-/// Addresses for Docker, which asks for one first and creates the endpoint with it a moment later. In between the
-/// address is reserved.
-/// </summary>
+/// <summary>Reserves addresses for Docker, which requests an address shortly before it creates the endpoint.</summary>
 internal sealed class AddressReservations(
     IHostNetwork network,
     NodeContext node,
@@ -21,8 +18,8 @@ internal sealed class AddressReservations(
 )
 {
     /// <summary>
-    /// Docker creates the endpoint within milliseconds, or says that it will not. A reservation that outlives this was
-    /// made for one that died in between.
+    /// Docker creates the endpoint or releases the address within milliseconds. An older reservation means that Docker
+    /// crashed in between.
     /// </summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
@@ -46,7 +43,7 @@ internal sealed class AddressReservations(
             asker.Tell((object?)refusal ?? Done.Instance)
         );
 
-    /// <summary>No endpoint has come for it.</summary>
+    /// <summary>Releases a reservation that no endpoint has used.</summary>
     public void Expire(Expired expired)
     {
         if (network.Decided.Holders.GetValueOrDefault(expired.Reservation) is not { } holder)
@@ -59,7 +56,7 @@ internal sealed class AddressReservations(
         network.Decide(new ReleaseAddresses(node.Now(), expired.Reservation), static _ => { });
     }
 
-    /// <summary>The endpoint takes over what was reserved for it.</summary>
+    /// <summary>Creates an endpoint that takes over its reserved addresses.</summary>
     public void Create(Create create, IActorRef asker)
     {
         var name = create.Endpoint.Short;
@@ -115,6 +112,6 @@ internal sealed class AddressReservations(
         );
     }
 
-    /// <summary>To the network's actor, by the timer of a reservation.</summary>
+    /// <summary>The timer message sent to the network actor when a reservation expires.</summary>
     internal sealed record Expired(EndpointId Reservation) : INoSerializationVerificationNeeded;
 }

@@ -8,8 +8,8 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Has containers that the journal does not know taken back into it, as soon as their networks are attached here. What
-/// cannot be yet is tried again: the registry may be away, or may still take the addresses for another host's.
+/// Adopts containers that are missing from the journal once their networks are attached. Failures are retried, because
+/// the registry may be unavailable or may still attribute the addresses to another host.
 /// </summary>
 internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActorRef reconciler)
     : UntypedActor,
@@ -18,7 +18,7 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Again = TimeSpan.FromSeconds(3);
 
-    /// <summary>One after the other in each network: the first brings the block, and the others find it.</summary>
+    /// <summary>One queue per network, so that the first adoption claims the block and the rest reuse it.</summary>
     private readonly Dictionary<NetworkId, Queue<StrayLink>> _waiting = [];
     private readonly HashSet<EndpointId> _adopted = [];
 
@@ -50,7 +50,7 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
     private void Begin()
     {
         var (strays, attached) = (node.ReadModels.Kernel.Current.Strays.All, node.View.Current.Networks);
-        // a run that has seen them in the journal tells of them no more
+        // The reconciler stops reporting a link as orphaned once it sees the endpoint in the journal.
         _adopted.IntersectWith(strays.Select(s => s.Endpoint));
         Tell(refusals => refusals.RemoveRange(refusals.Keys.Except(strays.Select(s => s.Endpoint))));
         var left = strays.Where(s => !_adopted.Contains(s.Endpoint)).ToList();
@@ -79,7 +79,7 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
 
         _waiting.Remove(network);
         if (_waiting.Count == 0 && _adopted.Count > 0)
-            reconciler.Tell(new Reconcile(WithSandboxes: true)); // which lets go of what it has held for them
+            reconciler.Tell(new Reconcile(WithSandboxes: true)); // Releases what was held for these links.
     }
 
     private void Take(Answered answered)

@@ -24,14 +24,14 @@ internal sealed class BlockClaims(
 {
     private static readonly TimeSpan RegistryTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>What is claimed now, and who waits for it.</summary>
+    /// <summary>Claims in progress and the callbacks waiting for each.</summary>
     private readonly Dictionary<BlockNeed, List<Action<Refusal?>>> _underWay = [];
 
     public bool AreUnderWay => _underWay.Count > 0;
 
     /// <summary>
-    /// Why this host cannot give up its blocks now: one that is on its way here would be ours after we said that we
-    /// have none.
+    /// The reason this host cannot surrender its blocks now, or null. A pending claim could be granted after the host
+    /// has reported that it owns no blocks.
     /// </summary>
     public Refusal? WhyNotGivenUp =>
         !AreUnderWay
@@ -44,8 +44,8 @@ internal sealed class BlockClaims(
 
     public bool IsUnderWay(BlockNeed need) => _underWay.ContainsKey(need);
 
-    /// <summary>One claim serves all who need the same.</summary>
-    /// <param name="then">With null once the block is this host's, or with why it is not.</param>
+    /// <summary>Claims a block. Concurrent callers with the same need share one claim.</summary>
+    /// <param name="then">Called with null once this host owns the block, or with the refusal.</param>
     public void Claim(BlockNeed need, Action<Refusal?> then)
     {
         if (_underWay.TryGetValue(need, out var waiting))
@@ -69,7 +69,7 @@ internal sealed class BlockClaims(
             {
                 if (node.Clock.GetElapsedTime(asked) < BlockCooldown.AnswerLifetime)
                     Answered(need, answer);
-                else // the block may be another's by now
+                else // The block may have been reassigned since.
                     End(need, Unreachable("its answer came late"));
             },
             e => End(need, Unreachable(e.Message))
@@ -77,8 +77,8 @@ internal sealed class BlockClaims(
     }
 
     /// <summary>
-    /// Not answered: if the registry does not hear of it, its next catalogue has the blocks still, and they are
-    /// released again.
+    /// Releases blocks without waiting for a reply. If the message is lost, the next catalogue still lists the blocks
+    /// and they are released again.
     /// </summary>
     public void Release(ImmutableArray<Claim> claims)
     {
@@ -95,7 +95,7 @@ internal sealed class BlockClaims(
         }
     }
 
-    /// <summary>The network's actor stops: all who wait are told so.</summary>
+    /// <summary>Fails all pending claims when the network actor stops.</summary>
     public void Interrupt()
     {
         foreach (var need in _underWay.Keys.ToList())
@@ -130,7 +130,7 @@ internal sealed class BlockClaims(
         if (!network.Decide(receive, refusal => Received(need, granted, refusal)))
             return;
         probe.Keep(inUse, granted.Before);
-        End(need, null); // whoever waits for it allocates by the same write
+        End(need, null); // Waiting allocations join the same journal batch.
     }
 
     private void Received(BlockNeed need, BlockGranted granted, Refusal? refusal)

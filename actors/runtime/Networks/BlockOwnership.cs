@@ -10,9 +10,8 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Compares this host's blocks with the registry's catalogue. A block that is another host's by now is given up, and
-/// endpoints with an address of it lose their links; one that the registry has for this host, and the host has not, is
-/// released.
+/// Compares this host's blocks with the catalogue. Drops blocks that now belong to another host and disconnects the
+/// endpoints that use them. Releases blocks that the registry lists for this host but the host does not hold.
 /// </summary>
 internal sealed class BlockOwnership(
     IHostNetwork network,
@@ -23,8 +22,8 @@ internal sealed class BlockOwnership(
 )
 {
     /// <summary>
-    /// The registry gives back what this machine had under another id when the host registers, which it does within
-    /// seconds.
+    /// How long to wait for the blocks that this machine held under another host ID. The registry returns them when the
+    /// host registers, which takes seconds.
     /// </summary>
     private static readonly TimeSpan InheritsWithin = TimeSpan.FromSeconds(30);
 
@@ -64,8 +63,8 @@ internal sealed class BlockOwnership(
     }
 
     /// <summary>
-    /// Endpoints whose addresses are this host's no more lose their links, at once: another host may have such an
-    /// address already.
+    /// Immediately disconnects endpoints whose addresses this host no longer owns, because another host may already be
+    /// using them.
     /// </summary>
     public void FenceEndpoints()
     {
@@ -81,8 +80,8 @@ internal sealed class BlockOwnership(
     }
 
     /// <summary>
-    /// A data directory that was missing for a while is back: meanwhile this machine was another host, of the same
-    /// name, which is gone now and has what this one had. Its containers are the same.
+    /// Returns whether the block is about to be returned to this host. While its data directory was missing, this
+    /// machine ran under another ID with the same name and containers, and that ID still owns the block.
     /// </summary>
     private bool IsToComeBack(Prefix block, CatalogueEntry entry) =>
         node.Clock.GetElapsedTime(_firstCompared!.Value) < InheritsWithin
@@ -93,7 +92,7 @@ internal sealed class BlockOwnership(
     private void Lost(LoseBlock lose, Refusal? refusal)
     {
         if (refusal is not null)
-            return; // by a journal that failed; the actor that comes after this one compares again
+            return; // The journal failed. The next actor instance compares again.
         node.CrashPoint("block-lost.journaled");
         if (!network.State.Lost.ContainsKey(lose.Block))
         {
@@ -119,9 +118,9 @@ internal sealed class BlockOwnership(
     }
 
     /// <summary>
-    /// While a claim is under way, what the registry has for us may be its answer; and a host on a copied journal does
-    /// not know what it holds, or speaks for another. Nor does a block go back in which a container has an address that
-    /// the journal does not know.
+    /// Releases blocks that the catalogue lists for this host but the journal does not. Skipped during a claim, which
+    /// may account for such a block, and while fenced, because a copied journal may be stale or another host's. Blocks
+    /// used by containers that are missing from the journal are kept.
     /// </summary>
     private void ReleaseUnheld(CatalogueEntry entry, IEnumerable<Prefix> doubtful)
     {

@@ -9,9 +9,7 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>
-/// Keeps a reserve of addresses: the next block is claimed before it is needed, and blocks that lie idle go back.
-/// </summary>
+/// <summary>Keeps spare addresses by claiming the next block early, and releases idle blocks.</summary>
 internal sealed class BlockReserve(IHostNetwork network, NodeContext node, NetworkServices services, BlockClaims claims)
 {
     private static readonly TimeSpan IdleFor = TimeSpan.FromMinutes(5);
@@ -21,8 +19,8 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
     private readonly Dictionary<Prefix, long> _refusedAt = [];
 
     /// <summary>
-    /// Claims in the background, so that nobody has to wait for an address. The last blocks of a subnet are for those
-    /// who need them now.
+    /// Claims a block in the background so that allocations do not wait. The last free blocks of a subnet are left for
+    /// hosts that need them immediately.
     /// </summary>
     public void ClaimAhead()
     {
@@ -40,8 +38,8 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
     }
 
     /// <summary>
-    /// A block goes back when it was found idle for some minutes; one that others may be waiting for, and what was
-    /// borrowed, at once.
+    /// Releases blocks that have been idle for several minutes. Borrowed addresses and blocks that other hosts may be
+    /// waiting for are released without that delay.
     /// </summary>
     public void GiveBackIdle()
     {
@@ -82,7 +80,7 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
         );
     }
 
-    /// <summary>Those without a free block. Where there is no other host, a block here waits for nobody.</summary>
+    /// <summary>Returns the subnets without a free block, or none if no other host could need one.</summary>
     private ImmutableArray<Prefix> ExhaustedSubnets() =>
         network.Entry is { } entry && HostCount > 1
             ? [.. network.Decided.Spec!.Subnets.Where(s => FreeBlocks.AreGone(s, entry)).Select(s => s.Prefix)]
@@ -95,7 +93,7 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
         {
             node.CrashPoint("block-release.surrendered");
             claims.Release([.. given.Where(c => !network.State.Blocks.ContainsKey(c.Block))]);
-            services.Reconciler.Tell(new Reconcile(WithSandboxes: false)); // the block's unreachable route goes
+            services.Reconciler.Tell(new Reconcile(WithSandboxes: false)); // Removes the unreachable route.
         });
     }
 }

@@ -7,19 +7,19 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Keeps the newest catalogue that this host has seen through restarts, so that peers' routes can be verified and
-/// networks are known without the registry. It has no events, so each snapshot lies under the same number and takes the
-/// place of the one before. A cache of a rumour: losing it costs nothing but time, and it never says who owns an
-/// address.
+/// Persists the latest catalogue, so that a restarted host knows the networks and can verify peer routes without the
+/// registry. There are no events, so each snapshot has the same sequence number and replaces the previous one. This is
+/// only a cache: losing it costs time, and it is never authoritative for address ownership.
 /// </summary>
 internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistentActor, IWithTimers
 {
     /// <summary>
-    /// For so many networks and blocks the next change waits a second longer: all of them are written each time.
+    /// Each snapshot writes the whole catalogue, so the next is delayed by one second per this many networks and
+    /// blocks.
     /// </summary>
     private const double ItemsASecond = 3_000;
 
-    /// <summary>Many changes at once are kept once.</summary>
+    /// <summary>The delay that coalesces a burst of changes into one snapshot.</summary>
     private static readonly TimeSpan Settle = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan SaveTimeout = TimeSpan.FromSeconds(10);
@@ -102,7 +102,7 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
             SaveSnapshot(node.ReadModels.Catalogue.Current = kept with { Cluster = cluster });
     }
 
-    /// <summary>Answered by <see cref="Done"/> when what was kept is in the read model.</summary>
+    /// <summary>The reply is <see cref="Done"/> once the stored catalogue is in the read model.</summary>
     internal sealed class Load : INoSerializationVerificationNeeded
     {
         public static readonly Load Instance = new();

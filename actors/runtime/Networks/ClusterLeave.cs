@@ -7,8 +7,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// This host leaves the cluster: give everything up, or say why not. Answered by a <see cref="Refusal"/> or
-/// <see cref="Done"/>.
+/// Detaches all networks so that this host can leave the cluster. The reply is <see cref="Done"/> or a
+/// <see cref="Refusal"/>.
 /// </summary>
 internal sealed class LeaveAll : INoSerializationVerificationNeeded
 {
@@ -18,15 +18,15 @@ internal sealed class LeaveAll : INoSerializationVerificationNeeded
 }
 
 /// <summary>
-/// Takes all networks off this host, which leaves the cluster: no network is attached and nothing is joined any more.
-/// Once all are gone there is no way back but a new start, since nobody can tell what the registry has heard.
+/// Detaches all networks when this host leaves the cluster, and blocks further attachments and joins. Once all are
+/// detached, only a restart reverses this, because it is unknown which requests the registry has received.
 /// </summary>
 internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggingAdapter log)
 {
     private const int ShownEndpoints = 5;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>What there is to follow if this host stays after all.</summary>
+    /// <summary>The catalogue to apply if leaving fails.</summary>
     private Catalogue _newest = Catalogue.Empty;
 
     public static Refusal IsLeaving { get; } =
@@ -35,8 +35,8 @@ internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggi
             "this host is leaving the cluster, or has left it: restart ipvland to use it again."
         );
 
-    /// <param name="networks">Hears an <see cref="Ended"/> when all networks have answered.</param>
-    /// <param name="actorOf">The actor of a network.</param>
+    /// <param name="networks">Receives <see cref="Ended"/> when all networks have replied.</param>
+    /// <param name="actorOf">Returns the actor of a network.</param>
     public void Begin(IActorRef asker, IActorRef networks, Func<NetworkId, IActorRef> actorOf)
     {
         if ((node.ReadModels.Fence ?? WhyInUse()) is { } refusal)
@@ -52,7 +52,7 @@ internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggi
 
     public void Remember(Catalogue catalogue) => _newest = catalogue.IsOlderThan(_newest) ? _newest : catalogue;
 
-    /// <returns>Null: the host has left. Otherwise it stays, and this is the catalogue to follow.</returns>
+    /// <returns>The catalogue to apply if the host stays, or null if it has left.</returns>
     public Catalogue? End(Ended ended)
     {
         heard.IsLeaving = ended.Refusal is null;
@@ -97,6 +97,6 @@ internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggi
         );
     }
 
-    /// <param name="Refusal">Why a network is still here; null: none is.</param>
+    /// <param name="Refusal">The reason a network is still attached, or null if all were detached.</param>
     internal sealed record Ended(IActorRef Asker, Refusal? Refusal) : INoSerializationVerificationNeeded;
 }

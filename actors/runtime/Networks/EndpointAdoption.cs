@@ -8,9 +8,7 @@ using IpvlanActors.Runtime.Endpoints;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>
-/// Makes an endpoint of a container's link that the journal does not know: the journal was lost, or is an older copy.
-/// </summary>
+/// <summary>Creates an endpoint for a container link that is missing from a lost or outdated journal.</summary>
 internal sealed class EndpointAdoption(
     IHostNetwork network,
     NodeContext node,
@@ -19,7 +17,7 @@ internal sealed class EndpointAdoption(
 )
 {
     /// <summary>
-    /// Its addresses are asked for one by one like any others, so that the registry says whose each is.
+    /// Requests each of the link's addresses through normal allocation, so that the registry decides ownership.
     /// </summary>
     public void Adopt(StrayLink link, IActorRef asker)
     {

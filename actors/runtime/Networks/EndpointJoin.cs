@@ -13,8 +13,8 @@ using IpvlanActors.Runtime.Telemetry;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Lets a container join the network: looks into its namespace if what is there matters, allocates addresses, and hands
-/// over to the endpoint's actor, which journals the join and has the link made.
+/// Joins a container to the network. Inspects its namespace if necessary, allocates addresses and passes the request to
+/// the endpoint actor, which journals the join and creates the link.
 /// </summary>
 internal sealed class EndpointJoin(
     IHostNetwork network,
@@ -46,9 +46,9 @@ internal sealed class EndpointJoin(
     private EndpointId EndpointOf(Join join) => network.Decided.HolderNamed(join.Name) ?? join.Endpoint;
 
     /// <summary>
-    /// A parent that is a link of the container is looked for before anything else: without it nothing is to change.
-    /// And so are endpoints that joined it before: a dead container's may still be known, and its namespace's number is
-    /// soon another's.
+    /// Validates the join against the namespace before changing anything. A parent inside the container must exist.
+    /// Earlier endpoints are checked too, because a dead container's endpoints may still be recorded and namespace
+    /// inode numbers are quickly reused.
     /// </summary>
     private void JoinTo(ObservedSandbox sandbox, Join join, EndpointId endpoint, IActorRef asker)
     {
@@ -75,9 +75,7 @@ internal sealed class EndpointJoin(
         Allocate(join with { OtherDefaults = others }, asker);
     }
 
-    /// <summary>
-    /// For an endpoint that has its addresses this writes nothing, but waits for what is being written.
-    /// </summary>
+    /// <summary>Allocates addresses. If the endpoint already has them, only waits for pending writes.</summary>
     private void Allocate(Join join, IActorRef asker)
     {
         var span = Spans.Start("allocate addresses", join.Trace);

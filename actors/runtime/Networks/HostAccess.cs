@@ -18,7 +18,9 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
     private bool _isChanging;
     private string _lastRefusal = "";
 
-    /// <summary>Lets the host join after the first container, and leave after the last.</summary>
+    /// <summary>
+    /// Adds the host's endpoint after the first container joins and removes it after the last leaves.
+    /// </summary>
     public void Follow()
     {
         if (
@@ -50,7 +52,7 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
         );
     }
 
-    /// <summary>An address was given out or released: the host has one route more or less.</summary>
+    /// <summary>Adds or removes the host's route to an address that was allocated or released.</summary>
     public void Happened(HostNetworkEvent @event)
     {
         if (network.State.Spec is not { HasHostAccess: true } || @event is not (AddressAllocated or AddressReleased))
@@ -66,9 +68,7 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
         network.Self.Tell(HoldersChanged.Instance);
     }
 
-    /// <summary>
-    /// Before the network leaves this host: the host's own endpoint must not be what keeps it here.
-    /// </summary>
+    /// <summary>Removes the host's endpoint if it is the last one, so that it does not block detaching.</summary>
     public void LeaveFirst(Action then)
     {
         if (network.Decided.HolderNamed(HostEndpoint.Name) is { } own && network.Decided.Holders.Count == 1)
@@ -99,11 +99,11 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
     private void Changed()
     {
         _lastRefusal = "";
-        services.Reconciler.Tell(new Reconcile(WithSandboxes: false)); // routes to all that are here
+        services.Reconciler.Tell(new Reconcile(WithSandboxes: false)); // Adds routes to all local containers.
         Follow();
     }
 
-    /// <summary>The containers have their links all the same; it is tried again every now and then.</summary>
+    /// <summary>Logs a new failure. Container links are unaffected, and the change is retried periodically.</summary>
     private void Refused(Refusal refusal)
     {
         if (_lastRefusal != refusal.Text)
@@ -118,7 +118,7 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
         _lastRefusal = refusal.Text;
     }
 
-    /// <summary>To the network's actor: <see cref="Follow"/>, now that what has just happened is done with.</summary>
+    /// <summary>Makes the network actor call <see cref="Follow"/> after it has handled the current event.</summary>
     internal sealed class HoldersChanged : INoSerializationVerificationNeeded
     {
         public static readonly HoldersChanged Instance = new();

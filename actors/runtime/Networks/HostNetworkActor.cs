@@ -13,9 +13,8 @@ using IpvlanActors.Runtime.Routes;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// This host's part of one network: its parent link, its blocks of addresses, its endpoints. The actor keeps the
-/// journal and hands each message to the class that does the work; all of these work inside the actor (<see
-/// cref="IHostNetwork"/>).
+/// Manages this host's part of one network: its parent link, address blocks and endpoints. The actor owns the journal
+/// and delegates each message to a helper class that runs inside the actor (see <see cref="IHostNetwork"/>).
 /// </summary>
 internal sealed class HostNetworkActor
     : DeciderActor<HostNetworkDecider, HostNetworkCommand, HostNetworkEvent, HostNetworkState>,
@@ -69,7 +68,7 @@ internal sealed class HostNetworkActor
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Containers come and go for years, and leave two events each here.</summary>
+    /// <summary>Each container adds two events, so the journal keeps growing over the years.</summary>
     protected override int SnapshotEvery => 2_000;
 
     NetworkId IHostNetwork.Id => _network;
@@ -112,7 +111,7 @@ internal sealed class HostNetworkActor
         _hostAccess.Happened(@event);
     }
 
-    /// <summary>A run makes what is journaled, and has this actor made anew.</summary>
+    /// <summary>Triggers a reconciliation, which applies the journaled state and re-creates this actor.</summary>
     protected override void OnFault() => _services.Reconciler.Tell(new Reconcile(WithSandboxes: false));
 
     protected override void PostStop()
@@ -192,7 +191,7 @@ internal sealed class HostNetworkActor
                 break;
             case Terminated terminated:
                 if (!_endpoints.Stopped(EndpointId.Parse(terminated.ActorRef.Path.Name)))
-                    _release.ReleaseOrphans(); // it has failed, perhaps after it was removed
+                    _release.ReleaseOrphans(); // The endpoint actor failed, possibly after a removal.
                 break;
             default:
                 Unhandled(message);
@@ -210,7 +209,7 @@ internal sealed class HostNetworkActor
     private void UnbindNetwork(Unbind unbind, IActorRef asker) =>
         Decide(new UnbindNetwork(_node.Now(unbind.Asker)), refusal => asker.Tell((object?)refusal ?? Done.Instance));
 
-    /// <summary>What was refused or not heard is done again, and what lies idle goes back.</summary>
+    /// <summary>Retries refused or lost operations and releases idle resources.</summary>
     private void Check()
     {
         _ownership.Compare();

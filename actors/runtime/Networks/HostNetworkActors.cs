@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>To <see cref="NetworksActor"/>: the actor of a network that is detached has stopped.</summary>
+/// <summary>Notifies <see cref="NetworksActor"/> that the actor of a detached network has stopped.</summary>
 internal sealed record HostNetworkStopped(NetworkId Network) : INoSerializationVerificationNeeded;
 
 /// <summary>The actors of this host's networks, children of <see cref="NetworksActor"/>.</summary>
@@ -13,16 +13,16 @@ internal sealed class HostNetworkActors(IActorContext context, NodeContext node,
 
     public bool Has(NetworkId network) => !context.Child(network.Value).IsNobody();
 
-    /// <summary>It is still to be found, but hears nothing any more.</summary>
+    /// <summary>Returns whether the actor still exists but no longer processes messages.</summary>
     public bool IsStopping(NetworkId network) => _stopping.Contains(network);
 
-    /// <summary>Started if need be.</summary>
+    /// <summary>Returns the network's actor, starting it if necessary.</summary>
     public IActorRef Get(NetworkId network)
     {
         if (Has(network))
             return context.Child(network.Value);
         var child = context.ActorOf(Props.Create<HostNetworkActor>(node, network, services), network.Value);
-        child.Tell(new CompareBlocks(network)); // an earlier instance may have ended before it did
+        child.Tell(new CompareBlocks(network)); // A previous instance may have stopped before comparing.
         return child;
     }
 

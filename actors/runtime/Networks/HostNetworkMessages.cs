@@ -11,13 +11,13 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>To this host's part of one network.</summary>
+/// <summary>A message for the local actor of one network.</summary>
 public interface IToNetwork : INoSerializationVerificationNeeded
 {
     NetworkId Network { get; }
 }
 
-/// <summary>Asked for by somebody, whose name the journal keeps.</summary>
+/// <summary>A request whose caller is recorded in the journal.</summary>
 public abstract record AskedOfNetwork(NetworkId Network) : IToNetwork
 {
     /// <inheritdoc cref="Stamp.Asker"/>
@@ -25,7 +25,7 @@ public abstract record AskedOfNetwork(NetworkId Network) : IToNetwork
 }
 
 /// <summary>
-/// To an endpoint of the network. Answered by an <see cref="EndpointState"/> or a <see cref="Refusal"/>.
+/// A request for an endpoint. The reply is an <see cref="EndpointState"/> or a <see cref="Refusal"/>.
 /// </summary>
 public interface IToEndpoint : IToNetwork
 {
@@ -33,7 +33,7 @@ public interface IToEndpoint : IToNetwork
 }
 
 /// <summary>
-/// On the event stream: this host has taken in a catalogue, and what its journal says against it is journaled.
+/// Published on the event stream once this host has applied a catalogue and journaled the resulting changes.
 /// </summary>
 public sealed record CatalogueCompared(long Version) : INoSerializationVerificationNeeded
 {
@@ -45,48 +45,44 @@ public sealed record CatalogueCompared(long Version) : INoSerializationVerificat
 }
 
 /// <summary>
-/// Bring the network to this host; answered by <see cref="AttachResult"/> once its parent link stands.
+/// Attaches the network to this host. The reply is <see cref="AttachResult"/> once the parent link exists.
 /// </summary>
 public sealed record Attach(NetworkId Network, NetworkSpec Spec, DateTimeOffset Created) : IToNetwork;
 
-/// <param name="Refusal">Why not; null if it is attached and the kernel has what it needs.</param>
+/// <param name="Refusal">The failure, or null if the network is attached and configured in the kernel.</param>
 public sealed record AttachResult(NetworkId Network, Refusal? Refusal) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// The network is gone from the cluster; take it off this host. Answered by <see cref="DetachResult"/>.
-/// </summary>
+/// <summary>Detaches a network that was removed from the cluster. The reply is <see cref="DetachResult"/>.</summary>
 public sealed record Detach(NetworkId Network) : IToNetwork;
 
 /// <summary>Nothing of the network is left in this host's kernel.</summary>
 public sealed record DetachResult(NetworkId Network) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// Give up all blocks, or say why not; answered by a <see cref="Refusal"/> or <see cref="BlocksGivenUp"/>.
-/// </summary>
+/// <summary>Surrenders all blocks. The reply is <see cref="BlocksGivenUp"/> or a <see cref="Refusal"/>.</summary>
 public sealed record Surrender(NetworkId Network) : IToNetwork;
 
 public sealed record BlocksGivenUp(ImmutableArray<Claim> Claims) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Another host wants an address of a block of ours; answered by a <see cref="Refusal"/> or <see cref="Done"/>.
+/// Lends an address from a local block to another host. The reply is <see cref="Done"/> or a <see cref="Refusal"/>.
 /// </summary>
 public sealed record Lend(NetworkId Network, Ip Address, HostId To, long Epoch) : IToNetwork;
 
-/// <summary>There is a new catalogue in the read model: see what it says of this host's blocks. Not answered.</summary>
+/// <summary>Compares this host's blocks with the new catalogue in the read model. There is no reply.</summary>
 public sealed record CompareBlocks(NetworkId Network) : IToNetwork;
 
 /// <summary>
-/// This host leaves the cluster: give up all blocks and detach, or say why not; answered by a <see cref="Refusal"/> or
-/// <see cref="Done"/>.
+/// Surrenders all blocks and detaches the network because this host is leaving the cluster. The reply is
+/// <see cref="Done"/> or a <see cref="Refusal"/>.
 /// </summary>
 public sealed record Depart(NetworkId Network) : IToNetwork;
 
-/// <summary>An address of the endpoint is this host's no more: it loses its link. Not answered.</summary>
+/// <summary>Deletes the link of an endpoint whose address this host no longer owns. There is no reply.</summary>
 public sealed record FenceEndpoint(NetworkId Network, EndpointId Endpoint) : IToNetwork;
 
-/// <summary>Answered by an <see cref="EndpointState"/> or a <see cref="Refusal"/>.</summary>
-/// <param name="Endpoint">A new id, used if no endpoint has that name.</param>
-/// <param name="Wishes">One address for each: see <see cref="Domain.Ipam.RequestedAddresses"/>.</param>
+/// <summary>Joins a container. The reply is an <see cref="EndpointState"/> or a <see cref="Refusal"/>.</summary>
+/// <param name="Endpoint">A new ID, used if no endpoint has that name.</param>
+/// <param name="Wishes">One prefix per address. See <see cref="Domain.Ipam.RequestedAddresses"/>.</param>
 public sealed record Join(
     NetworkId Network,
     EndpointId Endpoint,
@@ -98,9 +94,7 @@ public sealed record Join(
 {
     public GivenRoutes? Routes { get; init; }
 
-    /// <summary>
-    /// The link of the sandbox itself that is the parent, once it was looked up; none: the network's on this host.
-    /// </summary>
+    /// <summary>The resolved parent link inside the sandbox, or null to use the network's parent on the host.</summary>
     public LinkName? Parent { get; init; }
 
     /// <summary>See <see cref="EndpointJoined.BringsDefault"/>.</summary>
@@ -112,46 +106,47 @@ public sealed record Join(
     /// <inheritdoc cref="EndpointJoined.Bandwidth"/>
     public Bandwidth? Bandwidth { get; init; }
 
-    /// <summary>An endpoint that has the name already is a refusal.</summary>
+    /// <summary>Whether to refuse the join if an endpoint with this name already exists.</summary>
     public bool MustBeNew { get; init; }
 
     public ActivityContext Trace { get; init; }
 }
 
 /// <summary>
-/// Make an endpoint of a container's link that the journal does not know; answered by an <see cref="EndpointState"/> or
-/// a <see cref="Refusal"/>.
+/// Creates an endpoint for a container link that is missing from the journal. The reply is an
+/// <see cref="EndpointState"/> or a <see cref="Refusal"/>.
 /// </summary>
 public sealed record Adopt(StrayLink Link) : IToNetwork
 {
     public NetworkId Network => Link.Network;
 }
 
-/// <summary>Delete its link; it keeps its addresses.</summary>
+/// <summary>Deletes the endpoint's link but keeps its addresses.</summary>
 public sealed record Leave(NetworkId Network, EndpointId Endpoint) : AskedOfNetwork(Network), IToEndpoint;
 
-/// <summary>Delete its link and release its addresses.</summary>
+/// <summary>Deletes the endpoint's link and releases its addresses.</summary>
 public sealed record Remove(NetworkId Network, EndpointId Endpoint) : AskedOfNetwork(Network), IToEndpoint;
 
 /// <summary>
-/// What a container runtime on this host calls the network; answered by a <see cref="Refusal"/> or <see cref="Done"/>.
+/// Records a local container runtime's key for the network. The reply is <see cref="Done"/> or a <see cref="Refusal"/>.
 /// </summary>
 public sealed record Bind(NetworkId Network, string Key, bool IsMaker) : AskedOfNetwork(Network);
 
-/// <summary>Answered by <see cref="Done"/>.</summary>
+/// <summary>Removes the container runtime's binding. The reply is <see cref="Done"/>.</summary>
 public sealed record Unbind(NetworkId Network) : AskedOfNetwork(Network);
 
 /// <summary>
-/// An address for an endpoint that is still to come; answered by an <see cref="InterfaceAddress"/> or a
+/// Reserves an address for a future endpoint. The reply is an <see cref="InterfaceAddress"/> or a
 /// <see cref="Refusal"/>.
 /// </summary>
 public sealed record Reserve(NetworkId Network, IpFamily Family, Ip? Wanted) : AskedOfNetwork(Network);
 
-/// <summary>Answered by <see cref="Done"/>.</summary>
+/// <summary>Releases a reserved address. The reply is <see cref="Done"/>.</summary>
 public sealed record FreeReservation(NetworkId Network, Ip Address) : AskedOfNetwork(Network);
 
 /// <summary>
-/// With exactly these addresses; answered by an <see cref="EndpointState"/> or a <see cref="Refusal"/>.
+/// Creates an endpoint with exactly these addresses. The reply is an <see cref="EndpointState"/> or a
+/// <see cref="Refusal"/>.
 /// </summary>
 public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip? Ip6, bool? BringsDefault)
     : AskedOfNetwork(Network)
@@ -160,21 +155,19 @@ public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip?
     public string Ports { get; init; } = "";
 }
 
-/// <summary>Make its link for a container runtime, which moves it into this sandbox.</summary>
+/// <summary>Creates the endpoint's link for a container runtime to move into the sandbox.</summary>
 /// <param name="PicksDefault">See <see cref="HandOverEndpointCommand.PicksDefault"/>.</param>
 public sealed record HandOver(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool PicksDefault = false)
     : AskedOfNetwork(Network),
         IToEndpoint;
 
-/// <summary>Its container runtime knows it no more: remove it.</summary>
+/// <summary>Removes an endpoint that no longer exists in its container runtime.</summary>
 public sealed record Forget(NetworkId Network, EndpointId Endpoint) : AskedOfNetwork(Network), IToEndpoint;
 
-/// <summary>The endpoint's namespace is no more. Not answered.</summary>
+/// <summary>Reports that the endpoint's namespace no longer exists. There is no reply.</summary>
 public sealed record SandboxGone(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox) : IToEndpoint;
 
-/// <summary>
-/// To a network on this host, by its own timer: do again what was refused or not heard, and give back what lies idle.
-/// </summary>
+/// <summary>The timer message on which a network retries failed operations and releases idle resources.</summary>
 internal sealed class PeriodicCheck : INoSerializationVerificationNeeded
 {
     private PeriodicCheck() { }

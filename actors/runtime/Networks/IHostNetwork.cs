@@ -8,20 +8,20 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// <see cref="HostNetworkActor"/>, as the classes see it that do its work. They run inside the actor, one message at a
-/// time: a call between them is no message, and none of them needs a lock.
+/// The view of <see cref="HostNetworkActor"/> used by its helper classes. They run inside the actor, one message at a
+/// time, so they call each other directly and need no locks.
 /// </summary>
 internal interface IHostNetwork
 {
     NetworkId Id { get; }
 
-    /// <summary>What is on disk.</summary>
+    /// <summary>The persisted state.</summary>
     HostNetworkState State { get; }
 
-    /// <summary>What is on disk, and what is on its way there: commands are decided against this.</summary>
+    /// <summary>The state including pending writes. Commands are decided against this state.</summary>
     HostNetworkState Decided { get; }
 
-    /// <summary>What the registry says of the network, as far as this host has heard.</summary>
+    /// <summary>The network's entry in the latest catalogue that this host has received.</summary>
     CatalogueEntry? Entry { get; }
 
     IActorRef Self { get; }
@@ -36,9 +36,9 @@ internal interface IHostNetwork
     /// <returns>Whether it was accepted.</returns>
     bool Decide(HostNetworkCommand command, Action<Refusal?> then);
 
-    /// <summary>Writes all that is decided in here to disk at once.</summary>
+    /// <summary>Persists the events of all decisions made in the callback as one batch.</summary>
     void Together(Action decide);
 
-    /// <summary>Goes on in the actor when the task has ended, and does not block until then.</summary>
+    /// <summary>Runs a continuation inside the actor when the task completes, without blocking.</summary>
     void Then<T>(Task<T> task, Action<T> next, Action<Exception> failed);
 }

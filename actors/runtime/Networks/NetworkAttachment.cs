@@ -8,9 +8,7 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>
-/// Brings a network to this host: chooses its parent link, journals the choice, and waits until the link stands.
-/// </summary>
+/// <summary>Attaches a network: chooses its parent link, journals the choice and waits for the link to exist.</summary>
 internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, NetworkServices services)
 {
     public void Attach(Attach attach, IActorRef asker)
@@ -36,7 +34,7 @@ internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, 
         network.Decide(CommandFor(attach, parent), refused =>
         {
             node.CrashPoint("network-create.attached");
-            // if it was refused, the parent is free
+            // This releases the reserved parent if the attachment was refused.
             node.View.Update(view => view.With(network.Id, network.State, events: 0));
             if (refused is null)
                 WaitForKernel(asker);
@@ -49,7 +47,8 @@ internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, 
         new(node.Now(), network.Id, attach.Spec, parent, attach.Created);
 
     /// <summary>
-    /// Looks and takes in one step: many networks attach at once, and the last writer's mode would be that of all.
+    /// Chooses and reserves the parent atomically. Networks attach concurrently, and on a shared parent the last mode
+    /// set would apply to all of them.
     /// </summary>
     private (ParentLink? Link, Refusal? Refusal) ChooseParent(NetworkSpec spec, ObservedKernel kernel)
     {
@@ -63,7 +62,7 @@ internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, 
         return choice;
     }
 
-    /// <summary>Attached means that the parent link stands, not only that the journal says so.</summary>
+    /// <summary>Replies only when the parent link exists in the kernel. The journal entry is not enough.</summary>
     private void WaitForKernel(IActorRef asker) =>
         network.Then(
             services.FollowInKernel(new(network.Id)),

@@ -4,8 +4,8 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Networks that leave this host. Whoever removed a network asks for it, and so does the catalogue that lacks it: it is
-/// done once, and answered to all. Lives inside <see cref="NetworksActor"/>.
+/// Tracks detachments inside <see cref="NetworksActor"/>. Both the removal command and the next catalogue request one,
+/// so it runs once and every caller receives the reply.
 /// </summary>
 internal sealed class NetworkDetachments(NodeContext node, HostNetworkActors networks)
 {
@@ -47,7 +47,7 @@ internal sealed class NetworkDetachments(NodeContext node, HostNetworkActors net
             networks.Stop(result.Network);
     }
 
-    /// <summary>What an actor was to do that has stopped, as it does when its journal fails.</summary>
+    /// <summary>Resends detach requests whose actor has stopped, for example after a journal failure.</summary>
     public void TryAgain()
     {
         foreach (var id in _askers.Keys.Where(id => !networks.Has(id)))

@@ -8,8 +8,8 @@ using IpvlanActors.Runtime.Clustering;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Takes a network off this host. Before a network is removed from the cluster, each host gives up its blocks; after
-/// that, each detaches it. A host that leaves the cluster does both at once.
+/// Removes a network from this host. Each host surrenders its blocks before the network is removed from the cluster,
+/// and detaches it afterwards. A host that leaves the cluster does both in one step.
 /// </summary>
 internal sealed class NetworkRemoval(
     IHostNetwork network,
@@ -33,7 +33,7 @@ internal sealed class NetworkRemoval(
             return;
         }
 
-        // if the network stays after all, the others go back when the next catalogue has them still
+        // If the removal fails, blocks beyond this limit are released when the next catalogue still lists them.
         ImmutableArray<Claim> given =
         [
             .. network

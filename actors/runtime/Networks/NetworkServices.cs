@@ -7,9 +7,9 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>The services that a network needs on this host.</summary>
-/// <param name="Registry">Answers <see cref="Clustering.IRegistryRequest"/>s, wherever the registry runs.</param>
-/// <param name="Routes">Hears when this host's own routes may have changed.</param>
-/// <param name="DefaultLink">The link of the default route, looked up when asked.</param>
+/// <param name="Registry">Handles each <see cref="Clustering.IRegistryRequest"/>, wherever the registry runs.</param>
+/// <param name="Routes">Notified when this host's own routes may have changed.</param>
+/// <param name="DefaultLink">Looks up the link of the current default route.</param>
 public sealed record NetworkServices(
     KernelLanes Lanes,
     IActorRef Reconciler,
@@ -18,18 +18,17 @@ public sealed record NetworkServices(
     Func<LinkName?> DefaultLink
 )
 {
-    /// <summary>How long the kernel may take to answer.</summary>
     internal static readonly TimeSpan KernelTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>
-    /// For a network whose parent on this host is the link of the default route; none for any other, since the look
-    /// goes through all routes of the host, of which each routed network has some.
+    /// Returns the default route's link if the network selects its parent automatically, otherwise null. The lookup is
+    /// avoided where possible because it scans all routes, and every routed network adds some.
     /// </summary>
     public LinkName? AutoLink(NetworkSpec spec, string hostName) =>
         spec.Parents.For(hostName) == ParentChoice.Auto ? DefaultLink() : null;
 
-    /// <summary>Lets the kernel follow what the journal says now of one network.</summary>
-    /// <returns>Null: it has, without a run of the reconciler. Otherwise what that run found.</returns>
+    /// <summary>Applies one network's journaled state to the kernel.</summary>
+    /// <returns>The reconciler's report, or null if no full reconciliation was needed.</returns>
     internal async Task<KernelReport?> FollowInKernel(FollowNetwork network) =>
         await Reconciler.Ask<NetworkFollowed>(network, KernelTimeout) is { IsDone: true } ? null : await Reconcile();
 

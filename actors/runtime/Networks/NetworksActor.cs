@@ -10,10 +10,10 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// All networks on this host: attaches those that the registry's catalogue has, detaches those that were removed,
-/// and tries again when a parent link may have come back. Parent of one <see cref="HostNetworkActor"/> per network.
+/// Attaches the networks in the catalogue, detaches removed ones, and retries when a parent link may have reappeared.
+/// Has one <see cref="HostNetworkActor"/> child per network.
 /// </summary>
-/// <param name="heard">Outlives this actor.</param>
+/// <param name="heard">State that survives restarts of this actor.</param>
 internal sealed class NetworksActor(NodeContext node, NetworkServices services, NetworksHeard heard) : AskedActor
 {
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -24,12 +24,12 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     private NetworkDetachments _detachments = null!;
 
     /// <summary>
-    /// What this start of the node has compared with its journal, so that only what differs is looked at; nothing of
-    /// the catalogue that was kept from before.
+    /// The last catalogue compared with the journal since startup, used to process only the differences. It is not
+    /// initialized from the stored catalogue.
     /// </summary>
     private Catalogue _compared = Catalogue.Empty;
 
-    /// <summary>The newest catalogue is told to each instance, since the registry says it once.</summary>
+    /// <summary>Replays the latest catalogue to each new instance, because the registry sends it only once.</summary>
     public static Supervised Supervised(NodeContext node, NetworkServices services) =>
         new(Props.Create<NetworksActor>(node, services, new NetworksHeard()))
         {
@@ -37,7 +37,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             IsForAnyInstance = static message => message is IToNetwork or NetworkGranted or LeaveAll,
         };
 
-    /// <summary>For the reason that deciders have.</summary>
+    /// <summary>Stops a failed child instead of restarting it, as decider actors do.</summary>
     protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.StoppingStrategy;
 
     protected override void PreStart()
@@ -117,7 +117,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         if (_leave.End(ended) is { } newest)
         {
             _compared = Catalogue.Empty;
-            Follow(newest); // what has gone comes back
+            Follow(newest); // Reattaches the networks that were already detached.
         }
 
         ended.Asker.Tell((object?)ended.Refusal ?? Done.Instance);
@@ -160,8 +160,8 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     }
 
     /// <summary>
-    /// A block that is claimed anywhere makes a catalogue, and concerns one network. Beside those that differ, the ones
-    /// that were granted since the last: they may have come and gone in between. Of the first catalogue it is all.
+    /// Returns the networks to recheck: all for the first catalogue, then only changed ones, since every block claim
+    /// produces a catalogue. Newly granted networks are included because they may already have been removed again.
     /// </summary>
     private IEnumerable<NetworkId> Doubtful(Catalogue catalogue, SortedMap<NetworkId, HostNetworkState> attached)
     {
@@ -205,7 +205,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
 
     private void DetachFrom(Detach detach, IActorRef asker)
     {
-        if (!asker.Equals(Self)) // what a catalogue lacks, a later one may have again
+        if (!asker.Equals(Self)) // A network missing from one catalogue may reappear in a later one.
             heard.Remove(detach.Network, node.ReadModels.Catalogue);
         NoLongerWaits(detach.Network);
         _detachments.Detach(detach, asker);
@@ -221,8 +221,8 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     }
 
     /// <summary>
-    /// What could not be attached, and what an actor was to do that has stopped, as it does when its journal fails. A
-    /// pass of the reconciler is as good a moment as any: nothing says when a disk is well again.
+    /// Retries failed attachments and the work of actors that stopped, for example after a journal failure. Runs after
+    /// each reconciliation, because no event signals that a disk has recovered.
     /// </summary>
     private void TryAgain()
     {
@@ -244,11 +244,11 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             if (isGone && here.Holders.IsEmpty && !_detachments.Has(id))
                 Self.Tell(new Detach(id));
             else
-                _networks.Get(id); // its actor has work of its own, so it is made anew though nobody asks
+                _networks.Get(id); // Re-create a stopped actor, because it has periodic work.
         }
     }
 
-    /// <summary>The newest catalogue can know of it.</summary>
+    /// <summary>Returns whether the last compared catalogue is recent enough to list the network.</summary>
     private bool IsCompared(NetworkId id) =>
         !ReferenceEquals(_compared, Catalogue.Empty) && heard.Granted.GetValueOrDefault(id) <= _compared.Version;
 

@@ -4,9 +4,9 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// What was told of networks by other ways than the catalogue, and so perhaps before it: an older catalogue that says
-/// otherwise does not count. It outlives <see cref="NetworksActor"/>: a new instance that did not know this would take
-/// a network that was just made for one that was removed.
+/// Records network grants and removals that may arrive ahead of the catalogue, so that a stale catalogue cannot undo
+/// them. Survives restarts of <see cref="NetworksActor"/>, which would otherwise treat a newly created network as
+/// removed.
 /// </summary>
 internal sealed class NetworksHeard
 {
@@ -15,17 +15,15 @@ internal sealed class NetworksHeard
     /// <summary>Networks that were removed, and that the newest catalogue still has.</summary>
     private readonly HashSet<NetworkId> _stillListed = [];
 
-    /// <summary>
-    /// Networks that were granted to this host, and that no catalogue so far can know of: as of which version one does.
-    /// </summary>
+    /// <summary>Granted networks that are newer than the catalogue, with the first version to list each.</summary>
     public Dictionary<NetworkId, long> Granted { get; } = [];
 
-    /// <summary>This host gives everything up, or has.</summary>
+    /// <summary>Whether this host is leaving or has left the cluster.</summary>
     public bool IsLeaving { get; set; }
 
     public bool IsRemoved(NetworkId network) => _removed.Contains(network);
 
-    /// <summary>The registry has removed the network: whoever asked for that does not find it any more.</summary>
+    /// <summary>Hides a removed network immediately, so that the caller who removed it no longer sees it.</summary>
     public void Remove(NetworkId network, Latest<Catalogue> shown)
     {
         _removed.Add(network);
@@ -33,7 +31,7 @@ internal sealed class NetworksHeard
         shown.Current = Without(shown.Current);
     }
 
-    /// <summary>A catalogue as it is shown: it may have been on its way when a network was removed.</summary>
+    /// <summary>Filters removed networks out of a catalogue that may have been sent before their removal.</summary>
     public Catalogue Shown(Catalogue catalogue)
     {
         _stillListed.RemoveWhere(n => !catalogue.Networks.ContainsKey(n));
