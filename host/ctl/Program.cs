@@ -1,8 +1,8 @@
 using IpvlanActors.Ctl;
 using IpvlanActors.Ctl.Line;
 
-// The base library would read terminfo before the first write, and switch the terminal's keys over for good. Nothing
-// here needs either: so it does not hear of a terminal, and writes to the bare streams.
+// System.Console would read terminfo before the first write and permanently switch the terminal's keypad mode. Neither
+// is needed, so hide TERM from it and write to the raw streams.
 var terminal = Environment.GetEnvironmentVariable("TERM");
 Environment.SetEnvironmentVariable("TERM", null);
 using var error = new StreamWriter(Console.OpenStandardError()) { AutoFlush = true };
@@ -15,7 +15,7 @@ try
 }
 catch (Exception full) when (full is IOException or UnauthorizedAccessException)
 {
-    // A full disk, or a closed stream. What the node was asked before that is done all the same.
+    // The disk is full or the stream is closed. Requests already sent to the node still took effect.
     await error.WriteLineAsync("ipvlanctl: the output could not be written [output]");
     return ExitCode.Refused;
 }

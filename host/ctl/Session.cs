@@ -11,10 +11,10 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl;
 
-/// <summary>One command being run: what was said on its line, the node it speaks to, and where its words go.</summary>
+/// <summary>The context of one command invocation: its parsed arguments, node connection and output streams.</summary>
 internal sealed class Session : IDisposable
 {
-    /// <summary>A reply that lacks something is refused as a whole: better than a table with holes.</summary>
+    /// <summary>Rejects incomplete responses, rather than printing a table with missing cells.</summary>
     private static readonly ContractJson Contract = new(
         new JsonSerializerOptions
         {
@@ -53,10 +53,10 @@ internal sealed class Session : IDisposable
 
     public bool Json => _format == "json";
 
-    /// <summary>For inspect, as Docker has it.</summary>
+    /// <summary>Whether <c>inspect</c> prints JSON, which is the default as in Docker.</summary>
     public bool JsonUnlessTable => _format != "table";
 
-    /// <summary>What --format says beside table and json; the command line has been checked for faults in it.</summary>
+    /// <summary>The validated --format template, or null for table and json.</summary>
     public Template? Template { get; }
 
     public Page Page => On(Out);
@@ -69,18 +69,18 @@ internal sealed class Session : IDisposable
 
     public static string Escape(string text) => Uri.EscapeDataString(text);
 
-    /// <summary>For what is read on our standard output in the end.</summary>
+    /// <summary>Creates a page for text that will eventually be written to standard output.</summary>
     public Page On(TextWriter output, bool isWhole = false) =>
         Around.Terminal() is { } terminal
             ? new(output, isWhole ? null : terminal.Width, HasColours, isWhole)
             : new(output, IsWhole: isWhole);
 
-    /// <summary>A terminal has them, unless its user wants none (no-color.org).</summary>
+    /// <summary>Whether to use colours on a terminal. Honours NO_COLOR (no-color.org).</summary>
     public bool HasColours => string.IsNullOrEmpty(Around.Variable("NO_COLOR")) && Around.TerminalType is not "dumb";
 
     public Task<Answer> Send(HttpMethod method, string path) => _node.Send(method, path, null, _cancel);
 
-    /// <summary>The same, and whoever waits at a terminal is told so.</summary>
+    /// <summary>Sends a request and shows progress on the terminal while waiting.</summary>
     public Task<Answer> SendAndWait(HttpMethod method, string path, byte[]? request = null) =>
         Progress.Watch(
             () => _node.Send(method, path, request, _cancel),
@@ -88,11 +88,11 @@ internal sealed class Session : IDisposable
             Around
         );
 
-    /// <summary>GET, then the reply as JSON or drawn.</summary>
+    /// <summary>Sends a GET request and prints the response as JSON or formatted text.</summary>
     public Task<int> Show<T>(string path, Func<ContractJson, JsonTypeInfo<T>> type, Action<T, Page> draw) =>
         Ask(HttpMethod.Get, path, null, body => Draw(body, Json, type, draw));
 
-    /// <summary>POST, then the reply as JSON or what of it a script wants.</summary>
+    /// <summary>Sends a POST request and prints the response as JSON, or only its identifier.</summary>
     public Task<int> Make<TRequest, T>(
         string path,
         TRequest request,
@@ -107,15 +107,15 @@ internal sealed class Session : IDisposable
                 Draw(body, Json, c => types(c).Reply, (reply, page) => page.Out.WriteLine(Table.Printable(id(reply))))
         );
 
-    /// <summary>A change that has no reply worth a table: its subject is named again, as Docker does.</summary>
-    /// <param name="how">How far it is, for whoever waits at a terminal.</param>
+    /// <summary>Sends a change request and echoes the name of its subject, as Docker does.</summary>
+    /// <param name="how">Returns the progress text for a terminal.</param>
     public async Task<int> Do(HttpMethod method, string path, string done, Func<Task<string>>? how = null) =>
         Told(
             await (how is null ? SendAndWait(method, path) : Progress.Watch(() => Send(method, path), how, Around)),
             body => Print(Json ? JsonText.Of(body) : $"{PrintableText.Of(done)}\n")
         );
 
-    /// <summary>All of them, whatever becomes of one; but a node that is not there is not asked again.</summary>
+    /// <summary>Runs the action for each name. Continues after errors unless the node is unreachable.</summary>
     public static async Task<int> Each(IEnumerable<string> names, Func<string, Task<int>> act)
     {
         var worst = ExitCode.Done;
@@ -135,7 +135,7 @@ internal sealed class Session : IDisposable
     private int Told(Answer answer, Func<byte[], int> answered) =>
         answer is Answered(var body) ? Reading(() => answered(body)) : Complain(answer);
 
-    /// <summary>Server-sent events. What each of them is shown by may not read them: that is told as such.</summary>
+    /// <summary>Follows server-sent events, and reports an error if the callback cannot parse one.</summary>
     public async Task<Answer> Follow(string path, string? last, Action<SseItem<string>> each)
     {
         try
@@ -148,7 +148,7 @@ internal sealed class Session : IDisposable
         }
     }
 
-    /// <summary>Waits before the next try to follow a node that has gone away.</summary>
+    /// <summary>Waits before reconnecting to an unreachable node.</summary>
     public Task ComeBack() => Task.Delay(Around.ComeBack, _cancel);
 
     public int Complain(Answer answer) =>
@@ -161,7 +161,7 @@ internal sealed class Session : IDisposable
             _ => throw new UnreachableException(),
         };
 
-    /// <summary>Reads and shows replies; one that cannot be read is told as such.</summary>
+    /// <summary>Runs a callback that prints responses, and reports an error if one cannot be parsed.</summary>
     public int Reading(Func<int> show)
     {
         try
@@ -204,14 +204,14 @@ internal sealed class Session : IDisposable
         documents.ForEach(d => d.Dispose());
     }
 
-    /// <exception cref="JsonException">It lacks something.</exception>
+    /// <exception cref="JsonException">A required value is missing.</exception>
     public static T Read<T>(JsonElement json, Func<ContractJson, JsonTypeInfo<T>> type) =>
         json.Deserialize(type(Contract)) ?? throw new JsonException();
 
     public static T Read<T>(byte[] body, Func<ContractJson, JsonTypeInfo<T>> type) =>
         JsonSerializer.Deserialize(body, type(Contract)) ?? throw new JsonException();
 
-    /// <exception cref="JsonException">It lacks something.</exception>
+    /// <exception cref="JsonException">A required value is missing.</exception>
     public static T Read<T>(string json, Func<ContractJson, JsonTypeInfo<T>> type) =>
         JsonSerializer.Deserialize(json, type(Contract)) ?? throw new JsonException();
 
@@ -223,7 +223,7 @@ internal sealed class Session : IDisposable
 
     public void Note(string text) => Around.Error.WriteLine($"ipvlanctl: note: {PrintableText.Of(text)}");
 
-    /// <summary>A line on stderr: for people, or with --format json a <see cref="ProblemReason"/>.</summary>
+    /// <summary>Writes an error line to stderr, as a <see cref="ProblemReason"/> if the format is JSON.</summary>
     public int Complain(string text, string code, int exit)
     {
         Around.Error.WriteLine(

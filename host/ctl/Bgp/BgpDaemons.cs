@@ -2,11 +2,11 @@ using System.Text.Json;
 
 namespace IpvlanActors.Ctl.Bgp;
 
-/// <summary>What BIRD and FRR on this host say of their routers, by <c>birdc</c> and <c>vtysh</c>.</summary>
-/// <param name="run">A program's output; null: it is not installed, or its daemon does not answer.</param>
+/// <summary>Queries the peers of the local BIRD and FRR daemons through <c>birdc</c> and <c>vtysh</c>.</summary>
+/// <param name="run">Returns a program's output, or null if it is not installed or its daemon does not respond.</param>
 internal sealed class BgpDaemons(Func<string, IReadOnlyList<string>, Task<string?>> run)
 {
-    /// <summary>Where the daemon is asked, if not at its usual place.</summary>
+    /// <summary>The location of the daemon's control socket, or null for the default.</summary>
     public string? Control { get; init; }
 
     public async Task<IReadOnlyList<BgpPeer>> Peers() => [.. await Bird(), .. await Frr()];
@@ -45,7 +45,7 @@ internal sealed class BgpDaemons(Func<string, IReadOnlyList<string>, Task<string
     private Task<string?> Vtysh(string command) =>
         run("vtysh", Control is null ? ["-c", command] : ["--vty_socket", Control, "-c", command]);
 
-    /// <summary>Those that ipvland's configuration has made.</summary>
+    /// <summary>Returns the sessions defined by the generated configuration.</summary>
     internal static IEnumerable<(string Name, string State)> BirdSessions(string protocols) =>
         from line in protocols.Split('\n')
         let words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)
@@ -83,7 +83,7 @@ internal sealed class BgpDaemons(Func<string, IReadOnlyList<string>, Task<string
             : [];
     }
 
-    /// <summary>A daemon that does not run, or speaks no BGP, answers with a sentence.</summary>
+    /// <summary>Returns null for the plain-text error printed when the daemon is down or has BGP disabled.</summary>
     private static JsonDocument? Parse(string text)
     {
         try

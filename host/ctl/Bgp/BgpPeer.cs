@@ -1,8 +1,8 @@
 namespace IpvlanActors.Ctl.Bgp;
 
-/// <summary>A router as the BGP daemon of this host sees it.</summary>
-/// <param name="State">The daemon's word; <c>Established</c> if they speak to each other.</param>
-/// <param name="Announced">Prefixes that the router has been told of.</param>
+/// <summary>A router as seen by this host's BGP daemon.</summary>
+/// <param name="State">The state reported by the daemon, <c>Established</c> if the session is up.</param>
+/// <param name="Announced">The prefixes advertised to the router.</param>
 internal sealed record BgpPeer(string Router, string Daemon, string State, IReadOnlyList<string> Announced)
 {
     public bool IsOfFamily(string prefix) => IsV6(prefix) == IsV6(Router);

@@ -4,11 +4,11 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Bgp;
 
-/// <summary>What a configuration of BGP is made of.</summary>
-/// <param name="Typed">The command that asks for it, for its first line.</param>
+/// <summary>The input for generating a BGP configuration.</summary>
+/// <param name="Typed">The command line, quoted in the first line of the configuration.</param>
 internal sealed record BgpPlan(BgpDetail Node, uint As, uint RouterAs, IReadOnlyList<BgpSession> Sessions, string Typed)
 {
-    /// <summary>BGP wants a number with four parts, whatever families it speaks of.</summary>
+    /// <summary>The router ID, which BGP requires in IPv4 notation regardless of the address family.</summary>
     public string RouterId =>
         Sessions.Select(s => s.Local).Concat(Hops(AddressFamily.InterNetwork)).FirstOrDefault(Is4)?.ToString()
         ?? "0.0.0.1";
@@ -20,8 +20,7 @@ internal sealed record BgpPlan(BgpDetail Node, uint As, uint RouterAs, IReadOnly
         [.. Node.Networks.SelectMany(n => Subnets(n, family)).Distinct()];
 
     /// <summary>
-    /// Networks whose containers are not reached by the link of the session: the router must be told of another
-    /// address.
+    /// Returns the subnets that are not reached through the session's link and need an explicit next hop.
     /// </summary>
     public IEnumerable<(IReadOnlyList<string> Subnets, string NextHop)> Elsewhere(BgpSession session) =>
         Node
@@ -40,8 +39,8 @@ internal sealed record BgpPlan(BgpDetail Node, uint As, uint RouterAs, IReadOnly
 
     public static char Version(AddressFamily family) => family == AddressFamily.InterNetwork ? '4' : '6';
 
-    /// <summary>What both daemons' files say of a network that is out of reach.</summary>
-    /// <param name="comment">What begins a comment there.</param>
+    /// <summary>Returns the comment that both configuration formats use for an unreachable network.</summary>
+    /// <param name="comment">The format's comment character.</param>
     public static string NotAnnounced(BgpNetwork network, AddressFamily family, char comment) =>
         $"""
             {comment} Not announced: {network.Name}. This host has no {Name(
@@ -67,8 +66,8 @@ internal sealed record BgpPlan(BgpDetail Node, uint As, uint RouterAs, IReadOnly
     private static bool Is4(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork;
 }
 
-/// <param name="Local">This host's address towards the router.</param>
-/// <param name="Network">The subnet of that address, in which the other hosts are, too.</param>
+/// <param name="Local">The source address used to reach the router.</param>
+/// <param name="Network">The subnet of that address, which also contains the other hosts.</param>
 internal sealed record BgpSession(IPAddress Router, IPAddress Local, string Network)
 {
     public AddressFamily Family => Router.AddressFamily;

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace IpvlanActors.Ctl.Bgp;
 
-/// <summary>A configuration of BIRD 2, for this host or for the router.</summary>
+/// <summary>Generates a BIRD 2 configuration for this host or the router.</summary>
 internal static class BirdText
 {
     private const string Common = "# Leave out what your bird.conf has already: router id, device, bfd.";

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Ctl.Bgp;
 
-/// <summary>A configuration of FRR, for this host or for the router.</summary>
+/// <summary>Generates an FRR configuration for this host or the router.</summary>
 internal static class FrrText
 {
     private const uint BlockMetric = Ownership.BlockUnreachableMetric;
@@ -111,7 +111,7 @@ internal static class FrrText
         return text.ToString();
     }
 
-    /// <summary>What goes out, by which next hop.</summary>
+    /// <summary>Writes the outbound route map, which selects the advertised prefixes and their next hops.</summary>
     private static void Out(StringBuilder text, BgpPlan plan, BgpSession session)
     {
         var (family, v, number) = (session.Family, BgpPlan.Version(session.Family), 0);

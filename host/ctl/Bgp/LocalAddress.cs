@@ -4,13 +4,13 @@ using System.Net.Sockets;
 
 namespace IpvlanActors.Ctl.Bgp;
 
-/// <summary>By which address this host speaks to a router.</summary>
+/// <summary>Finds the source address that this host uses to reach a router.</summary>
 internal static class LocalAddress
 {
     private const int BgpPort = 179;
 
-    /// <summary>A UDP socket that is connected has its address, though nothing is sent.</summary>
-    /// <returns>Null: no route leads there.</returns>
+    /// <summary>Connects a UDP socket, which selects a source address without sending anything.</summary>
+    /// <returns>The session, or null if there is no route to the router.</returns>
     public static BgpSession? Towards(IPAddress router)
     {
         try

@@ -3,7 +3,7 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>`access`: whose certificates and tokens the hosts of the cluster accept.</summary>
+/// <summary>The <c>access</c> commands, which revoke and restore certificates and tokens across the cluster.</summary>
 internal static class AccessCommands
 {
     private const string Path = "v1/access/revoked";

@@ -8,7 +8,7 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>`bgp`: routers learn the containers' routes from BIRD or FRR on each host.</summary>
+/// <summary>The <c>bgp</c> commands, for advertising container routes through BIRD or FRR on each host.</summary>
 internal static class BgpCommands
 {
     private const string Path = "v1/bgp";
@@ -182,7 +182,7 @@ internal static class BgpCommands
 
     private static Option<uint?> As(string name, string description)
     {
-        const uint Transitional = 23456; // AS_TRANS stands for numbers that an old router cannot write
+        const uint Transitional = 23456; // AS_TRANS, the placeholder for four-byte AS numbers.
         var option = new Option<uint?>(name)
         {
             HelpName = "N",

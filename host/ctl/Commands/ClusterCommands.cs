@@ -7,7 +7,6 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>`cluster`: the hosts.</summary>
 internal static class ClusterCommands
 {
     private const string Path = "v1/cluster";
@@ -56,7 +55,7 @@ internal static class ClusterCommands
             "ipvlanctl cluster leave"
         ).Does(globals, s => s.Do(HttpMethod.Post, $"{Path}/leave", "left", () => Left(s)));
 
-    /// <summary>What this host still has to give back.</summary>
+    /// <summary>Describes the blocks and routes that this host has yet to release.</summary>
     private static async Task<string> Left(Session session)
     {
         if (await session.Send(HttpMethod.Get, Path) is not Answered(var body))

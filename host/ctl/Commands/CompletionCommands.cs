@@ -3,10 +3,10 @@ using IpvlanActors.Ctl.Line;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>Completion: the shell asks the binary itself, so a script never goes stale.</summary>
+/// <summary>Shell completion. The scripts query the binary, so they never become outdated.</summary>
 internal static class CompletionCommands
 {
-    /// <summary>Of parent_in=host, bash takes the equals sign and what follows it for words of their own.</summary>
+    /// <summary>The Bash script. Bash splits parent_in=host into three words at the equals sign.</summary>
     private const string Bash = """
         _ipvlanctl() {
             local word line="${COMP_LINE:0:COMP_POINT}" last="${COMP_WORDS[COMP_CWORD]}" before=""
@@ -43,7 +43,7 @@ internal static class CompletionCommands
             .Does(globals, s => Task.FromResult(s.Print(s.Get(shell) == "zsh" ? Zsh : Bash)));
     }
 
-    /// <summary>What the script calls; not for people.</summary>
+    /// <summary>Builds the hidden command that the completion scripts call.</summary>
     public static Verb Complete(Globals globals, Command root)
     {
         var position = new Argument<int>("POSITION");
@@ -65,8 +65,8 @@ internal static class CompletionCommands
         return string.Concat(words.Select(w => $"{flag}{w}\n"));
     }
 
-    /// <summary>The library cannot complete <c>--driver=ipv</c>, but <c>--driver ipv</c>.</summary>
-    /// <returns>The line so, and what each word must begin with again.</returns>
+    /// <summary>Rewrites <c>--driver=ipv</c> as <c>--driver ipv</c>, which System.CommandLine can complete.</summary>
+    /// <returns>The rewritten line and the prefix to restore on each completion.</returns>
     private static (string Line, string Flag) Apart(string line, int position)
     {
         var typed = line[..Math.Clamp(position, 0, line.Length)];

@@ -4,7 +4,6 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>`endpoint`: a place in a network, and the namespace it is moved into.</summary>
 internal static class EndpointCommands
 {
     private const string Path = "v1/endpoints";
@@ -89,7 +88,7 @@ internal static class EndpointCommands
             });
     }
 
-    /// <returns>None: no limit was typed.</returns>
+    /// <returns>The limits, or null if none was specified.</returns>
     private static EndpointBandwidth? Limits(
         string? ingress,
         string? ingressBurst,

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>Endpoints in columns.</summary>
+/// <summary>Formats endpoints as tables and detail views.</summary>
 internal static class EndpointText
 {
     public static Listing<EndpointSummary> List() =>

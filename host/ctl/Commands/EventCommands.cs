@@ -9,13 +9,13 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>`events`: what has happened on this host, one event a line, each of them once.</summary>
+/// <summary>The <c>events</c> command, which prints each of this host's events once, one per line.</summary>
 internal static class EventCommands
 {
     private const string Path = "v1/events?only=journal";
     private const string Beginning = "0";
 
-    /// <summary>What ipvland did by itself.</summary>
+    /// <summary>The caller name of operations that ipvland started itself.</summary>
     private const string Nobody = "ipvland";
 
     public static Verb Build(Globals globals)
@@ -123,7 +123,7 @@ internal static class EventCommands
             session.Out.WriteLine(Line(Session.Read(data, c => c.JournalMessage)));
     }
 
-    /// <summary>As `journal show` has it, with the number in the whole journal.</summary>
+    /// <summary>Formats an event like <c>journal show</c>, with its position in the whole journal.</summary>
     private static string Line(JournalMessage e) =>
         Table.Printable(
             string.Create(
@@ -136,7 +136,7 @@ internal static class EventCommands
     private static string Asked(JournalMessage e) =>
         string.IsNullOrEmpty(e.AskedBy) || e.AskedBy == Nobody ? "" : $" [asked by {e.AskedBy}]";
 
-    /// <summary>What it is about, unless its words say so.</summary>
+    /// <summary>Returns a prefix naming the event's subject, unless the event text already names it.</summary>
     private static string About(JournalMessage e) =>
         (e.EndpointId, e.NetworkId) switch
         {

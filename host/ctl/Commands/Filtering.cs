@@ -6,11 +6,11 @@ using IpvlanActors.Ctl.Output;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>The option --filter: refused before the node is asked, and completed.</summary>
+/// <summary>The --filter option, with completion. It is validated before the node is contacted.</summary>
 internal static class Filtering
 {
-    /// <param name="type">What is filtered.</param>
-    /// <param name="words">All that a field can be, if these are a few words.</param>
+    /// <param name="type">The type of the filtered rows.</param>
+    /// <param name="words">Returns a field's allowed values if they form a fixed set.</param>
     public static Option<string[]> Option(
         Func<JsonTypeInfo> type,
         Func<string, IReadOnlyList<string>> words,

@@ -4,11 +4,12 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>What networks and endpoints are shown in full by.</summary>
+/// <summary>The shared implementation of <c>inspect</c> for networks and endpoints.</summary>
 internal static class Inspecting
 {
     /// <summary>
-    /// All that are known, in one array; each that is not, a line on stderr. Docker prints the array even when empty.
+    /// Prints the items found as one array, and a line on stderr for each unknown name. As in Docker, the array is
+    /// printed even if it is empty.
     /// </summary>
     public static async Task<int> Inspect<T>(
         Session session,

@@ -6,7 +6,8 @@ using IpvlanActors.Ctl.Node;
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>
-/// `journal`: reads the file itself, daemon up or not, so the daemon's binary does it; we become that.
+/// The <c>journal</c> commands. They exec the daemon binary, which reads the file directly whether or not the daemon is
+/// running.
 /// </summary>
 internal static class JournalCommands
 {

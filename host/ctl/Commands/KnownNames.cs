@@ -8,18 +8,17 @@ using IpvlanActors.Daemon.Http.Contract;
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>
-/// The node's names of networks, endpoints and hosts, for completion. What is completed is known only when the line has
-/// been parsed, and asking takes a while; so each place where a name may stand offers a mark, and the marks that are
-/// left become names.
+/// Completes network, endpoint and host names. The kind of name is known only after parsing, and querying the node is
+/// slow. Each argument therefore offers a placeholder, and only the placeholders that remain are expanded.
 /// </summary>
 internal static class KnownNames
 {
     private const char Mark = '\u0001';
 
-    /// <summary>Whoever pressed the key waits, and a node that is down or busy offers nothing.</summary>
+    /// <summary>Short because the user is waiting. A node that is down or busy yields no completions.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    /// <summary>By what the help calls such a word.</summary>
+    /// <summary>Name lookups, keyed by the argument name shown in the help.</summary>
     private static readonly Dictionary<string, Func<Session, Task<IEnumerable<string>>>> Kinds = new(
         StringComparer.Ordinal
     )
@@ -32,7 +31,7 @@ internal static class KnownNames
         ["HOST"] = s => Read(s, "v1/cluster", c => c.ClusterStatus, cluster => cluster.Members.Select(m => m.Host)),
     };
 
-    /// <summary>At every place in the tree where a name may stand.</summary>
+    /// <summary>Registers a placeholder for every argument and option in the tree that takes a name.</summary>
     public static void Offer(Command command)
     {
         foreach (var argument in command.Arguments.Where(a => Kinds.ContainsKey(a.Name)))
@@ -43,7 +42,7 @@ internal static class KnownNames
             Offer(below);
     }
 
-    /// <returns>The words, names in the place of marks.</returns>
+    /// <summary>Replaces the placeholders among the completions with names.</summary>
     public static async Task<IReadOnlyList<string>> Named(
         IEnumerable<string> words,
         ParseResult parsed,
@@ -72,7 +71,7 @@ internal static class KnownNames
         return named;
     }
 
-    /// <summary>A name that a shell could take for anything but a word is not offered to one.</summary>
+    /// <summary>Fetches names, omitting any with characters that a shell might interpret.</summary>
     private static async Task<IEnumerable<string>> Names(
         string kind,
         ParseResult parsed,
@@ -89,7 +88,7 @@ internal static class KnownNames
         }
         catch (Exception e) when (e is OperationCanceledException or JsonException or InvalidOperationException)
         {
-            return []; // late, of another version, or the line names no socket yet
+            return []; // A timeout, a version mismatch or an incomplete --socket option.
         }
     }
 

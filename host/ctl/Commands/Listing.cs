@@ -7,12 +7,12 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>A column of a list's table.</summary>
-/// <param name="Field">Of the JSON that it shows.</param>
-/// <param name="Words">All that it can be, if these are a few words.</param>
+/// <summary>A table column of a list command.</summary>
+/// <param name="Field">The JSON field to display.</param>
+/// <param name="Words">The allowed values if they form a fixed set.</param>
 internal sealed record Column(string Header, string Field, params IReadOnlyList<string> Words)
 {
-    /// <summary>What a table has in the place of the field's text.</summary>
+    /// <summary>An optional formatter that replaces the field's text in tables.</summary>
     public Func<JsonElement, string>? Text { get; init; }
 
     public string Cell(JsonElement row, Page page) =>
@@ -20,19 +20,19 @@ internal sealed record Column(string Header, string Field, params IReadOnlyList<
 }
 
 /// <summary>
-/// A list: rows of JSON, and the columns of its table. What all lists can do follows from that: --filter, --quiet,
-/// --no-trunc, --format and --watch.
+/// Implements a list command from a JSON row type and its columns, including --filter, --quiet, --no-trunc, --format
+/// and --watch.
 /// </summary>
-/// <param name="keys">What --quiet prints: the first column's field.</param>
+/// <param name="keys">Describes the first column's values, which --quiet prints.</param>
 internal sealed class Listing<T>(Func<ContractJson, JsonTypeInfo<T>> type, string keys, params Column[] columns)
 {
-    /// <summary>The rows in a reply that has more than them.</summary>
+    /// <summary>The response property that holds the rows, or empty if the response is the list itself.</summary>
     public string Within { get; init; } = "";
 
     private JsonTypeInfo<T> Type => type(ContractJson.Default);
 
-    /// <summary>Gives a command everything that lists have.</summary>
-    /// <param name="path">Where the node has the list.</param>
+    /// <summary>Adds the standard list options and action to a command.</summary>
+    /// <param name="path">Returns the API path of the list.</param>
     public Verb Build(Verb verb, Globals globals, Func<Session, string> path)
     {
         var filter = Filtering.Option(() => Type, Words, "-f");
@@ -58,7 +58,7 @@ internal sealed class Listing<T>(Func<ContractJson, JsonTypeInfo<T>> type, strin
             });
     }
 
-    /// <summary>Its table alone, for what has such a list in it.</summary>
+    /// <summary>Writes only the table, for embedding in other output.</summary>
     public void Draw(IEnumerable<T> items, Page page) =>
         Draw(items.Select(i => JsonSerializer.SerializeToElement(i, Type)), page);
 
@@ -68,7 +68,9 @@ internal sealed class Listing<T>(Func<ContractJson, JsonTypeInfo<T>> type, strin
             return ExitCode.Done;
         });
 
-    /// <summary>A node that goes away is waited for, and what it last said stays on the screen.</summary>
+    /// <summary>
+    /// Refreshes the list repeatedly. While the node is unreachable, the last result stays on screen.
+    /// </summary>
     private async Task<int> Watch(Session session, Wish wish)
     {
         if (session.Around.Terminal() is null)
@@ -130,7 +132,7 @@ internal sealed class Listing<T>(Func<ContractJson, JsonTypeInfo<T>> type, strin
             return;
         }
 
-        // better a refusal than a table with holes
+        // Fail on incomplete rows instead of printing a table with missing cells.
         var whole = rows.Where(r => Session.Read(r, type) is not null).ToList();
         if (wish.IsQuiet)
             WriteKeys(whole.Select(r => JsonFields.Text(JsonFields.Value(r, columns[0].Field))), session.Json, output);
@@ -153,6 +155,6 @@ internal sealed class Listing<T>(Func<ContractJson, JsonTypeInfo<T>> type, strin
 
     private IReadOnlyList<string> Words(string field) => columns.FirstOrDefault(c => c.Field == field)?.Words ?? [];
 
-    /// <summary>What was asked for.</summary>
+    /// <summary>The options of one invocation.</summary>
     private sealed record Wish(string Path, Filter Filter, bool IsQuiet, bool IsWhole);
 }

@@ -1,12 +1,12 @@
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>What --netns says, in words that the node understands.</summary>
+/// <summary>Converts a --netns value into a form that the node can resolve.</summary>
 internal static class NamespaceOf
 {
     /// <summary>Containers of systemd-nspawn and others that machinectl lists.</summary>
     private const string Machine = "machine:";
 
-    /// <returns>Null: there is no such machine.</returns>
+    /// <returns>The converted value, or null if the machine does not exist.</returns>
     public static async Task<string?> Typed(string typed, Surroundings around)
     {
         if (!typed.StartsWith(Machine, StringComparison.Ordinal))
@@ -15,7 +15,9 @@ internal static class NamespaceOf
         return string.IsNullOrWhiteSpace(leader) ? null : $"/proc/{leader.Trim()}/ns/net";
     }
 
-    /// <summary>The node has another working directory, and another self, than the one who typed this.</summary>
+    /// <summary>
+    /// Resolves relative paths and /proc/self, which would mean something else in the node's process.
+    /// </summary>
     private static string FromHere(string typed)
     {
         if (!typed.Contains('/', StringComparison.Ordinal))

@@ -3,7 +3,7 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>`network`: Docker's words, order and flags.</summary>
+/// <summary>The <c>network</c> commands, which follow Docker's names, argument order and flags.</summary>
 internal static class NetworkCommands
 {
     private const string Path = "v1/networks";

@@ -3,7 +3,7 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>Networks in columns.</summary>
+/// <summary>Formats networks as tables and detail views.</summary>
 internal static class NetworkText
 {
     public static Listing<NetworkSummary> List() =>

@@ -85,7 +85,7 @@ internal static class NodeCommands
     private static string[] Warnings(IReadOnlyList<ConditionDetail>? conditions) =>
         [.. (conditions ?? []).Where(c => c.Severity == "warning").Select(c => c.Text)];
 
-    /// <param name="paths">Null: the node is of a version that does not say.</param>
+    /// <param name="paths">Null if the node is too old to report them.</param>
     private static string ByPath(IReadOnlyDictionary<string, int>? paths)
     {
         if (paths?.Keys.Any(p => p != "native") != true)
@@ -94,14 +94,15 @@ internal static class NodeCommands
         return $" ({string.Join(", ", counts)})";
     }
 
-    /// <param name="hosts">Null: the node is of a version that does not say.</param>
+    /// <param name="hosts">Null if the node is too old to report them.</param>
     private static string WithoutRole(IReadOnlyList<string>? hosts) =>
         hosts is { Count: > 0 }
             ? $"{hosts.Count} without a role ({string.Join(", ", hosts)}): see ipvlanctl doctor"
             : "";
 
     /// <summary>
-    /// Where no node answers, its binary looks at the machine alone: perhaps it says why there is none.
+    /// Runs the checks. If the node is unreachable, the daemon binary checks the machine instead, which may reveal the
+    /// cause.
     /// </summary>
     private static async Task<int> Doctor(Session session) =>
         await session.SendAndWait(HttpMethod.Get, "v1/doctor") switch
@@ -144,7 +145,7 @@ internal static class NodeCommands
         return ExitCode.Done;
     }
 
-    /// <summary>The one reply that is not the node's alone.</summary>
+    /// <summary>Writes the versions of both ipvlanctl and the node.</summary>
     private static void Version(Utf8JsonWriter json, Answer answer)
     {
         json.WriteStartObject();

@@ -3,21 +3,21 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>What a node shows, kept up to date by its stream; and how much has happened lately.</summary>
-/// <param name="clock">Seconds, from any beginning.</param>
+/// <summary>A copy of the node's state, updated from its event stream, with recent event rates.</summary>
+/// <param name="clock">Returns the time in seconds since an arbitrary origin.</param>
 internal sealed class NodePicture(Func<double> clock)
 {
-    /// <summary>Rates are over so many seconds.</summary>
+    /// <summary>The averaging window for rates, in seconds.</summary>
     public const double Window = 10;
 
     private const int Recent = 5;
     private readonly Dictionary<(string Kind, string Key), StateMessage> _state = [];
     private readonly Queue<(double At, string Name)> _lately = new();
 
-    /// <summary>All that there was has been told; what comes is news.</summary>
+    /// <summary>Whether the initial state has been received, so that further events are live.</summary>
     public bool IsLive { get; private set; }
 
-    /// <summary>The connection is gone; what is here is what it last was.</summary>
+    /// <summary>Whether the connection was lost, leaving the last known state.</summary>
     public bool IsStale { get; set; }
 
     public NodeState? Node => All("node").Select(s => s.Node).FirstOrDefault();
@@ -34,10 +34,10 @@ internal sealed class NodePicture(Func<double> clock)
 
     public IEnumerable<RouteDetail> Routes => All("route").Select(s => s.Route).OfType<RouteDetail>();
 
-    /// <summary>The newest last.</summary>
+    /// <summary>The most recent events, oldest first.</summary>
     public Queue<JournalMessage> Last { get; } = new();
 
-    /// <exception cref="System.Text.Json.JsonException">It is not what it says it is.</exception>
+    /// <exception cref="System.Text.Json.JsonException">The payload does not match its event type.</exception>
     public void Take(SseItem<string> item)
     {
         IsStale = false;
@@ -58,7 +58,7 @@ internal sealed class NodePicture(Func<double> clock)
         }
     }
 
-    /// <summary>A second, of events with this name; none: of all.</summary>
+    /// <summary>Returns the events per second with this name, or of all events if the name is null.</summary>
     public double Rate(string? name = null)
     {
         while (_lately.TryPeek(out var oldest) && oldest.At < clock() - Window)

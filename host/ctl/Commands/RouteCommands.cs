@@ -3,7 +3,7 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>`route`: what the hosts told each other, and what the kernel has of it.</summary>
+/// <summary>The <c>route</c> commands, which show advertised routes and their state in the kernel.</summary>
 internal static class RouteCommands
 {
     private const string Path = "v1/routes";

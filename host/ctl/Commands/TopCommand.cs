@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>`top`: the node on one screen, live. Where there is no terminal, once.</summary>
+/// <summary>The <c>top</c> command, a live overview of the node. Prints once if there is no terminal.</summary>
 internal static class TopCommand
 {
     private const string Path = "v1/events";
@@ -22,7 +22,7 @@ internal static class TopCommand
             : s.Around.Terminal() is null ? Once(s)
             : Live(s));
 
-    /// <summary>A line of JSON for each thing that the node shows.</summary>
+    /// <summary>Prints one line of JSON per state item.</summary>
     private static async Task<int> Dump(Session session)
     {
         var answer = await session.Follow($"{Path}?only=state&follow=false", null, item =>

@@ -8,14 +8,14 @@ using Printable = IpvlanActors.Ctl.Output.Table;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>A node on one screen.</summary>
+/// <summary>Renders the screen of the <c>top</c> command.</summary>
 internal static class TopText
 {
     private const int HeadAndRates = 3;
     private const int TableFrame = 2;
 
-    /// <summary>Lines, with colours if the terminal has any.</summary>
-    /// <param name="height">What does not fit is counted.</param>
+    /// <summary>Renders the overview, optionally in colour.</summary>
+    /// <param name="height">The available lines. Rows that do not fit are replaced by a count.</param>
     public static string Draw(NodePicture picture, int width, int height, bool colours)
     {
         using var text = new StringWriter();
@@ -126,7 +126,7 @@ internal static class TopText
             "STATE"
         );
 
-    /// <summary>By host and network: ten thousand prefixes are a number, and what is wrong comes first.</summary>
+    /// <summary>Counts routes per host and network, since there may be thousands. Problems are listed first.</summary>
     private static Table Routes(List<RouteDetail> routes, int lines) =>
         Filled(
             lines,
@@ -174,6 +174,6 @@ internal static class TopText
             _ => Safe(word),
         };
 
-    /// <summary>Names and reasons come from other hosts too.</summary>
+    /// <summary>Escapes text, because names and reasons may come from other hosts.</summary>
     private static string Safe(string text) => Markup.Escape(Printable.Printable(text));
 }

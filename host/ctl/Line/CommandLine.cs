@@ -4,10 +4,12 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Line;
 
-/// <summary>The whole of ipvlanctl: a tree of commands, and one run of it.</summary>
+/// <summary>Builds and runs the ipvlanctl command tree.</summary>
 internal static class CommandLine
 {
-    /// <summary>No @file arguments: a name may begin with @, and nothing here is that long.</summary>
+    /// <summary>
+    /// Disables @file arguments. Names may start with @, and no command line is long enough to need them.
+    /// </summary>
     private static readonly ParserConfiguration Parser = new() { ResponseFileTokenReplacer = null };
 
     public static Task<int> Invoke(string[] args, TextWriter output, TextWriter error) =>
@@ -22,7 +24,7 @@ internal static class CommandLine
         if (errors.Length > 0)
             return Refuse(errors, parsed.CommandResult.Command, around.Error);
 
-        // Nothing to tidy up on Ctrl-C, so no handler: the signal ends us, and the shell shows 130.
+        // Ctrl-C needs no cleanup, so no handler is installed. SIGINT terminates the process (status 130).
         return await parsed.InvokeAsync(
             new InvocationConfiguration
             {

@@ -6,8 +6,8 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Ctl.Line;
 
 /// <summary>
-/// Options and arguments in Docker's manners, judged by their spelling only: what an address, a mode or a name may be
-/// is the node's to say. A blank value is refused here, since it is mostly a shell variable that was not set.
+/// Builds Docker-style options and arguments. Only syntax is checked here, and the node validates addresses, modes and
+/// names. Blank values are rejected because they usually come from an unset shell variable.
 /// </summary>
 internal static class Flags
 {
@@ -29,7 +29,7 @@ internal static class Flags
         return option;
     }
 
-    /// <summary>A number of bits in tc's words.</summary>
+    /// <summary>Creates an option that takes a number of bits in tc syntax.</summary>
     public static Option<string?> Bits(string name, string help, string description)
     {
         var option = One(name, help, description);
@@ -45,10 +45,10 @@ internal static class Flags
         return option;
     }
 
-    /// <returns>0: it was not typed.</returns>
+    /// <returns>The number of bits, or 0 if the option was omitted.</returns>
     public static long Bits(string? typed) => typed is not null && BitCount.TryParse(typed, out var bits) ? bits : 0;
 
-    /// <summary>These are completed, and others may be given.</summary>
+    /// <summary>Creates an option that completes the given values but also accepts others.</summary>
     public static Option<string?> Offering(string name, string help, string description, params string[] values)
     {
         var option = One(name, help, description);
@@ -57,7 +57,7 @@ internal static class Flags
         return option;
     }
 
-    /// <summary>May be given several times, and several at once between commas.</summary>
+    /// <summary>Creates a repeatable option that also accepts comma-separated values.</summary>
     public static Option<string[]> List(string name, string help, string description)
     {
         var option = new Option<string[]>(name) { HelpName = help, Description = description };
@@ -65,8 +65,8 @@ internal static class Flags
         return option;
     }
 
-    /// <summary>May be given several times, a key and a value each.</summary>
-    /// <param name="bare">A key alone is a key with an empty value, as Docker has it for labels.</param>
+    /// <summary>Creates a repeatable key=value option.</summary>
+    /// <param name="bare">Whether a key alone is accepted with an empty value, as for Docker labels.</param>
     public static Option<string[]> Pairs(string[] names, string help, string description, bool bare = false)
     {
         var option = new Option<string[]>(names[0], names[1..]) { HelpName = help, Description = description };
@@ -82,7 +82,7 @@ internal static class Flags
         return option;
     }
 
-    /// <summary>A name or an id, as it goes into a URL's path.</summary>
+    /// <summary>Creates an argument for a name or ID that becomes part of a URL path.</summary>
     public static Argument<string> Ref(string name, string description) =>
         Checked(new Argument<string>(name) { Description = description });
 
@@ -123,7 +123,10 @@ internal static class Flags
             result.AddError($"{Spelled(result)}: '{group.Key}' is given twice, with different values");
     }
 
-    /// <summary>The library would offer values behind <c>-o mtu=1400</c> too, as if one flag took several.</summary>
+    /// <summary>
+    /// Returns whether the cursor directly follows a flag. System.CommandLine would otherwise also offer values after
+    /// <c>-o mtu=1400</c>, as if the flag took several.
+    /// </summary>
     public static bool IsBehindFlag(CompletionContext context)
     {
         var before = context.ParseResult.Tokens.SkipLast(context.WordToComplete.Length > 0 ? 1 : 0);
@@ -132,9 +135,7 @@ internal static class Flags
 
     private static string Spelled(OptionResult result) => result.IdentifierToken?.Value ?? result.Option.Name;
 
-    /// <summary>
-    /// A path of dots would climb out of the route it was put into: DELETE /v1/networks/.. is DELETE /v1.
-    /// </summary>
+    /// <summary>Rejects blank values and dot segments. DELETE /v1/networks/.. would become DELETE /v1.</summary>
     private static TArgument Checked<TArgument>(TArgument argument)
         where TArgument : Argument
     {

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace IpvlanActors.Ctl.Line;
 
-/// <summary>The options every command takes, before or after its name, and the surroundings it runs in.</summary>
+/// <summary>The environment and the global options, which may appear before or after the command name.</summary>
 internal sealed class Globals(Surroundings around)
 {
     public const string DefaultSocket = "/run/ipvland/api.sock";
@@ -15,7 +15,7 @@ internal sealed class Globals(Surroundings around)
             Flags.One("--socket", "PATH", $"The node's API socket (else ${SocketVariable}, else {DefaultSocket})")
         );
 
-    /// <summary>What may stand in a template depends on the command, which checks it.</summary>
+    /// <summary>The --format option. Each command validates templates against its own fields.</summary>
     public Option<string?> Format { get; } =
         Recursive(
             Flags.Offering(

@@ -6,7 +6,7 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Line;
 
-/// <summary>The library's help, and then the keys and the examples of the command.</summary>
+/// <summary>Prints the standard help, followed by the command's option keys and examples.</summary>
 internal sealed class HelpWithExamples : SynchronousCommandLineAction
 {
     private const int Width = 100;
@@ -14,12 +14,12 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
 
     public override bool ClearsParseErrors => true;
 
-    /// <summary>Without the library's /h and /?, which are paths here.</summary>
+    /// <summary>Creates the help option without the default aliases /h and /?, which are paths on Linux.</summary>
     public static HelpOption Option() => new("--help", "-h") { Action = new HelpWithExamples() };
 
     public override int Invoke(ParseResult parseResult)
     {
-        // of a command that hands on what it does not know, the library's help would say that it takes any words
+        // Otherwise the help of a command that forwards unknown arguments would claim that it accepts anything.
         parseResult.CommandResult.Command.TreatUnmatchedTokensAsErrors = true;
         var code = _help.Invoke(parseResult);
         if (parseResult.CommandResult.Command is Verb verb)
@@ -41,7 +41,7 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
                 );
             }
 
-            // with a prompt: help2man, which makes the manual pages, would run them together otherwise
+            // Without a prompt, help2man would merge the examples into one paragraph in the man pages.
             Write(parseResult.InvocationConfiguration.Output, "Examples", [.. verb.Examples.Select(e => $"$ {e}")]);
         }
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace IpvlanActors.Ctl.Line;
 
-/// <summary>What somebody probably meant who misspelt a word, or left out the one before it.</summary>
+/// <summary>Suggests corrections for a misspelled command or flag, or a missing parent command.</summary>
 internal static class Meant
 {
     public static string Command(string typed, Command below)
@@ -45,7 +45,7 @@ internal static class Meant
                 .Select(k => k.Word),
         ];
 
-    /// <summary>Letters that are missing, too many, wrong, or in the place of their neighbour.</summary>
+    /// <summary>Returns the edit distance, counting insertions, deletions, substitutions and transpositions.</summary>
     private static int Distance(string a, string b)
     {
         var cost = new int[a.Length + 1, b.Length + 1];

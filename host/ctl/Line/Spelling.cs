@@ -3,14 +3,14 @@ using System.CommandLine;
 namespace IpvlanActors.Ctl.Line;
 
 /// <summary>
-/// Docker's manners where System.CommandLine has others, so the words are spelled out before they are parsed. A switch
-/// has its value behind an equals sign or not at all, and <c>0</c> or <c>f</c> are values too: the library would take
-/// the next word, and <c>--ipv4=0</c> for a network named 0. And <c>--gateway=$NONE db_net</c> is a blank gateway, not
-/// one named db_net.
+/// Rewrites arguments so that System.CommandLine parses them as Docker does. A switch takes a value only after an
+/// equals sign, and accepts <c>0</c> and <c>f</c>. By default the parser would consume the next argument, and read
+/// <c>--ipv4=0</c> as a network named 0. Likewise, <c>--gateway=$NONE db_net</c> must yield a blank gateway rather than
+/// the gateway db_net.
 /// </summary>
 internal static class Spelling
 {
-    /// <returns>The words as the library reads them as Docker does; and what is wrong with the switches.</returns>
+    /// <returns>The rewritten arguments and any errors in switch values.</returns>
     public static (string[] Words, string[] Errors) Out(IReadOnlyList<string> words, Command root)
     {
         var options = Options(words, root).ToLookup(o => o is Option<bool>, o => o.Aliases.Append(o.Name));
@@ -40,7 +40,7 @@ internal static class Spelling
         return $"{name}={(value is false ? "false" : "true")}";
     }
 
-    /// <summary>Go's strconv.ParseBool, which judges Docker's switches.</summary>
+    /// <summary>Parses a Boolean like Go's strconv.ParseBool, which Docker uses for switches.</summary>
     private static bool? Truth(string text) =>
         text switch
         {
@@ -50,7 +50,8 @@ internal static class Spelling
         };
 
     /// <summary>
-    /// Those of the command that is meant: -f is a switch of events, and has a value behind network ls.
+    /// Returns the selected command's options. For example, -f is a switch for <c>events</c> but takes a value for
+    /// <c>network ls</c>.
     /// </summary>
     private static List<Option> Options(IEnumerable<string> words, Command root)
     {

@@ -3,7 +3,7 @@ using System.CommandLine.Parsing;
 
 namespace IpvlanActors.Ctl.Line;
 
-/// <summary>What is wrong with a command line, a line each, naming the flag; and where its help is.</summary>
+/// <summary>Formats usage errors, one per line, with the offending flag and a pointer to the help.</summary>
 internal static class Usage
 {
     public static IReadOnlyList<string> Errors(ParseResult parsed)
@@ -29,7 +29,7 @@ internal static class Usage
 
     public static string Path(Command command) => string.Join(' ', Above(command).Reverse().Select(c => c.Name));
 
-    /// <summary>It and those that it is below, up to the root.</summary>
+    /// <summary>Returns the command and its ancestors.</summary>
     public static IEnumerable<Command> Above(Command command)
     {
         for (Command? next = command; next is not null; next = next.Parents.OfType<Command>().FirstOrDefault())
@@ -37,7 +37,8 @@ internal static class Usage
     }
 
     /// <summary>
-    /// System.CommandLine takes an unknown flag for the next argument: `create --attachable` would be a network's name.
+    /// Finds unknown flags, which System.CommandLine treats as arguments. <c>create --attachable</c> would otherwise
+    /// use the flag as the network name.
     /// </summary>
     private static List<string> UnknownFlags(ParseResult parsed)
     {
@@ -59,7 +60,7 @@ internal static class Usage
     private static string Explained(Symbol symbol) =>
         symbol.Description is { Length: > 0 } text ? $" ({char.ToLowerInvariant(text[0])}{text[1..]})" : "";
 
-    /// <summary>With all that it needs.</summary>
+    /// <summary>Returns a usage line with all arguments and required options.</summary>
     private static string Synopsis(Command command) =>
         string.Join(
             ' ',

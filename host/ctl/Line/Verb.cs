@@ -5,24 +5,22 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Line;
 
-/// <summary>A command with its examples; its help prints them.</summary>
+/// <summary>A command whose help includes examples.</summary>
 internal sealed class Verb(string name, string description, params IReadOnlyList<string> examples)
     : Command(name, description)
 {
     public IReadOnlyList<string> Examples { get; } = examples;
 
-    /// <summary>The keys that an option of it takes, under a heading; its help prints them.</summary>
+    /// <summary>The keys accepted by one of the command's options, listed under a heading in the help.</summary>
     public (string Heading, IReadOnlyList<(string Key, string Text)> Rows) Keys { get; init; } = ("", []);
 
-    /// <summary>What it shows, whose fields --format may name; null: it has table and json only.</summary>
+    /// <summary>The output type for --format templates, or null if only table and json are supported.</summary>
     public Func<ContractJson, JsonTypeInfo>? Fields { get; init; }
 
-    /// <summary>What is said to whoever waits at a terminal.</summary>
+    /// <summary>The progress text shown on a terminal while the command waits.</summary>
     public string Waiting { get; init; } = "waiting for the node";
 
-    /// <summary>
-    /// For a command that another program carries out: what we do not know we hand on, and that program judges it.
-    /// </summary>
+    /// <summary>Whether another program runs the command, in which case it also validates unknown arguments.</summary>
     public bool HandsOn
     {
         get;
@@ -33,7 +31,7 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
         }
     }
 
-    /// <summary>Docker's second spelling, such as <c>list</c> for <c>ls</c>.</summary>
+    /// <summary>Adds a Docker-compatible alias, such as <c>list</c> for <c>ls</c>.</summary>
     public Verb Also(string alias)
     {
         Aliases.Add(alias);

@@ -2,20 +2,22 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Node;
 
-/// <summary>How a request ended.</summary>
+/// <summary>The outcome of a request to the node.</summary>
 internal abstract record Answer
 {
     private protected Answer() { }
 }
 
-/// <param name="Body">JSON, or nothing.</param>
+/// <param name="Body">The JSON body, which may be empty.</param>
 internal sealed record Answered(byte[] Body) : Answer;
 
 internal sealed record Declined(IReadOnlyList<ProblemReason> Reasons) : Answer
 {
-    /// <summary>The node cannot now, as while it stops or starts: it may be asked again.</summary>
+    /// <summary>
+    /// Whether the failure is transient, as during startup or shutdown, so the request can be retried.
+    /// </summary>
     public bool IsPassing { get; init; }
 }
 
-/// <param name="Text">Names the socket, the reason and the way out.</param>
+/// <param name="Text">A message with the socket path, the cause and the fix.</param>
 internal sealed record NotReached(string Text) : Answer;

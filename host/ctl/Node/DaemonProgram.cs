@@ -2,12 +2,12 @@ using System.Runtime.InteropServices;
 
 namespace IpvlanActors.Ctl.Node;
 
-/// <summary>The daemon's binary, for what must also work while no daemon runs.</summary>
+/// <summary>Locates and executes the daemon binary, for commands that must work while the daemon is down.</summary>
 internal static partial class DaemonProgram
 {
     public const string Name = "ipvland";
 
-    /// <summary>Beside us first: those two are of one version.</summary>
+    /// <summary>Searches the directory of ipvlanctl first, because a binary there has the same version.</summary>
     /// <param name="path">The PATH variable.</param>
     public static string? Find(string besides, string? path) =>
         (path ?? "")
@@ -17,8 +17,8 @@ internal static partial class DaemonProgram
             .FirstOrDefault(File.Exists);
 
     /// <summary>
-    /// Becomes the program (execv): its streams, its signals and its exit code are ours without a line of code. Comes
-    /// back only if that failed, with minus errno.
+    /// Replaces this process using execv, so streams, signals and the exit code need no forwarding. Returns only on
+    /// failure, with the negated errno.
     /// </summary>
     public static int Exec(string program, IReadOnlyList<string> arguments)
     {

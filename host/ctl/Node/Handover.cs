@@ -4,9 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace IpvlanActors.Ctl.Node;
 
-/// <summary>
-/// Commands that the daemon's binary carries out, since they must work while no daemon runs: we become it.
-/// </summary>
+/// <summary>Delegates commands that must work while the daemon is down to the daemon binary, using exec.</summary>
 internal static class Handover
 {
     /// <summary>Whether the binary is installed here.</summary>
@@ -36,7 +34,7 @@ internal static class Handover
         DaemonProgram.Find(session.Around.Home, session.Around.Variable("PATH"));
 
     /// <summary>
-    /// The words as they were typed, the command's first; without the socket, since this is about a file.
+    /// Returns the original arguments with the command names first. Omits --socket, since these commands work on files.
     /// </summary>
     private static IReadOnlyList<string> Arguments(ParseResult parsed, string[] options)
     {

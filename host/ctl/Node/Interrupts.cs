@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace IpvlanActors.Ctl.Node;
 
-/// <summary>Ctrl-C, and being told to end: for whoever must give the terminal back first.</summary>
+/// <summary>Intercepts SIGINT and SIGTERM so that the terminal can be restored before exiting.</summary>
 internal sealed class Interrupts : IDisposable
 {
     private readonly PosixSignalRegistration[] _signals;

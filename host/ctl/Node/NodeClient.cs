@@ -7,12 +7,10 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Node;
 
-/// <summary>
-/// HTTP over the node's Unix socket: one request, one answer, and no exception for what an operator can meet.
-/// </summary>
+/// <summary>An HTTP client for the node's Unix socket. Expected failures are returned rather than thrown.</summary>
 internal sealed class NodeClient : IDisposable
 {
-    /// <summary>For a node that has too much to do, all pauses together.</summary>
+    /// <summary>The maximum total retry delay when the node is overloaded.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan Breath = TimeSpan.FromMilliseconds(50);
@@ -26,7 +24,7 @@ internal sealed class NodeClient : IDisposable
         _http = new HttpClient(
             new SocketsHttpHandler
             {
-                // http_proxy in the environment is about other machines
+                // The http_proxy environment variable must not apply to a local socket.
                 UseProxy = false,
                 UseCookies = false,
                 ConnectCallback = async (_, cancel) => await Connect(socket, cancel),
@@ -38,7 +36,7 @@ internal sealed class NodeClient : IDisposable
         };
     }
 
-    /// <summary>The node has too much to do, and has said when to ask it again.</summary>
+    /// <summary>Whether the client is waiting to retry after a Retry-After response.</summary>
     public bool IsPutOff { get; private set; }
 
     public async Task<Answer> Send(HttpMethod method, string path, byte[]? body, CancellationToken cancel)
@@ -60,7 +58,7 @@ internal sealed class NodeClient : IDisposable
                 var bytes = await response.Content.ReadAsByteArrayAsync(cancel);
                 if (response.IsSuccessStatusCode)
                     return new Answered(bytes);
-                // a node that says when to ask again has done nothing
+                // Retry-After means that the request was not executed, so it is safe to retry.
                 if (response.Headers.RetryAfter?.Delta is not { } pause || (left -= pause) < TimeSpan.Zero)
                     return new Declined(Reasons(bytes, $"{method} /{path}", (int)response.StatusCode));
                 IsPutOff = true;
@@ -79,9 +77,9 @@ internal sealed class NodeClient : IDisposable
     }
 
     /// <summary>
-    /// Server-sent events, each told as it comes, until the node ends the stream; or why there is none, or no more.
+    /// Passes server-sent events to the callback until the stream ends or fails, and returns the outcome.
     /// </summary>
-    /// <param name="last">The id of the last one that was told, if any.</param>
+    /// <param name="last">The ID of the last event received, if any.</param>
     public async Task<Answer> Follow(string path, string? last, Action<SseItem<string>> each, CancellationToken cancel)
     {
         try
@@ -131,7 +129,7 @@ internal sealed class NodeClient : IDisposable
         }
     }
 
-    /// <summary>Only what is wrong with the node's stream: that of who shows it is another's.</summary>
+    /// <summary>Reads the next event. Catches only read errors, so output errors are not blamed on the node.</summary>
     private static async Task<(bool More, Exception? Broken)> Next(IAsyncEnumerator<SseItem<string>> items)
     {
         try
@@ -146,9 +144,7 @@ internal sealed class NodeClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    /// <summary>
-    /// So many may have come at once that the node has not taken all connections yet: a Unix socket makes nobody wait.
-    /// </summary>
+    /// <summary>Connects, retrying while the listen backlog is full. A Unix socket fails instead of waiting.</summary>
     private static async Task<Stream> Connect(string path, CancellationToken cancel)
     {
         while (true)
@@ -180,7 +176,8 @@ internal sealed class NodeClient : IDisposable
     }
 
     /// <summary>
-    /// Never empty: a refusal without a problem we can read (a newer or older node) is told by its status.
+    /// Returns at least one reason. Falls back to the HTTP status if the body is unreadable, as it may be from a node
+    /// of another version.
     /// </summary>
     private static IReadOnlyList<ProblemReason> Reasons(byte[] body, string request, int status)
     {

@@ -3,10 +3,10 @@ using System.Diagnostics;
 
 namespace IpvlanActors.Ctl.Node;
 
-/// <summary>A program on this host that knows more of it, such as <c>birdc</c> or <c>machinectl</c>.</summary>
+/// <summary>Runs local helper programs such as <c>birdc</c> or <c>machinectl</c>.</summary>
 internal static class OtherProgram
 {
-    /// <returns>What it wrote; null: it is not installed, or it failed.</returns>
+    /// <returns>The program's output, or null if it is not installed or fails.</returns>
     public static async Task<string?> Run(string program, IReadOnlyList<string> arguments)
     {
         try

@@ -3,15 +3,16 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Node;
 
-/// <summary>What a command waits for, for whoever waits at a terminal.</summary>
+/// <summary>Shows the progress of slow commands on a terminal.</summary>
 internal static class Progress
 {
     private const string StartAndErase = "\r\e[K";
 
     /// <summary>
-    /// One line on standard error, which is gone at the end; nothing where nobody looks, nor for what is done at once.
+    /// Shows a status line on stderr and erases it when the work completes. Shows nothing if stderr is not a terminal
+    /// or the work completes quickly.
     /// </summary>
-    /// <param name="how">How far it is, or what it is about.</param>
+    /// <param name="how">Returns the current progress text.</param>
     public static async Task<T> Watch<T>(Func<Task<T>> start, Func<Task<string>> how, Surroundings around)
     {
         var work = start();

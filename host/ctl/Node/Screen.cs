@@ -1,9 +1,6 @@
 namespace IpvlanActors.Ctl.Node;
 
-/// <summary>
-/// The terminal's second screen, drawn again and again until Ctrl-C. At the end the terminal is as it was, whatever
-/// happened.
-/// </summary>
+/// <summary>The terminal's alternate screen, redrawn until Ctrl-C. Disposing it restores the terminal.</summary>
 internal sealed class Screen : IDisposable
 {
     private const string Enter = "\e[?1049h\e[?25l";
@@ -26,10 +23,10 @@ internal sealed class Screen : IDisposable
 
     public CancellationToken Ended => _ended.Token;
 
-    /// <summary>Now: people change the size of their windows.</summary>
+    /// <summary>The current size, queried each time because the window may be resized.</summary>
     public (int Width, int Height) Size => _around.Terminal() ?? Usual;
 
-    /// <summary>What does not fit is counted in the last line.</summary>
+    /// <summary>Draws the text. Lines that do not fit are replaced by a count.</summary>
     public void Show(string text)
     {
         var (lines, room) = (text.TrimEnd('\n').Split('\n'), Size.Height - 1);
@@ -39,7 +36,7 @@ internal sealed class Screen : IDisposable
         _around.Out.Flush();
     }
 
-    /// <summary>Until then, or until the end.</summary>
+    /// <summary>Waits for the given time or until interrupted.</summary>
     public Task Wait(TimeSpan time) => Task.WhenAny(Task.Delay(time, Ended));
 
     public void Dispose()

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace IpvlanActors.Ctl.Node;
 
 /// <summary>
-/// The terminal that a standard stream is, asked of the kernel: the base library would read terminfo and write to it.
+/// Queries the terminal with ioctl, because System.Console would read terminfo and write to the terminal.
 /// </summary>
 internal static partial class Terminal
 {
@@ -13,7 +13,7 @@ internal static partial class Terminal
     /// <summary>TIOCGWINSZ of asm-generic/ioctls.h.</summary>
     private const nuint GetWindowSize = 0x5413;
 
-    /// <summary>Columns and lines; null: it is no terminal.</summary>
+    /// <summary>Returns the size in columns and rows, or null if the stream is not a terminal.</summary>
     public static (int Width, int Height)? Size(int stream) =>
         Ioctl(stream, GetWindowSize, out var size) == 0 && size is { Columns: > 0, Rows: > 0 }
             ? (size.Columns, size.Rows)

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace IpvlanActors.Ctl.Node;
 
-/// <summary>Why a node was not reached, and the way out.</summary>
+/// <summary>Explains why the node is unreachable and how to fix it.</summary>
 internal static class Unreachable
 {
     private const string Start =

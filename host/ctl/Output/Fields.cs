@@ -1,6 +1,6 @@
 namespace IpvlanActors.Ctl.Output;
 
-/// <summary>One thing, a line for each of its properties; what is empty is left out.</summary>
+/// <summary>Prints an object with one line per property, omitting empty values.</summary>
 internal sealed class Fields
 {
     private readonly List<(string Name, string Value)> _lines = [];
@@ -20,7 +20,7 @@ internal sealed class Fields
 
     public Fields Add(string name, DateTimeOffset time) => Add(name, time.UtcDateTime.ToString("u"));
 
-    /// <summary>A name that repeats the line above is not written again.</summary>
+    /// <summary>Writes the lines, omitting a name that repeats the previous one.</summary>
     public void Write(Page page)
     {
         var width = _lines.Count == 0 ? 0 : _lines.Max(l => l.Name.Length + 1) + Table.Gap;

@@ -5,12 +5,12 @@ using System.Text.Json.Serialization.Metadata;
 namespace IpvlanActors.Ctl.Output;
 
 /// <summary>
-/// --filter key=value, as Docker has it: of the values of one key any will do, of the labels and the keys all are
-/// needed.
+/// Implements Docker's --filter key=value. All keys and all labels must match. Several values for any other key are
+/// alternatives.
 /// </summary>
 internal sealed class Filter
 {
-    /// <summary>Of these a part is enough.</summary>
+    /// <summary>Fields that allow a partial match.</summary>
     private static readonly string[] Loose =
     [
         "id",
@@ -29,15 +29,15 @@ internal sealed class Filter
     private Filter(IEnumerable<(string Field, string Value)> wanted) =>
         _wanted = wanted.ToLookup(w => w.Field, w => w.Value);
 
-    /// <summary>Those that have been read without a fault.</summary>
+    /// <summary>Builds a filter from expressions that have already been validated.</summary>
     public static Filter Of(IEnumerable<string> typed, JsonTypeInfo type) =>
         new(typed.Select(Pair).Select(p => (Field(p.Key, type)!.Name, p.Value)));
 
-    /// <summary>A list is asked for one of its things: subnet, label.</summary>
+    /// <summary>Returns the filter keys. List fields use the singular, such as subnet or label.</summary>
     private static IReadOnlyList<string> Keys(JsonTypeInfo type) => [.. type.Properties.Select(Key)];
 
-    /// <param name="words">All that a field can be, if these are a few words.</param>
-    /// <returns>Null: nothing. Else the input, the rule, and what there is.</returns>
+    /// <param name="words">Returns a field's allowed values if they form a fixed set.</param>
+    /// <returns>An error with the input, the rule and the alternatives, or null if the filter is valid.</returns>
     public static string? Wrong(string typed, JsonTypeInfo type, Func<string, IReadOnlyList<string>> words)
     {
         var (key, value) = Pair(typed);

@@ -4,15 +4,15 @@ using System.Text.Json.Serialization.Metadata;
 namespace IpvlanActors.Ctl.Output;
 
 /// <summary>
-/// The fields of an answer, for --format and --filter: the properties of its JSON, so that a new one needs no line
-/// here. They come from the contract's generated description, as a native program has no reflection.
+/// Exposes a response's JSON properties to --format and --filter, so new properties need no code here. Uses the
+/// contract's source-generated metadata, because reflection is unavailable with Native AOT.
 /// </summary>
 internal static class JsonFields
 {
     public static IReadOnlyList<string> Of(JsonTypeInfo type) => [.. type.Properties.Select(p => p.Name)];
 
-    /// <summary>In any case: Docker's .ID is id in JSON.</summary>
-    /// <returns>The names as JSON has them, from the outside in; or what is wrong.</returns>
+    /// <summary>Resolves a field path case-insensitively, so that Docker's .ID matches id.</summary>
+    /// <returns>The JSON property names, outermost first, or an error.</returns>
     public static (string[] Path, string? Wrong) Find(IEnumerable<string> typed, JsonTypeInfo type)
     {
         var path = new List<string>();
@@ -20,7 +20,7 @@ internal static class JsonFields
         {
             if (type.Kind == JsonTypeInfoKind.Dictionary || type.Type == typeof(JsonElement))
             {
-                path.Add(word); // whatever it has
+                path.Add(word); // Any key is valid.
                 continue;
             }
 
@@ -38,7 +38,7 @@ internal static class JsonFields
     public static JsonPropertyInfo? Property(string name, JsonTypeInfo type) =>
         type.Properties.FirstOrDefault(p => p.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Undefined where a node of another version does not say it.</summary>
+    /// <summary>Returns the value at a path, or Undefined if a node of another version omits it.</summary>
     public static JsonElement Value(JsonElement row, params ReadOnlySpan<string> path)
     {
         foreach (var name in path)
@@ -50,7 +50,7 @@ internal static class JsonFields
         return row;
     }
 
-    /// <summary>For a table: with yes and no, and of an id its beginning.</summary>
+    /// <summary>Formats a table cell, with Booleans as yes or no and IDs optionally shortened.</summary>
     public static string Cell(JsonElement row, bool isWhole, params ReadOnlySpan<string> path) =>
         Value(row, path) switch
         {
@@ -62,7 +62,7 @@ internal static class JsonFields
             var other => Text(other),
         };
 
-    /// <summary>As people read it; lists with commas, and what is in several layers as JSON.</summary>
+    /// <summary>Formats a value for display. Lists are comma-separated and nested values are printed as JSON.</summary>
     public static string Text(JsonElement value) =>
         value.ValueKind switch
         {

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Output;
 
-/// <summary>The node's JSON as it came, laid out for reading: properties we do not know of included.</summary>
+/// <summary>Pretty-prints the node's JSON, preserving unknown properties.</summary>
 internal static class JsonText
 {
     private static readonly JsonWriterOptions Readable = new()
@@ -16,14 +16,14 @@ internal static class JsonText
 
     private static readonly JsonWriterOptions Short = Readable with { Indented = false };
 
-    /// <summary>In one line; null where there is nothing.</summary>
+    /// <summary>Formats a value on one line. An undefined value is printed as null.</summary>
     public static string Line(JsonElement value) =>
         value.ValueKind == JsonValueKind.Undefined ? "null" : Text(value.WriteTo, Short);
 
-    /// <summary>A reply without a body has no text.</summary>
+    /// <summary>Formats a response body. An empty body yields an empty string.</summary>
     public static string Of(byte[] reply) => reply.Length == 0 ? "" : Text(json => Copy(reply, json));
 
-    /// <summary>As `docker inspect` has it: an array, however many.</summary>
+    /// <summary>Formats any number of responses as an array, like <c>docker inspect</c>.</summary>
     public static string Array(IEnumerable<byte[]> replies) =>
         Text(json =>
         {

@@ -1,6 +1,6 @@
 namespace IpvlanActors.Ctl.Output;
 
-/// <summary>Whether a word for a state is good news.</summary>
+/// <summary>The severity of a state value, which determines its colour.</summary>
 internal enum Mood
 {
     None,
@@ -20,7 +20,7 @@ internal static class Moods
             _ => Mood.Doubtful,
         };
 
-    /// <summary>By the terminal's own sixteen colours, which fit its background.</summary>
+    /// <summary>Colours text using the terminal's 16-colour palette, which suits its background.</summary>
     public static string Coloured(string text, Mood mood) =>
         mood switch
         {

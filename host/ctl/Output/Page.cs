@@ -1,8 +1,6 @@
 namespace IpvlanActors.Ctl.Output;
 
-/// <summary>
-/// Where a table goes: scripts read what is in files and pipes, so only a terminal has a width or colours.
-/// </summary>
-/// <param name="Width">Null: as wide as it needs.</param>
-/// <param name="IsWhole">Nothing is shortened, not even ids.</param>
+/// <summary>An output target. Only terminals have a width and colours, because scripts parse files and pipes.</summary>
+/// <param name="Width">The maximum width, or null for no limit.</param>
+/// <param name="IsWhole">Whether to disable all truncation, including that of IDs.</param>
 internal sealed record Page(TextWriter Out, int? Width = null, bool Colours = false, bool IsWhole = false);

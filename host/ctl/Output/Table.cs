@@ -3,18 +3,18 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Ctl.Output;
 
 /// <summary>
-/// Docker's tables: upper-case headers, columns three spaces apart, no lines, nothing behind the last cell. On a
-/// terminal a table is not wider than that.
+/// A Docker-style table with uppercase headers, three spaces between columns, and no borders or trailing spaces. On a
+/// terminal it is fitted to the window width.
 /// </summary>
 internal sealed class Table(params string[] headers)
 {
     public const int Gap = 3;
     private const int ShortId = 12;
 
-    /// <summary>Where there is little room.</summary>
+    /// <summary>The column gap used when space is tight.</summary>
     private const int SmallGap = 2;
 
-    /// <summary>Narrower, a column says nothing.</summary>
+    /// <summary>The minimum useful column width.</summary>
     private const int Readable = 10;
 
     private static readonly string[] Exact = ["NETWORK ID", "ENDPOINT ID", "SUBNETS", "ADDRESSES", "PREFIX", "BLOCK"];
@@ -22,7 +22,7 @@ internal sealed class Table(params string[] headers)
 
     private readonly List<string[]> _rows = [];
 
-    /// <summary>An id as a person reads it; JSON and --quiet have it whole.</summary>
+    /// <summary>Shortens an ID for display. JSON and --quiet output use the full ID.</summary>
     public static string Short(string id) => id.Length > ShortId ? id[..ShortId] : id;
 
     public void Add(params string[] cells) => _rows.Add([.. cells.Select(Printable)]);
@@ -42,10 +42,10 @@ internal sealed class Table(params string[] headers)
             Write(row, widths, gap.Value, page);
     }
 
-    /// <summary>Names and reasons come from other hosts too: none may write to the terminal what is not text.</summary>
+    /// <summary>Sanitizes control characters, because names and reasons may come from other hosts.</summary>
     public static string Printable(string text) => PrintableText.Of(text);
 
-    /// <summary>Sentences and lists go on in the next line, and a word that is too long is cut.</summary>
+    /// <summary>Wraps sentences and lists, and truncates words that are wider than the column.</summary>
     public static IReadOnlyList<string> Fold(string text, int width)
     {
         var lines = new List<string>();
@@ -60,7 +60,7 @@ internal sealed class Table(params string[] headers)
         return [.. lines.Select(l => l.TrimEnd()).Select(l => l.Length > width ? $"{l[..(width - 1)]}…" : l)];
     }
 
-    /// <summary>Each with the blank or comma behind it.</summary>
+    /// <summary>Splits the text after each space or comma.</summary>
     private static IEnumerable<string> Parts(string text)
     {
         for (var start = 0; start < text.Length; )
@@ -71,8 +71,8 @@ internal sealed class Table(params string[] headers)
         }
     }
 
-    /// <summary>The widest column gives way first.</summary>
-    /// <returns>What is between two columns; null: there are more of them than this has room for.</returns>
+    /// <summary>Shrinks the columns to fit, widest first.</summary>
+    /// <returns>The column gap, or null if the columns cannot fit.</returns>
     private int? Fit(int[] widths, int room)
     {
         var (gaps, least) = (widths.Length - 1, widths.Select(Least).ToArray());
@@ -89,7 +89,7 @@ internal sealed class Table(params string[] headers)
         return SmallGap;
     }
 
-    /// <summary>Of an id or an address, a part is of no use.</summary>
+    /// <summary>Returns a column's minimum width. IDs and addresses are useless when truncated.</summary>
     private int Least(int width, int column) =>
         Math.Max(
             headers[column].Length,

@@ -4,8 +4,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace IpvlanActors.Ctl.Output;
 
 /// <summary>
-/// What of Docker's (Go's) templates a list needs: text, tabs, <c>{{.field}}</c>, <c>{{json .field}}</c> and
-/// <c>{{json .}}</c>; behind <c>table</c>, columns with headers, parted by tabs.
+/// The subset of Docker's Go templates that lists need: text, tabs, <c>{{.field}}</c>, <c>{{json .field}}</c> and
+/// <c>{{json .}}</c>. With a <c>table</c> prefix, tabs separate columns and headers are printed.
 /// </summary>
 internal sealed class Template
 {
@@ -18,10 +18,10 @@ internal sealed class Template
 
     private Template(bool isTable) => _isTable = isTable;
 
-    /// <summary>What --format means by it, beside table and json.</summary>
+    /// <summary>Returns whether a --format value is a template rather than table or json.</summary>
     public static bool IsOne(string? format) => format is not (null or TableWord or "json");
 
-    /// <returns>The template; or what is wrong with it: the part, the rule, and an example.</returns>
+    /// <returns>The template, or an error with the invalid part, the rule and an example.</returns>
     public static (Template Template, string? Wrong) Read(string text, JsonTypeInfo type)
     {
         var example = Example(type);
@@ -61,7 +61,7 @@ internal sealed class Template
     public static string Example(JsonTypeInfo type) =>
         $"'{string.Join(' ', JsonFields.Of(type).Take(2).Select(f => $"{{{{.{f}}}}}"))}'";
 
-    /// <param name="header">Of a field that the list's own table has.</param>
+    /// <param name="header">Returns a field's header in the default table, if it has one.</param>
     public void Write(IEnumerable<JsonElement> rows, Page page, Func<string, string?> header)
     {
         if (!_isTable)
@@ -77,7 +77,7 @@ internal sealed class Template
         table.Write(page);
     }
 
-    /// <summary>Text as it was typed; a tab in it begins the next column of a table.</summary>
+    /// <summary>Appends literal text. In a table, a tab starts the next column.</summary>
     private void Add(string text)
     {
         var plain = text.Replace("\\t", "\t", StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal);
@@ -107,7 +107,7 @@ internal sealed class Template
             : _path.Length == 0 ? "JSON"
             : known(_path[^1]) ?? Spaced(_path[^1]);
 
-        /// <summary>networkId is NETWORK ID.</summary>
+        /// <summary>Converts a field name to a header, such as networkId to NETWORK ID.</summary>
         private static string Spaced(string name) =>
             string.Concat(name.Select(c => char.IsUpper(c) ? $" {c}" : $"{char.ToUpperInvariant(c)}"));
     }
