@@ -26,11 +26,11 @@ using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon;
 
-/// <summary>The only place where everything meets: settings, journal, kernel, actors.</summary>
+/// <summary>The composition root, which wires together the settings, journal, kernel and actors.</summary>
 public static class Composition
 {
     /// <summary>Replays the journal, starts the actors, and returns when the kernel is in sync.</summary>
-    /// <param name="current">What a reload has made of the settings; none: nobody reloads.</param>
+    /// <param name="current">Returns the settings after any reloads. Null if they are never reloaded.</param>
     public static async Task<Node> Start(DaemonSettings settings, Func<DaemonSettings>? current = null)
     {
         StderrLogger.Least = LogLine.LevelOf(settings.LogLevel);
@@ -99,7 +99,7 @@ public static class Composition
     }
 
     /// <summary>
-    /// A node that listens on loopback alone has no peers whose hops could die, and opens no port to the world.
+    /// Disables probing on a loopback-only node, which has no remote next hops and must not open a public port.
     /// </summary>
     private static ProbeSettings Probe(DaemonSettings settings)
     {
@@ -155,8 +155,8 @@ public static class Composition
     }
 
     /// <summary>
-    /// The files are read at each start of the connection to the cluster, so that a renewed certificate helps one that
-    /// could not start.
+    /// Reads the credentials each time the cluster connection starts, so that renewing a certificate fixes a connection
+    /// that failed to start.
     /// </summary>
     private static Func<ActorSystemSetup> ClusterSetup(Func<DaemonSettings> current, Setup monitor) =>
         () =>
@@ -176,12 +176,12 @@ public static class Composition
         );
 }
 
-/// <summary>A node that runs.</summary>
-/// <param name="Commands">Answers all commands.</param>
+/// <summary>A running node.</summary>
+/// <param name="Commands">The actor that handles all commands.</param>
 public sealed record Node(ActorSystem System, NodeContext Context, IActorRef Commands, long Incarnation)
 {
-    /// <summary>Asks for whoever's request is being answered.</summary>
-    /// <param name="gone">Cancelled when that one has gone: what is not begun by then is left.</param>
+    /// <summary>Sends a command on behalf of the current caller.</summary>
+    /// <param name="gone">Cancelled when the caller disconnects. A queued command is then not started.</param>
     public Task<object> Ask(INodeCommand command, TimeSpan patience, CancellationToken gone = default) =>
         Ask(Asker.Current, command, patience, gone);
 
@@ -192,6 +192,6 @@ public sealed record Node(ActorSystem System, NodeContext Context, IActorRef Com
             CancellationToken.None
         );
 
-    /// <summary>What the kernel holds stays: the next node of this host takes it over.</summary>
+    /// <summary>Stops the node, leaving the kernel state in place for its next start.</summary>
     public Task Stop() => System.Terminate();
 }

@@ -17,8 +17,7 @@ using IpvlanActors.Runtime;
 namespace IpvlanActors.Daemon;
 
 /// <summary>
-/// <c>ipvland</c>: runs a node until it is told to stop. Exit codes: 0 stopped, 1 could not start, 2 wrong
-/// configuration.
+/// <c>ipvland</c>: runs a node. Exits with 0 when stopped, 1 if startup failed, or 2 if the configuration is invalid.
 /// </summary>
 public static class NodeCommand
 {
@@ -94,7 +93,7 @@ public static class NodeCommand
         }
     }
 
-    /// <summary>The one that counts where none is named; null: there is none.</summary>
+    /// <summary>Returns the default configuration file, or null if it does not exist.</summary>
     internal static string? ConfigFile() => File.Exists(DefaultConfigFile) ? DefaultConfigFile : null;
 
     private static string Reason(Exception e) =>

@@ -11,10 +11,10 @@ using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Daemon;
 
-/// <summary>What came of a reload.</summary>
-/// <param name="Problems">All that is wrong: then nothing was taken.</param>
-/// <param name="Taken">What counts from now on.</param>
-/// <param name="Waiting">Settings that were changed, and count from the next start.</param>
+/// <summary>The result of a reload.</summary>
+/// <param name="Problems">All errors. If there are any, nothing was applied.</param>
+/// <param name="Taken">The changes that took effect.</param>
+/// <param name="Waiting">The changed settings that require a restart.</param>
 internal sealed record Reloaded(
     IReadOnlyList<string> Problems,
     IReadOnlyList<string> Taken,
@@ -22,14 +22,13 @@ internal sealed record Reloaded(
 );
 
 /// <summary>
-/// Reads the configuration again while the node runs (SIGHUP, <c>ipvlanctl reload</c>): the log's level counts at once,
-/// and so do certificates, keys, CAs and tokens. Everything else waits for a restart, of which containers notice
-/// nothing.
+/// Reloads the configuration on SIGHUP or <c>ipvlanctl reload</c>. The log level, certificates, keys, CAs and tokens
+/// take effect immediately. Other settings require a restart, which does not affect containers.
 /// </summary>
-/// <param name="inForce">What the node was started with.</param>
-/// <param name="file">The configuration; null: there was none at the start.</param>
-/// <param name="data">--data of the start.</param>
-/// <param name="socket">--socket of the start.</param>
+/// <param name="inForce">The configuration that the node started with.</param>
+/// <param name="file">The configuration file, or null if there was none at startup.</param>
+/// <param name="data">The --data option given at startup.</param>
+/// <param name="socket">The --socket option given at startup.</param>
 internal sealed class NodeReload(
     NodeFacts facts,
     Akka.Configuration.Config inForce,
@@ -41,7 +40,8 @@ internal sealed class NodeReload(
     private const string LogLevel = "ipvland.log.level";
 
     /// <summary>
-    /// Whether there is TLS at all is decided at the start, so an empty one of these waits for the next.
+    /// The reloadable credential settings. TLS is enabled or disabled at startup, so a change to or from an empty value
+    /// requires a restart.
     /// </summary>
     private static readonly string[] Credentials =
     [
@@ -88,7 +88,7 @@ internal sealed class NodeReload(
             var settings = DaemonSettings.Read(config, data, socket);
             var credentials = settings.Tls is { } files ? HostCredentials.Load(files) : null;
 
-            // from here on nothing fails
+            // Nothing below this point can fail.
             var renewed = Renewed(settings, credentials).ToList();
             _inForce = config;
             StderrLogger.Least = LogLine.LevelOf(settings.LogLevel);
@@ -105,15 +105,15 @@ internal sealed class NodeReload(
     }
 
     /// <summary>
-    /// Akka.NET's own messages are all that DEBUG adds. Whoever might write them asks once, when it is made, whether
-    /// anybody wants them.
+    /// Returns whether a change applies without a restart. DEBUG only adds Akka.NET's own messages, whose loggers check
+    /// the level once on creation, so it must have been enabled at startup.
     /// </summary>
     private bool CountsNow(string setting, Akka.Configuration.Config next) =>
         setting == LogLevel
             ? LogLine.LevelOf(next.GetString(setting)) != Akka.Event.LogLevel.DebugLevel || _mayDebug
             : Credentials.Contains(setting) && Value(setting, next).Length > 0 && Value(setting, _inForce).Length > 0;
 
-    /// <summary>Files of the same names may have other contents.</summary>
+    /// <summary>Describes the certificates that changed, which can happen without a change of path.</summary>
     private IEnumerable<string> Renewed(DaemonSettings next, HostCredentials? credentials)
     {
         if (credentials is not null && !credentials.IsSameAs(facts.Credentials))
@@ -126,7 +126,7 @@ internal sealed class NodeReload(
             yield return $"the certificate of ipvland.api.tcp, which counts until {Day(api.Certificate)}";
     }
 
-    /// <returns>For <c>systemctl status</c>.</returns>
+    /// <summary>Logs the result and returns the text for <c>systemctl status</c>.</summary>
     private string Tell(Reloaded result)
     {
         var log = facts.Node.System.Log;

@@ -74,8 +74,8 @@ root.SetAction(
 );
 var line = root.Parse(args);
 
-// systemd decides how long a stop may take; the library would cut it off after two seconds
+// Leave the stop timeout to systemd. System.CommandLine would abort after two seconds.
 var code = await line.InvokeAsync(new() { ProcessTerminationTimeout = TimeSpan.FromMinutes(10) });
 
-// the library ends in 1 then, which says that a node could not start
+// System.CommandLine returns 1 for usage errors, but ipvland uses 1 for a failed start.
 return line.Action is ParseErrorAction ? Usage : code;

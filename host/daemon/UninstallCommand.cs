@@ -13,13 +13,12 @@ using IpvlanActors.Netlink;
 namespace IpvlanActors.Daemon;
 
 /// <summary>
-/// <c>ipvland uninstall</c>: takes everything out of the kernel that bears our mark, and nothing else; for a machine
-/// that is to be without ipvland. Runs in the node's place, so never beside one. Exit codes: 0 done, 1 refused or
-/// something is left.
+/// <c>ipvland uninstall</c>: removes all kernel objects marked as ipvland's, and nothing else. It cannot run while a
+/// node is running. Exits with 0 on success, or 1 if refused or incomplete.
 /// </summary>
 public static class UninstallCommand
 {
-    /// <summary>Where people and Docker name the namespaces of containers.</summary>
+    /// <summary>The directories of named network namespaces created by users and by Docker.</summary>
     private static readonly string[] NamedNamespaces = ["/run/netns", "/run/docker/netns"];
 
     public static Command Build()
@@ -112,8 +111,8 @@ public static class UninstallCommand
     }
 
     /// <summary>
-    /// Those that the journal knows, and those that people can name. A journal that cannot be read is no reason to
-    /// leave the rest.
+    /// Returns the journaled and the named namespaces. If the journal is unreadable, the named ones are still cleaned
+    /// up.
     /// </summary>
     private static ImmutableArray<Sandbox> Sandboxes(string data, LinuxKernel kernel, TextWriter error)
     {
@@ -140,8 +139,8 @@ public static class UninstallCommand
     }
 
     /// <summary>
-    /// The namespaces that are at these paths now. Of a link that Docker took the journal knows the path alone; and
-    /// whoever lives there by now loses nothing but links of ours. The host's own is looked at anyway.
+    /// Resolves paths to their current namespaces, since the journal has only the path for links handed to Docker. A
+    /// reused path is safe, because only ipvland's links are removed. The host namespace is handled separately.
     /// </summary>
     internal static ImmutableArray<Sandbox> Containers(IEnumerable<string> paths, IKernel kernel)
     {
@@ -157,7 +156,7 @@ public static class UninstallCommand
         ];
     }
 
-    /// <returns>How many operations the kernel refused; what is gone already is not among them.</returns>
+    /// <returns>The number of failed operations, ignoring objects that no longer exist.</returns>
     private static int Apply(LinuxKernel kernel, ImmutableArray<KernelOp> ops, TextWriter error)
     {
         var left = 0;

@@ -9,7 +9,7 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Checkup;
 
-/// <summary>What stands between this host and the others.</summary>
+/// <summary>Checks for problems between this host and the rest of the cluster.</summary>
 internal static class ClusterChecks
 {
     private static readonly TimeSpan FewDays = TimeSpan.FromDays(30);
@@ -17,7 +17,7 @@ internal static class ClusterChecks
     private static readonly TimeSpan DatabasePatience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan SeedPatience = TimeSpan.FromSeconds(1);
 
-    /// <summary>Who else may join: nobody on loopback, those whom the CA signed, or anybody.</summary>
+    /// <summary>Checks whether the listeners are loopback-only, protected by certificates or open to anyone.</summary>
     public static IEnumerable<DoctorFinding> Listeners(DaemonSettings settings, DateTime now)
     {
         if (settings.ApiTcp is { } api)
@@ -66,7 +66,7 @@ internal static class ClusterChecks
         ];
     }
 
-    /// <summary>On each host where the registry may run: it may have to, at any time.</summary>
+    /// <summary>Checks database access on every host that may run the registry, which can move at any time.</summary>
     public static async Task<IReadOnlyList<DoctorFinding>> Database(DaemonSettings settings)
     {
         if (settings is not { Registry: true, Journal.IsShared: true })
@@ -107,7 +107,7 @@ internal static class ClusterChecks
         }
     }
 
-    /// <returns>Names of the hosts whose certificates say nothing of what their holders may do.</returns>
+    /// <summary>Returns the names of the hosts whose certificates have no role.</summary>
     public static IReadOnlyList<string> WithoutRole(ReadModels models) =>
         [
             .. models
@@ -130,7 +130,7 @@ internal static class ClusterChecks
     }
 
     /// <summary>
-    /// Members never act by each other's clocks; certificates do, and whoever reads two hosts' logs side by side.
+    /// Checks clock skew. Cluster decisions do not depend on it, but certificate validation and log correlation do.
     /// </summary>
     public static IEnumerable<DoctorFinding> Clock(ReadModels models)
     {

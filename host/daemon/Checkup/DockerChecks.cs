@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Hosts;
 
 namespace IpvlanActors.Daemon.Checkup;
 
-/// <summary>What Docker accepts, and no network of ours does.</summary>
+/// <summary>Warns about Docker features that ipvland networks do not implement.</summary>
 internal static class DockerChecks
 {
     public static IEnumerable<DoctorFinding> Ports(HostView view) =>

@@ -12,8 +12,8 @@ using Microsoft.Data.Sqlite;
 namespace IpvlanActors.Daemon.Checkup;
 
 /// <summary>
-/// Looks for the troubles that operators have, and says what to do. Each check is a function of what it looks at, so
-/// that a test can make its trouble.
+/// Diagnoses common operational problems and suggests fixes. Each check is a function of its inputs, so tests can
+/// reproduce the problem.
 /// </summary>
 internal static class Doctor
 {
@@ -43,7 +43,7 @@ internal static class Doctor
         return Report([.. findings.Union(Node(models))]);
     }
 
-    /// <summary>What a node would find, where there is none.</summary>
+    /// <summary>Runs the checks that do not need a running node.</summary>
     public static async Task<DoctorReport> ExamineWithoutNode(DaemonSettings settings)
     {
         var (view, journal) = Journal(settings.JournalPath);
@@ -140,7 +140,7 @@ internal static class Finding
 
     public static DoctorFinding Fine(string check, string text) => new(check, Ok, text, "") { Code = check };
 
-    /// <summary>It may become trouble.</summary>
+    /// <summary>Creates a finding for a potential problem.</summary>
     public static DoctorFinding Warning(string check, string text, string advice) =>
         new(check, WarningLevel, text, advice) { Code = check };
 

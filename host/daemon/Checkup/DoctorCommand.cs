@@ -6,8 +6,8 @@ using IpvlanActors.Daemon.Http.Contract;
 namespace IpvlanActors.Daemon.Checkup;
 
 /// <summary>
-/// <c>ipvland doctor</c>: where no node runs, perhaps because it cannot. Looks at the machine, the configuration and
-/// the journal as a node would find them, and changes nothing. Exit code 1: there is an error.
+/// <c>ipvland doctor</c>: checks the machine, configuration and journal when the node is not running or cannot start.
+/// Changes nothing, and exits with code 1 if it finds an error.
 /// </summary>
 internal static class DoctorCommand
 {

@@ -3,10 +3,10 @@ using IpvlanActors.Domain.Hosts;
 
 namespace IpvlanActors.Daemon.Checkup;
 
-/// <summary>What Kubernetes accepts, and no network of ours does.</summary>
+/// <summary>Warns about Kubernetes features that ipvland networks do not implement.</summary>
 internal static class KubernetesChecks
 {
-    /// <summary>The kubelet's data, as the machine has it and as a pod that sees its processes does.</summary>
+    /// <summary>The kubelet directory, as seen from the host and from a pod in the host's PID namespace.</summary>
     private static readonly string[] Kubelet = ["/var/lib/kubelet", "/proc/1/root/var/lib/kubelet"];
 
     public static IEnumerable<DoctorFinding> Of(MachineFiles machine, HostView view)

@@ -7,7 +7,7 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Daemon.Checkup;
 
-/// <summary>The parent links of this host's networks, and who else uses them.</summary>
+/// <summary>Checks the parent links of this host's networks, including their use by other software.</summary>
 internal static class LinkChecks
 {
     public static IEnumerable<DoctorFinding> Of(HostView view, ObservedKernel kernel, MachineFiles machine) =>
@@ -141,9 +141,9 @@ internal static class LinkChecks
     }
 
     /// <summary>
-    /// The kernel sends IPv4 of containers in L3 by routes of the parent alone; where none leads it asks the parent's
-    /// own segment for the address, and nobody answers. Columns of /proc/net/route: link, destination, gateway, flags,
-    /// three counters, mask.
+    /// Checks that the parent has a default route. In L3 mode the kernel sends container IPv4 traffic only over the
+    /// parent's routes. Without a match it treats the destination as on-link, and ARP fails. The columns of
+    /// /proc/net/route are link, destination, gateway, flags, three counters and mask.
     /// </summary>
     private static IEnumerable<DoctorFinding> WayOut(
         LinkName parent,
@@ -170,7 +170,7 @@ internal static class LinkChecks
         }
     }
 
-    /// <summary>It was apart when the network came; the host's addresses change later.</summary>
+    /// <summary>Finds overlaps with host addresses that changed after the network was attached.</summary>
     private static IEnumerable<DoctorFinding> Overlaps(
         ObservedLink parent,
         IReadOnlyList<HostNetworkState> networks,
@@ -181,7 +181,7 @@ internal static class LinkChecks
         {
             foreach (var (index, address) in kernel.Addresses)
             {
-                // an l2 network is on its parent's own subnet
+                // An L2 network is expected to share its parent's subnet.
                 var isOwn = index == parent.Index && !network.Spec!.IsRouted;
                 if (
                     !isOwn

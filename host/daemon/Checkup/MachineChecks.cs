@@ -6,21 +6,23 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Daemon.Checkup;
 
-/// <summary>The machine as its files tell of it.</summary>
+/// <summary>Checks the machine's configuration by reading system files.</summary>
 internal static class MachineChecks
 {
     private const long FewBytes = 100L << 20;
 
-    /// <summary>Kernels to 6.2 refuse further IPv6 routes, cached ones included, beyond this.</summary>
+    /// <summary>
+    /// Warning threshold for route.max_size, which limits IPv6 routes, including cached ones, up to Linux 6.2.
+    /// </summary>
     private const long FewIpv6Routes = 16_384;
 
-    /// <summary>gc_thresh3, unless somebody has changed it.</summary>
+    /// <summary>The default value of gc_thresh3.</summary>
     private const long UsualNeighbours = 1024;
 
-    /// <summary>Of rp_filter; the greater of all and of the link counts.</summary>
+    /// <summary>Loose mode of rp_filter. The kernel uses the greater of the "all" and per-link values.</summary>
     private const int Loose = 2;
 
-    /// <summary>Where the kernel keeps a setting of links for those there are and for those to come.</summary>
+    /// <summary>The sysctl scopes for existing links and for future links.</summary>
     private static readonly string[] Scopes = ["all", "default"];
     private static readonly string[] Clouds =
     [
@@ -44,7 +46,7 @@ internal static class MachineChecks
         "9p",
     ];
 
-    /// <param name="free">Bytes.</param>
+    /// <param name="free">The free space in bytes.</param>
     public static IEnumerable<DoctorFinding> Disk(string data, long free)
     {
         yield return free < FewBytes
@@ -56,7 +58,9 @@ internal static class MachineChecks
             : Finding.Fine("disk", $"{data} has {free >> 20} MiB left");
     }
 
-    /// <summary>Columns of /proc/mounts: device, where, type, options.</summary>
+    /// <summary>
+    /// Checks the data directory's file system. /proc/mounts lists device, mount point, type and options.
+    /// </summary>
     public static IEnumerable<DoctorFinding> FileSystem(MachineFiles machine, string data)
     {
         var mount = machine
@@ -89,7 +93,9 @@ internal static class MachineChecks
         }
     }
 
-    /// <summary>systemd-networkd and NetworkManager tidy up what they did not make.</summary>
+    /// <summary>
+    /// Checks for systemd-networkd and NetworkManager, which remove configuration they did not create.
+    /// </summary>
     public static IEnumerable<DoctorFinding> NetworkManagers(MachineFiles machine)
     {
         const string Conf = "/etc/systemd/networkd.conf";
@@ -131,8 +137,7 @@ internal static class MachineChecks
     }
 
     /// <summary>
-    /// Time is only told, never decided by; but certificates count from one time to another, and people read the
-    /// journal.
+    /// Checks clock synchronization. Decisions do not depend on it, but certificate validity and journal timestamps do.
     /// </summary>
     public static IEnumerable<DoctorFinding> Clock(MachineFiles machine)
     {
@@ -146,7 +151,7 @@ internal static class MachineChecks
         );
     }
 
-    /// <summary>Tables of the kernel that are too small for many containers, and IPv6 that is switched off.</summary>
+    /// <summary>Checks for disabled IPv6 and for kernel tables that are too small for many containers.</summary>
     public static IEnumerable<DoctorFinding> Kernel(MachineFiles machine)
     {
         foreach (var finding in Neighbours(machine, "IPv4", "arp_cache", "ipv4"))
@@ -167,8 +172,8 @@ internal static class MachineChecks
     }
 
     /// <summary>
-    /// The kernel counts the neighbours of all containers together. Its statistics have a line of hexadecimal numbers
-    /// for each processor, with the entries of all first and the overflows of this one last (since Linux 3.19).
+    /// Checks the neighbour table, which all containers share. The statistics have one hexadecimal row per CPU, with
+    /// the total entries first and that CPU's overflows last (since Linux 3.19).
     /// </summary>
     private static IEnumerable<DoctorFinding> Neighbours(MachineFiles machine, string family, string file, string key)
     {
@@ -182,7 +187,7 @@ internal static class MachineChecks
         if (counts.Count == 0 || machine.Number($"/proc/sys/net/{key}/neigh/default/gc_thresh3") is not { } limit)
             yield break;
         var (entries, overflows) = (counts[0].Entries, counts.Sum(c => c.Overflows));
-        var hasOverflown = overflows > 0 && limit <= UsualNeighbours; // else somebody has seen to it since
+        var hasOverflown = overflows > 0 && limit <= UsualNeighbours; // A raised limit means it was fixed.
         if (entries * 2 <= limit && !hasOverflown)
             yield break;
         yield return Finding.Warning(
@@ -197,8 +202,8 @@ internal static class MachineChecks
         long.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     /// <summary>
-    /// ipvlan itself is not bothered by it: packets are the container's before this host's stack sees them. Inside, the
-    /// filter asks the container's own routes, and of several networks only one has the default route.
+    /// Checks for strict rp_filter. It does not affect ipvlan on the host, where packets bypass the host's stack.
+    /// Inside a container it uses the container's routes, and only one of several networks has the default route.
     /// </summary>
     public static IEnumerable<DoctorFinding> ReversePathFilter(MachineFiles machine, HostView view)
     {
@@ -228,7 +233,7 @@ internal static class MachineChecks
         }
     }
 
-    /// <summary>Where a network of virtual machines drops what it has not given out itself.</summary>
+    /// <summary>Warns on cloud providers whose networks drop traffic for addresses they did not assign.</summary>
     public static IEnumerable<DoctorFinding> Cloud(MachineFiles machine, HostView view)
     {
         var vendor = machine.Line("/sys/class/dmi/id/sys_vendor") ?? "";

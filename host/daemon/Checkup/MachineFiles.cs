@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace IpvlanActors.Daemon.Checkup;
 
-/// <summary>What /proc, /sys, /run and /etc say. A test has a directory of its own in the place of /.</summary>
+/// <summary>Reads files in /proc, /sys, /run and /etc. Tests substitute their own root directory.</summary>
 internal sealed class MachineFiles(string root)
 {
     public bool Exists(string path) => Path.Exists(At(path));
 
-    /// <returns>The first line; null: there is no such file, or it cannot be read.</returns>
+    /// <summary>Returns the first line, or null if the file is missing or unreadable.</summary>
     public string? Line(string path) => Lines(path) is [var first, ..] ? first : null;
 
     public long? Number(string path) =>
@@ -27,7 +27,7 @@ internal sealed class MachineFiles(string root)
         }
     }
 
-    /// <returns>Paths as they are under /.</returns>
+    /// <summary>Lists matching files, without the root directory prefix.</summary>
     public IEnumerable<string> Files(string folder, string pattern) =>
         Directory.Exists(At(folder))
             ? Directory.EnumerateFiles(At(folder), pattern).Select(f => folder + "/" + Path.GetFileName(f))

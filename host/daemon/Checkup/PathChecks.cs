@@ -11,13 +11,12 @@ namespace IpvlanActors.Daemon.Checkup;
 internal sealed record PathEnd(string Host, Ip Address, LinkName Link, int Mtu);
 
 /// <summary>
-/// Whether packets as large as a link sends reach the other hosts on it. Where a switch, a VLAN or a tunnel between
-/// carries less, nobody says so: pings and short answers pass, and whatever is large vanishes. Routers on the way do
-/// say so, and are not asked here.
+/// Checks that full-MTU packets reach the other hosts on a link. A switch, VLAN or tunnel with a smaller MTU silently
+/// drops large packets while pings still work. Routers report such drops, so routed paths are not tested.
 /// </summary>
 internal static class PathChecks
 {
-    /// <summary>Those that routes lead to, and the other members where they are on-link.</summary>
+    /// <summary>Returns the probe targets: route next hops and on-link cluster members.</summary>
     public static IReadOnlyList<PathEnd> Ends(ReadModels models)
     {
         var (kernel, catalogue) = (models.Kernel.Current.Observed, models.Catalogue.Current);
@@ -42,7 +41,7 @@ internal static class PathChecks
         return [.. Of(reached)];
     }
 
-    /// <param name="reached">The largest packet that came back of those that were tried; 0: none did.</param>
+    /// <param name="reached">The largest packet echoed by each target, or 0 if none was.</param>
     public static IEnumerable<DoctorFinding> Of(IReadOnlyCollection<(PathEnd End, int Largest)> reached)
     {
         foreach (var (end, largest) in reached.Where(r => r.Largest > 0 && r.Largest < r.End.Mtu))

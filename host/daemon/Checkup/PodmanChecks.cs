@@ -3,19 +3,19 @@ using IpvlanActors.Domain.Hosts;
 
 namespace IpvlanActors.Daemon.Checkup;
 
-/// <summary>Where Podman and ipvland may come apart: it tells no plugin of a network that it removes.</summary>
+/// <summary>Finds inconsistencies with Podman, which does not notify plugins when it removes a network.</summary>
 internal static class PodmanChecks
 {
-    /// <summary>Which host's Podman has made a network; written by the plugin.</summary>
+    /// <summary>The label in which the plugin records the host whose Podman created the network.</summary>
     private const string MakerLabel = "podman";
 
     private const string Networks = "/etc/containers/networks";
     private const string Setting = "netavark_plugin_dirs";
 
-    /// <summary>The plugin is in one of them.</summary>
+    /// <summary>The directories in which the plugin may be installed.</summary>
     private static readonly string[] Folders = ["/usr/lib/netavark", "/usr/local/lib/netavark"];
 
-    /// <param name="host">What this machine is called.</param>
+    /// <param name="host">This machine's host name.</param>
     public static IEnumerable<DoctorFinding> Of(MachineFiles machine, HostView view, string host)
     {
         var names = view

@@ -7,18 +7,18 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Checkup;
 
-/// <summary>A host whose containers are reached in a tunnel.</summary>
+/// <summary>A host whose containers are reached through a tunnel.</summary>
 internal sealed record TunnelPeer(string Name, Ip Address);
 
 /// <summary>
-/// Whether tunnels to other hosts carry TCP with packets of full size: some network cards spoil what they put together
-/// for VXLAN, and pings pass all the same.
+/// Checks that tunnels carry full-size TCP packets. VXLAN offload on some network cards corrupts them while pings still
+/// work.
 /// </summary>
 internal static class TunnelChecks
 {
     private const string Check = "tunnel";
 
-    /// <summary>Any fault of this host shows with the first of them.</summary>
+    /// <summary>The maximum number of peers to test. A local fault shows with any peer.</summary>
     private const int Most = 32;
 
     public static async Task<IReadOnlyList<DoctorFinding>> Try(Fabric fabric, ReadModels models)
@@ -39,8 +39,8 @@ internal static class TunnelChecks
         return [.. Of(tried, peers.Length, self, LinkOf(self, models.Kernel.Current.Observed))];
     }
 
-    /// <param name="all">How many there are; not all may have been tried.</param>
-    /// <param name="link">By which this host reaches others.</param>
+    /// <param name="all">The total number of peers, including untested ones.</param>
+    /// <param name="link">The link through which this host reaches its peers.</param>
     public static IEnumerable<DoctorFinding> Of(
         IReadOnlyCollection<(TunnelPeer Peer, TunnelCarries Carries)> tried,
         int all,
@@ -90,7 +90,7 @@ internal static class TunnelChecks
         yield return Finding.Fine(Check, $"TCP packets of full size pass through the tunnel to {names}{rest}");
     }
 
-    /// <summary>One that cannot be reached at all is told of by the cluster.</summary>
+    /// <summary>Returns the reachable tunnel peers. The cluster checks report unreachable ones.</summary>
     private static TunnelPeer[] Peers(ReadModels models)
     {
         var hosts = models.Hops.Current.Where(h => h.IsBeyond).Select(h => h.Address).ToHashSet();

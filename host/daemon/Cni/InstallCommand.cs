@@ -12,12 +12,12 @@ internal static class InstallCommand
 {
     private const string PluginName = "ipvland";
 
-    /// <summary>What runtimes read as a configuration: they must not see half of one.</summary>
+    /// <summary>The suffix for partly written files, which runtimes must not read as configuration.</summary>
     private const string Unfinished = ".new";
 
     private static readonly string[] Endings = [".conflist", ".conf", ".json"];
 
-    /// <summary>A package has all plugins in one folder; a build has ours in a folder of its own.</summary>
+    /// <summary>Packages keep all plugins in one directory, while a build has a separate one for this plugin.</summary>
     private static readonly string[] PluginFolders = ["../cni", "cni"];
 
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
@@ -71,8 +71,10 @@ internal static class InstallCommand
         return command;
     }
 
-    /// <param name="given">None: the plugin alone.</param>
-    /// <returns>0 done, 1 it could not be written, 2 a configuration is wrong, and nothing was changed.</returns>
+    /// <param name="given">The directory of configurations to install, or null for only the plugin.</param>
+    /// <returns>
+    /// 0 on success, 1 if a write failed, or 2 if a configuration is invalid and nothing was changed.
+    /// </returns>
     internal static int Run(
         string plugin,
         string plugins,
@@ -112,7 +114,7 @@ internal static class InstallCommand
             .FirstOrDefault(File.Exists)
         ?? Path.Combine(program, "cni", PluginName);
 
-    /// <exception cref="ConfigException">One that the runtime could not read, or that names no plugin.</exception>
+    /// <exception cref="ConfigException">A configuration is malformed or names no plugin.</exception>
     private static List<string> Networks(string folder)
     {
         var files = Directory
@@ -145,7 +147,7 @@ internal static class InstallCommand
         }
     }
 
-    /// <summary>Whoever has the old file open keeps it, and nobody sees a part of the new one.</summary>
+    /// <summary>Replaces a file atomically. Processes that have the old file open keep its contents.</summary>
     private static void Put(string source, string target, UnixFileMode mode, TextWriter output)
     {
         var bytes = File.ReadAllBytes(source);

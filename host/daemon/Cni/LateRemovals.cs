@@ -6,16 +6,16 @@ using IpvlanActors.Runtime.Telemetry;
 namespace IpvlanActors.Daemon.Cni;
 
 /// <summary>
-/// Attachments that a runtime deleted while no node was there: its plugin noted each by an empty file,
-/// <c>SOCKET.removed/NETWORK@ENDPOINT</c>. Read before the API opens; and again after, since a plugin may have found it
-/// closed in between. One that finds it open removes its note itself.
+/// Applies CNI deletions made while the node was down. The plugin records each as an empty file,
+/// <c>SOCKET.removed/NETWORK@ENDPOINT</c>. These are read before the API opens, and again afterwards to catch any
+/// written in between. A plugin that reaches the API deletes its own file.
 /// </summary>
 public sealed class LateRemovals(string socket, IActorRef commands)
 {
     private const string Suffix = ".removed";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    /// <returns>How many endpoints went.</returns>
+    /// <returns>The number of endpoints removed.</returns>
     public async Task<int> CarryOut()
     {
         var folder = socket + Suffix;

@@ -5,13 +5,10 @@ using IpvlanActors.Daemon.Security;
 
 namespace IpvlanActors.Daemon.Config;
 
-/// <summary>
-/// ipvland.api.tcp: the API for those who are not root on this machine. Only with TLS, and only for whom the node
-/// knows.
-/// </summary>
-/// <param name="Certificate">With its key.</param>
-/// <param name="Tokens">Null: nobody is known by a token.</param>
-/// <param name="Clients">Null: nobody is known by a certificate.</param>
+/// <summary>The ipvland.api.tcp settings for the remote API, which always requires TLS and authentication.</summary>
+/// <param name="Certificate">The server certificate, including its private key.</param>
+/// <param name="Tokens">Null if token authentication is disabled.</param>
+/// <param name="Clients">Null if client certificate authentication is disabled.</param>
 public sealed record ApiTcp(
     IPAddress Bind,
     int Port,
@@ -24,13 +21,11 @@ public sealed record ApiTcp(
 
     private static readonly string[] Others = ["certificate", "key", "tokens", "client-ca"];
 
-    /// <summary>
-    /// All of the certificate's file: what stands between it and the CA that others know is sent with it.
-    /// </summary>
+    /// <summary>All certificates in the certificate file. The intermediates are sent in the handshake.</summary>
     public X509Certificate2Collection Chain { get; init; } = [];
 
-    /// <returns>Null: it is not configured, and nothing listens.</returns>
-    /// <exception cref="ConfigException">It is configured, and would be open to anybody, or to nobody.</exception>
+    /// <returns>The settings, or null if the TCP API is not configured.</returns>
+    /// <exception cref="ConfigException">The settings would leave the API unprotected or unusable.</exception>
     public static ApiTcp? Read(SettingReader tcp)
     {
         if (!tcp.IsSet("bind"))

@@ -5,8 +5,7 @@ using System.Text.RegularExpressions;
 namespace IpvlanActors.Daemon.Config;
 
 /// <summary>
-/// <c>ipvland check-config [FILE]</c>: everything that is wrong with a configuration at once, or the settings in force
-/// and where each comes from.
+/// <c>ipvland check-config [FILE]</c>: lists all configuration errors, or the effective settings and their sources.
 /// </summary>
 internal static partial class ConfigCheck
 {
@@ -59,9 +58,7 @@ internal static partial class ConfigCheck
         return 0;
     }
 
-    /// <summary>
-    /// Each is looked for with those before it set to their defaults, so that one error hides no other.
-    /// </summary>
+    /// <summary>Finds all errors by resetting each invalid setting to its default and validating again.</summary>
     public static IReadOnlyList<string> Problems(string? file, IDictionary environment)
     {
         var (problems, corrected) = (new List<string>(), new HashSet<string>(StringComparer.Ordinal));
@@ -76,7 +73,7 @@ internal static partial class ConfigCheck
                 if (wrong is null)
                     return problems;
                 var origin = wrong.Setting is { } at ? Origin(at, file, lines, environment) : file;
-                if (!corrected.Any(c => wrong.Message.Contains(c, StringComparison.Ordinal))) // or it follows from that
+                if (!corrected.Any(c => wrong.Message.Contains(c, StringComparison.Ordinal))) // Skip follow-on errors.
                     problems.Add(origin is null ? wrong.Message : $"{origin}: {wrong.Message}");
                 if (wrong.Setting is not { } setting || !corrected.Add(setting))
                     return problems;
@@ -112,7 +109,7 @@ internal static partial class ConfigCheck
     private static Dictionary<string, int> Lines(string? file) =>
         file is null ? [] : HoconFiles.Read(file).ToDictionary(s => s.Path, s => s.Line, StringComparer.Ordinal);
 
-    /// <returns>Null: the default counts.</returns>
+    /// <returns>The variable or file position that sets the value, or null if the default applies.</returns>
     private static string? Origin(
         string setting,
         string? file,
@@ -128,7 +125,7 @@ internal static partial class ConfigCheck
             ? Password().Replace($"\"{text}\"", "$1=...")
             : $"[{string.Join(", ", config.GetStringList(setting).Select(i => $"\"{i}\""))}]";
 
-    /// <summary>In the connection string of a database.</summary>
+    /// <summary>Matches the password in a database connection string.</summary>
     [GeneratedRegex("(password|pwd)\\s*=\\s*[^;\"]*", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Password();
 }

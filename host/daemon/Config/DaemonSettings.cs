@@ -12,7 +12,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Daemon.Config;
 
-/// <summary>The settings that the daemon itself reads, checked.</summary>
+/// <summary>The daemon's validated settings.</summary>
 public sealed record DaemonSettings(
     string HostName,
     string Data,
@@ -30,20 +30,20 @@ public sealed record DaemonSettings(
 {
     private const int MaxSeeds = 1000;
 
-    /// <summary>Whose members may use the API's socket beside root.</summary>
+    /// <summary>The group that may use the API socket in addition to root.</summary>
     public SocketGroup ApiGroup { get; init; } = SocketGroup.None;
 
     public ProbeConfig Probe { get; private init; } = ProbeConfig.Off;
 
     public DockerSettings Docker { get; private init; } = DockerSettings.Off;
 
-    /// <summary>Null: the API is to be had on its socket alone.</summary>
+    /// <summary>The TCP API settings, or null if the API is served only on the Unix socket.</summary>
     public ApiTcp? ApiTcp { get; init; }
 
-    /// <summary>Where subnets of networks come from that name none; empty: the standard ones.</summary>
+    /// <summary>The pools for networks that do not specify a subnet, or empty for the default pools.</summary>
     public ImmutableArray<SubnetPool> Pools { get; init; } = [];
 
-    /// <summary>Where a BGP daemon finds this host's blocks; 0: in the main table alone.</summary>
+    /// <summary>The routing table that exports this host's blocks to BGP, or 0 for only the main table.</summary>
     public uint BgpTable { get; private init; }
 
     /// <summary>A single host merges into the cluster of its seeds without a command.</summary>
@@ -53,23 +53,23 @@ public sealed record DaemonSettings(
 
     public string LogFormat { get; init; } = LogLine.Text;
 
-    /// <summary>Page and metrics. Port 0: none.</summary>
+    /// <summary>The address of the web page and metrics. Port 0 disables them.</summary>
     public IPEndPoint Web { get; init; } = new(IPAddress.Loopback, 0);
 
-    /// <summary>Where metrics and traces are sent; null: nowhere.</summary>
+    /// <summary>The collector for metrics and traces, or null to disable exporting.</summary>
     public Uri? Collector { get; init; }
 
-    /// <summary>Services may give commands through the cluster.</summary>
+    /// <summary>Whether client services may send commands through the cluster port.</summary>
     public bool ServesClients { get; init; }
 
-    /// <summary>What Akka.NET says for its own developers is made at all.</summary>
+    /// <summary>Whether Akka.NET generates its debug messages.</summary>
     public bool LogsDebug => LogLevel == "DEBUG";
 
     public string JournalPath => Path.Combine(Data, "journal.db");
 
-    /// <param name="data">--data; none: as configured.</param>
-    /// <param name="socket">--socket; none: as configured.</param>
-    /// <exception cref="ConfigException">A value is not possible.</exception>
+    /// <param name="data">The --data option, or null to use the configured value.</param>
+    /// <param name="socket">The --socket option, or null to use the configured value.</param>
+    /// <exception cref="ConfigException">A value is invalid.</exception>
     public static DaemonSettings Read(Akka.Configuration.Config config, string? data, string? socket)
     {
         var ipvland = new SettingReader(config.GetConfig("ipvland"), "ipvland");
@@ -108,8 +108,8 @@ public sealed record DaemonSettings(
     }
 
     /// <summary>
-    /// Where a node without options has its data. No other setting is judged, since a journal can be read whatever is
-    /// wrong with them.
+    /// Returns the configured data directory. Other settings are not validated, so that the journal can be read even if
+    /// they are invalid.
     /// </summary>
     /// <exception cref="ConfigException">The configuration cannot be read.</exception>
     public static string ConfiguredData() =>
@@ -117,7 +117,7 @@ public sealed record DaemonSettings(
             HoconFiles.Load(NodeCommand.ConfigFile(), Environment.GetEnvironmentVariables()).GetString("ipvland.data")
         );
 
-    /// <summary>What settings say together.</summary>
+    /// <summary>Validates combinations of settings.</summary>
     private void Check(bool isInsecure)
     {
         if (!IPAddress.IsLoopback(Bind) && Tls is null && !isInsecure)
@@ -181,7 +181,7 @@ public sealed record DaemonSettings(
             && port is > 0 and <= 65535;
     }
 
-    /// <summary><c>auto</c> goes by the seeds, so that all hosts can have the same file.</summary>
+    /// <summary>Resolves <c>auto</c> from the seed list, so that all hosts can share one configuration file.</summary>
     private static bool ReadRegistry(SettingReader cluster, SettingReader registry)
     {
         const string Key = "registry";
@@ -220,7 +220,7 @@ public sealed record DaemonSettings(
             : table;
     }
 
-    /// <summary>Tunnels end where other hosts reach this one: at the address that it has in the cluster.</summary>
+    /// <summary>Reads the fabric settings. The tunnel endpoint is this host's cluster address.</summary>
     private static Fabric ReadFabric(SettingReader fabric, IPAddress bind)
     {
         var words = Enum.GetNames<BetweenRacks>().Select(w => w.ToLowerInvariant());
@@ -244,7 +244,7 @@ public sealed record DaemonSettings(
             : throw ipvland.Wrong(Key, "is no URL of an OTLP/HTTP collector (http://127.0.0.1:4318).");
     }
 
-    /// <summary><c>auto</c> is on where whoever comes has shown a certificate.</summary>
+    /// <summary>Resolves <c>auto</c> to true if the cluster port requires certificates.</summary>
     private static bool ReadServesClients(SettingReader ipvland)
     {
         const string Key = "client.enabled";

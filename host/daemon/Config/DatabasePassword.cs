@@ -2,7 +2,7 @@ using IpvlanActors.Postgres;
 
 namespace IpvlanActors.Daemon.Config;
 
-/// <summary>The password of the registry's database, where it does not stand in the connection string itself.</summary>
+/// <summary>Supplies the registry database password when it is stored outside the connection string.</summary>
 internal static class DatabasePassword
 {
     private const string Key = "password-file";
@@ -10,7 +10,7 @@ internal static class DatabasePassword
     private const string Connection = "ipvland.registry.connection-string";
     private const string Credential = "ipvland-database-password";
 
-    /// <exception cref="ConfigException">The file cannot be read, or there is another password.</exception>
+    /// <exception cref="ConfigException">The file cannot be read, or a password is already set.</exception>
     public static string AddTo(string connection, SettingReader registry)
     {
         if (!registry.IsSet(Key))
@@ -23,7 +23,7 @@ internal static class DatabasePassword
         }
 
         if (PostgresPersistence.ProblemOf(connection) is not null)
-            return connection; // which is refused for that
+            return connection; // Validation rejects the connection string later.
         return With(connection, Read(registry.Text(Key)))
             ?? throw new ConfigException(
                 $"{Setting} is set, and {Connection} has a password, too: take one of them out."

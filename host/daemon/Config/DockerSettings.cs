@@ -1,9 +1,9 @@
 namespace IpvlanActors.Daemon.Config;
 
-/// <summary><c>ipvland.docker</c>.</summary>
+/// <summary>The <c>ipvland.docker</c> settings.</summary>
 /// <param name="Enabled"><c>on</c>, <c>off</c> or <c>auto</c>.</param>
-/// <param name="Socket">Where dockerd looks for the plugin.</param>
-/// <param name="Api">dockerd's own socket; empty: it is never asked.</param>
+/// <param name="Socket">The plugin socket that dockerd connects to.</param>
+/// <param name="Api">The Engine API socket, or empty to never query dockerd.</param>
 public sealed record DockerSettings(string Enabled, string Socket, string Api, bool AutoCreate)
 {
     private const string On = "on";
@@ -14,8 +14,8 @@ public sealed record DockerSettings(string Enabled, string Socket, string Api, b
     public static DockerSettings Off { get; } = new(No, "", "", AutoCreate: false);
 
     /// <summary>
-    /// Its data tell of a Docker too: after a boot ipvland is there before dockerd has made the directory of its
-    /// sockets.
+    /// Whether to run the plugin. <c>auto</c> also checks Docker's data directory, because at boot ipvland starts
+    /// before dockerd has created its socket directory.
     /// </summary>
     public bool IsWanted =>
         Enabled == On
@@ -24,7 +24,7 @@ public sealed record DockerSettings(string Enabled, string Socket, string Api, b
             && (Directory.Exists(Path.GetDirectoryName(Path.GetDirectoryName(Socket))) || Directory.Exists(DockerData))
         );
 
-    /// <exception cref="ConfigException">A value is not possible.</exception>
+    /// <exception cref="ConfigException">A value is invalid.</exception>
     public static DockerSettings Read(SettingReader docker)
     {
         var enabled =

@@ -4,7 +4,9 @@ using Akka.Configuration;
 
 namespace IpvlanActors.Daemon.Config;
 
-/// <summary>The shipped configuration, embedded; a file of the user's over it; the environment over both.</summary>
+/// <summary>
+/// Loads the configuration. The environment overrides the user's file, which overrides the embedded defaults.
+/// </summary>
 public static class HoconFiles
 {
     private const string EnvironmentPrefix = "IPVLAND_";
@@ -15,7 +17,7 @@ public static class HoconFiles
     /// <summary>The names of all settings.</summary>
     public static IReadOnlySet<string> Settings { get; } = Paths(Reference).ToHashSet(StringComparer.Ordinal);
 
-    /// <summary>Where people find all settings: beside an installed program, else in the source.</summary>
+    /// <summary>The reference file named in messages: next to the installed binary, or in the source tree.</summary>
     public static string ReferenceFile { get; } =
         Path.Combine(AppContext.BaseDirectory, "reference.conf") is var installed && File.Exists(installed)
             ? installed
@@ -25,13 +27,13 @@ public static class HoconFiles
 
     public static Akka.Configuration.Config Cluster { get; } = Embedded("cluster.conf");
 
-    /// <summary>Over <see cref="Cluster"/> when hosts show certificates to each other.</summary>
+    /// <summary>Overrides <see cref="Cluster"/> when hosts use mutual TLS.</summary>
     public static Akka.Configuration.Config ClusterTls { get; } = Embedded("cluster-tls.conf");
 
-    /// <summary>Over <see cref="Cluster"/> when the registry may move between hosts.</summary>
+    /// <summary>Overrides <see cref="Cluster"/> when the registry may move between hosts.</summary>
     public static Akka.Configuration.Config ClusterSql { get; } = Embedded("cluster-sql.conf");
 
-    /// <param name="file">None: only the shipped configuration and the environment.</param>
+    /// <param name="file">The user's file, or null to use only the defaults and the environment.</param>
     /// <exception cref="ConfigException">The file cannot be read, or names a setting that does not exist.</exception>
     public static Akka.Configuration.Config Load(string? file, IDictionary environment)
     {
@@ -47,7 +49,7 @@ public static class HoconFiles
         return FromEnvironment(environment, config);
     }
 
-    /// <exception cref="ConfigException">The file cannot be read, or is no HOCON.</exception>
+    /// <exception cref="ConfigException">The file cannot be read or is not valid HOCON.</exception>
     internal static IReadOnlyCollection<FileSetting> Read(string file)
     {
         try
@@ -60,7 +62,7 @@ public static class HoconFiles
         }
     }
 
-    /// <returns>Why there is no such setting; null: there is. A misspelt one would never work.</returns>
+    /// <summary>Returns an error for an unknown setting, so that typos are not ignored, or null if it exists.</summary>
     internal static string? Unknown(FileSetting setting, string file)
     {
         if (Settings.Contains(setting.Path))
@@ -93,7 +95,7 @@ public static class HoconFiles
         }
     }
 
-    /// <exception cref="ConfigException">It sets what there is not.</exception>
+    /// <exception cref="ConfigException">A variable refers to an unknown setting.</exception>
     internal static Akka.Configuration.Config FromEnvironment(IDictionary environment, Akka.Configuration.Config config)
     {
         var settings = Settings.ToDictionary(NameOf, StringComparer.Ordinal);
@@ -107,11 +109,11 @@ public static class HoconFiles
         return config;
     }
 
-    /// <summary>Of the variable that sets it.</summary>
+    /// <summary>Returns the name of the environment variable for a setting.</summary>
     internal static string NameOf(string path) =>
         EnvironmentPrefix + path[(Root.Length + 1)..].ToUpperInvariant().Replace('.', '_').Replace('-', '_');
 
-    /// <summary>Of those in a section that there is: others may be for something else.</summary>
+    /// <summary>Rejects unknown variables within known sections. Other variables may serve another purpose.</summary>
     private static void RefuseUnknown(IDictionary environment, Dictionary<string, string>.KeyCollection known)
     {
         var sections = Reference
@@ -156,10 +158,10 @@ public static class HoconFiles
     }
 }
 
-/// <summary>The configuration is wrong; the message names the file or the setting, and the way out.</summary>
+/// <summary>A configuration error. The message names the file or setting and the fix.</summary>
 public sealed class ConfigException(string message) : Exception(message)
 {
-    /// <summary>What it is about, with which such a message begins; null: more than one setting.</summary>
+    /// <summary>The setting named at the start of the message, or null if the error is not about one setting.</summary>
     public string? Setting =>
         HoconFiles.Settings.FirstOrDefault(s =>
             Message.StartsWith(s, StringComparison.Ordinal) && Message[s.Length..] is [] or [' ' or ':' or ',', ..]

@@ -3,15 +3,15 @@ using System.Text;
 
 namespace IpvlanActors.Daemon.Config;
 
-/// <summary>A setting as it stands in a file.</summary>
-/// <param name="Path">All of its name, with dots.</param>
-/// <param name="Text">Its value; null: a list.</param>
-/// <param name="Line">Where its value begins, from 1.</param>
+/// <summary>A setting read from a file.</summary>
+/// <param name="Path">The full dotted name.</param>
+/// <param name="Text">The value, or null for a list.</param>
+/// <param name="Line">The 1-based line on which the value starts.</param>
 internal sealed record FileSetting(string Path, string? Text, IReadOnlyList<string> Items, int Line);
 
 /// <summary>
-/// Reads HOCON, and so JSON, with the line of each setting. What Akka's own reader takes is taken here as well, and
-/// what it does not: a comma behind a bracket. And a file that ends too soon is refused, which it takes for whole.
+/// Parses HOCON, including JSON, and records the line of each setting. Unlike Akka's parser, it also accepts a comma
+/// after a bracket, and rejects truncated files.
 /// </summary>
 internal sealed class HoconReader
 {
@@ -20,7 +20,7 @@ internal sealed class HoconReader
     private const string NotInKeys = "=:{}[],+#";
     private const char End = '\0';
 
-    /// <summary>Around the name in a reference to another setting, until all are known.</summary>
+    /// <summary>Delimiters that mark a substitution until all settings have been parsed.</summary>
     private const char From = '\u0001',
         To = '\u0002';
 
@@ -31,8 +31,8 @@ internal sealed class HoconReader
 
     private HoconReader(string text) => _text = text.TrimStart('\uFEFF').ReplaceLineEndings("\n");
 
-    /// <returns>Of several with one name the last.</returns>
-    /// <exception cref="HoconException">It is no HOCON, or has what is not read.</exception>
+    /// <returns>The settings. If a name is repeated, the last value wins.</returns>
+    /// <exception cref="HoconException">The text is invalid or uses unsupported syntax.</exception>
     public static IReadOnlyCollection<FileSetting> Read(string text)
     {
         var reader = new HoconReader(text);
@@ -52,7 +52,7 @@ internal sealed class HoconReader
             : throw reader.Wrong($"'{reader.Peek()}' closes nothing that is open: take it out, or open it before");
     }
 
-    /// <param name="opened">The line of the bracket that closes these; null: the file's end does.</param>
+    /// <param name="opened">The line of the opening brace, or null if the fields extend to the end of the file.</param>
     private void Fields(string path, int? opened)
     {
         while (true)
@@ -153,9 +153,7 @@ internal sealed class HoconReader
         }
     }
 
-    /// <summary>
-    /// Up to the end of the line, a comma or a bracket: quoted texts and others, and the blanks between them.
-    /// </summary>
+    /// <summary>Reads quoted and unquoted text, keeping inner spaces, up to a line end, comma or bracket.</summary>
     private string Value(string name)
     {
         var (value, kept) = (new StringBuilder(), 0);
@@ -196,7 +194,7 @@ internal sealed class HoconReader
     }
 
     /// <summary>
-    /// A reference is to a setting of the file, or to a variable of the environment; with ? it may be to none.
+    /// Resolves substitutions from the file's settings or the environment. A ? marks one as optional.
     /// </summary>
     private FileSetting Resolve(FileSetting setting)
     {
@@ -235,7 +233,7 @@ internal sealed class HoconReader
             if (end < 0)
                 throw Unended(opened);
             while (end + Triple.Length < _text.Length && _text[end + Triple.Length] == '"')
-                end++; // of more than three quotes the last three end it
+                end++; // In a longer run of quotes, the last three close the string.
             _line += _text.AsSpan(from, end - from).Count('\n');
             _at = end + Triple.Length;
             return _text[from..end];
@@ -330,7 +328,7 @@ internal sealed class HoconReader
     private HoconException Wrong(string why) => new(why, _line);
 }
 
-/// <param name="line">From 1.</param>
+/// <param name="line">The 1-based line number.</param>
 internal sealed class HoconException(string message, int line) : Exception(message)
 {
     public int Line => line;

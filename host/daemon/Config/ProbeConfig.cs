@@ -1,17 +1,17 @@
 namespace IpvlanActors.Daemon.Config;
 
-/// <summary>ipvland.cluster.probe.</summary>
-/// <param name="Port">UDP; 0: hops are not probed.</param>
+/// <summary>The ipvland.cluster.probe settings.</summary>
+/// <param name="Port">The UDP port, or 0 to disable next-hop probing.</param>
 public sealed record ProbeConfig(int Port, TimeSpan Interval, int Count)
 {
-    /// <summary>Faster, and a host that is merely busy would seem dead.</summary>
+    /// <summary>The minimum interval. With a shorter one, a busy host would appear to be down.</summary>
     private static readonly TimeSpan Fastest = TimeSpan.FromMilliseconds(50);
 
     private static readonly TimeSpan Slowest = TimeSpan.FromMinutes(1);
 
     public static ProbeConfig Off { get; } = new(0, TimeSpan.Zero, 0);
 
-    /// <exception cref="ConfigException">A value is not possible.</exception>
+    /// <exception cref="ConfigException">A value is invalid.</exception>
     public static ProbeConfig Read(SettingReader probe) =>
         new(probe.Port("port"), probe.Time("interval", Fastest, Slowest), probe.Number("count", 1, 100));
 }

@@ -9,19 +9,17 @@ using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Config;
 
-/// <summary>
-/// Where the registry's journal is: in the host's own file, or in a database that several hosts reach.
-/// </summary>
-/// <param name="Kind">As ipvland.registry.journal has it; all hosts of a cluster have the same.</param>
-/// <param name="Connection">Empty where the registry never runs on this host.</param>
+/// <summary>The location of the registry's journal: the host's own file or a shared database.</summary>
+/// <param name="Kind">The value of ipvland.registry.journal, which is the same on all hosts of a cluster.</param>
+/// <param name="Connection">The connection string. Empty if the registry never runs on this host.</param>
 public sealed record RegistryJournal(string Kind, string Connection)
 {
-    /// <summary>Of a host without configuration.</summary>
+    /// <summary>The default, which stores the registry in the host's own journal file.</summary>
     public static RegistryJournal InFile { get; } = new(MemberRoles.SqliteRegistry, "");
 
     public bool IsShared => Kind == MemberRoles.PostgresRegistry;
 
-    /// <exception cref="ConfigException">No such kind of journal, or its password cannot be read.</exception>
+    /// <exception cref="ConfigException">The journal kind is unknown, or the password cannot be read.</exception>
     public static RegistryJournal Read(SettingReader registry)
     {
         var kind = registry.Word("journal", MemberRoles.SqliteRegistry, MemberRoles.PostgresRegistry);
@@ -29,18 +27,21 @@ public sealed record RegistryJournal(string Kind, string Connection)
     }
 
     /// <summary>
-    /// For the actor system that the registry may run in. A host where it does not run needs no database.
+    /// Returns the persistence configuration for the cluster actor system. A host that never runs the registry needs no
+    /// database.
     /// </summary>
     /// <param name="file">The host's own journal.</param>
     /// <param name="host">
-    /// Whose registry may write there; empty: somebody who is no registry, and displaces none.
+    /// The host whose registry will write, or empty for a tool that must not displace the active registry.
     /// </param>
     public Akka.Configuration.Config Persistence(string file, string host = "") =>
         !IsShared || Connection.Length == 0 ? SqlitePersistence.ConfigFor(file)
         : host.Length == 0 ? PostgresPersistence.ConfigFor(Connection)
         : PostgresPersistence.ConfigFor(Connection, PersistenceIds.Registry, host);
 
-    /// <summary>Tells the host how the registry's database is. One for all meshes that a process makes.</summary>
+    /// <summary>
+    /// Creates the monitor that publishes the database status. All cluster actor systems of a process share it.
+    /// </summary>
     public static PostgresMonitor Monitor(ReadModels models) =>
         new(
             status =>
@@ -53,7 +54,7 @@ public sealed record RegistryJournal(string Kind, string Connection)
             lost => models.LostCommits.Current = lost
         );
 
-    /// <exception cref="ConfigException">It runs here, and cannot be found by what is set.</exception>
+    /// <exception cref="ConfigException">The connection string is unusable or is set for SQLite.</exception>
     public void Check(bool runsHere)
     {
         if (!IsShared)
@@ -75,19 +76,19 @@ public sealed record RegistryJournal(string Kind, string Connection)
         }
     }
 
-    /// <summary>As people know it, without user and password.</summary>
+    /// <summary>The database's display name, without user and password.</summary>
     public string Name => PostgresPersistence.NameOf(Connection);
 
-    /// <returns>Why it does not answer; null: it does.</returns>
+    /// <returns>The reason the database is unavailable, or null if it responds.</returns>
     public Task<string?> WhyAway(TimeSpan patience) => PostgresPersistence.WhyAway(Connection, patience);
 
-    /// <summary>Networks that exist by their own journals, but for those that are known.</summary>
+    /// <summary>Finds networks that have their own journal, excluding those already known.</summary>
     /// <param name="file">The host's own journal.</param>
     public async Task<ImmutableArray<NetworkId>> FindNetworks(string file, Func<NetworkId, bool> isKnown) =>
         IsShared
             ? JournaledNetworks.Of(await PostgresIds.LastEvents(Connection), isKnown)
             : await Task.Run(() => JournaledNetworks.In(file, isKnown));
 
-    /// <summary>Asks the database which one it is.</summary>
+    /// <summary>Queries the identity of the database.</summary>
     public Task<string> Identify(TimeSpan patience) => PostgresPersistence.Identify(Connection, patience);
 }

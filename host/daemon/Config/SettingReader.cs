@@ -4,10 +4,10 @@ using System.Net;
 namespace IpvlanActors.Daemon.Config;
 
 /// <summary>
-/// Reads the settings of one section. A value that cannot be is refused with the setting's full name and what it may
-/// be. Defaults are in hocon/reference.conf.
+/// Reads the settings of one section. Errors give the setting's full name and its allowed values. Defaults are in
+/// hocon/reference.conf.
 /// </summary>
-/// <param name="name">Of the section, as people write it.</param>
+/// <param name="name">The section's full name, for error messages.</param>
 public sealed class SettingReader(Akka.Configuration.Config section, string name)
 {
     public SettingReader Section(string key) => new(section.GetConfig(key), $"{name}.{key}");
@@ -30,7 +30,7 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
 
     public bool IsOn(string key) => Switch(key) ?? throw Wrong(key, "is neither true nor false.");
 
-    /// <returns>Null: neither on nor off.</returns>
+    /// <returns>The value, or null if it is not a Boolean.</returns>
     public bool? Switch(string key) =>
         Text(key) switch
         {
@@ -39,7 +39,7 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
             _ => null,
         };
 
-    /// <returns>The one of these words that it is, in whatever case it was written.</returns>
+    /// <returns>The allowed value that matches the setting, ignoring case.</returns>
     public string Word(string key, params string[] words) =>
         words.FirstOrDefault(w => w.Equals(Text(key), StringComparison.OrdinalIgnoreCase))
         ?? throw Wrong(key, $"is none of {string.Join(", ", words)}.");
@@ -56,7 +56,7 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
         }
     }
 
-    /// <param name="earlier">The setting's earlier name: it counts where it is set.</param>
+    /// <param name="earlier">The setting's former name, which takes precedence if set.</param>
     public TimeSpan Time(string key, string earlier) => Time(IsSet(earlier) ? earlier : key);
 
     public TimeSpan Time(string key, TimeSpan min, TimeSpan max) =>
@@ -65,18 +65,18 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
             : throw Wrong(key, $"is not between {min.TotalSeconds:0.###} s and {max.TotalSeconds:0.###} s.");
 
     /// <summary>
-    /// A list, or a text with commas between, which is all that the environment can say: Akka takes a text for an
-    /// empty list.
+    /// Reads a list or a comma-separated string. Environment variables can only hold strings, which Akka would read as
+    /// an empty list.
     /// </summary>
     public string[] List(string key) =>
         Text(key) is { } text
             ? text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             : [.. section.GetStringList(key)];
 
-    /// <param name="given">On the command line, in the place of the setting.</param>
+    /// <param name="given">A command-line value that overrides the setting.</param>
     public string Socket(string key, string? given = null)
     {
-        const int MaxSocketPath = 107; // sun_path of sockaddr_un, less its closing zero
+        const int MaxSocketPath = 107; // The size of sun_path without the terminating NUL.
         if ((given ?? Text(key)) is not { Length: > 0 } typed)
             throw Wrong(key, "is empty: name the path of a socket.");
         var path = Path.GetFullPath(typed);
@@ -88,6 +88,6 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
             );
     }
 
-    /// <param name="why">Behind the setting and its value.</param>
+    /// <param name="why">The text that follows the setting's name and value.</param>
     public ConfigException Wrong(string key, string why) => new($"{name}.{key} = {Text(key)} {why}");
 }

@@ -10,14 +10,14 @@ namespace IpvlanActors.Daemon.Docker;
 internal sealed record DockerNetwork(string Id, string Name, string Driver, IReadOnlyDictionary<string, string> Labels);
 
 /// <summary>
-/// The few things that dockerd itself is asked. Never from within a call of dockerd's: it holds locks then that its
-/// answer would wait for.
+/// A minimal Docker Engine API client. Never use it while handling a plugin call, because dockerd then holds locks that
+/// the request would wait for.
 /// </summary>
 internal sealed class DockerApi : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>The newest version of the Engine API whose answers are known here: Docker 27's.</summary>
+    /// <summary>The newest supported Engine API version, that of Docker 27.</summary>
     private static readonly Version Newest = new(1, 47);
 
     private readonly HttpClient _http;
@@ -52,9 +52,9 @@ internal sealed class DockerApi : IDisposable
     }
 
     /// <summary>
-    /// The newest version of the Engine API that dockerd speaks; null: it does not say, or this host has no dockerd.
+    /// Returns dockerd's newest Engine API version, or null if it reports none or its socket does not exist.
     /// </summary>
-    /// <exception cref="HttpRequestException">dockerd is not there.</exception>
+    /// <exception cref="HttpRequestException">dockerd is unreachable.</exception>
     public async Task<Version?> Version()
     {
         if (!File.Exists(_socket))
@@ -67,7 +67,7 @@ internal sealed class DockerApi : IDisposable
             : null;
     }
 
-    /// <exception cref="HttpRequestException">dockerd is not there, or will not.</exception>
+    /// <exception cref="HttpRequestException">dockerd is unreachable or rejected the request.</exception>
     public async Task<IReadOnlyList<DockerNetwork>> Networks()
     {
         var list = JsonNode.Parse(await _http.GetStringAsync(await InVersion("/networks")))!.AsArray();
@@ -82,8 +82,8 @@ internal sealed class DockerApi : IDisposable
         ];
     }
 
-    /// <summary>Endpoints that dockerd knows of a network; null: it knows no such network.</summary>
-    /// <exception cref="HttpRequestException">dockerd is not there, or will not.</exception>
+    /// <summary>Returns a Docker network's endpoint IDs, or null if the network does not exist.</summary>
+    /// <exception cref="HttpRequestException">dockerd is unreachable or rejected the request.</exception>
     public async Task<IReadOnlyList<string>?> Endpoints(string network)
     {
         using var response = await _http.GetAsync(await InVersion($"/networks/{Uri.EscapeDataString(network)}"));
@@ -95,10 +95,10 @@ internal sealed class DockerApi : IDisposable
     }
 
     /// <summary>
-    /// What dockerd calls a driver: a managed plugin's has its tag, and perhaps a registry, around the name of the
-    /// socket.
+    /// Returns dockerd's name for the driver. A managed plugin's name adds a tag, and possibly a registry, to the
+    /// socket name.
     /// </summary>
-    /// <exception cref="HttpRequestException">dockerd is not there, or will not.</exception>
+    /// <exception cref="HttpRequestException">dockerd is unreachable or rejected the request.</exception>
     public async Task<string> DriverOf(string socket)
     {
         var info = JsonNode.Parse(await _http.GetStringAsync(await InVersion("/info")));
@@ -109,10 +109,10 @@ internal sealed class DockerApi : IDisposable
             ?? socket;
     }
 
-    /// <exception cref="HttpRequestException">With dockerd's own words.</exception>
+    /// <exception cref="HttpRequestException">The request failed. Includes dockerd's error message.</exception>
     public Task Create(JsonObject network) => Send(HttpMethod.Post, "/networks/create", network);
 
-    /// <exception cref="HttpRequestException">With dockerd's own words.</exception>
+    /// <exception cref="HttpRequestException">The request failed. Includes dockerd's error message.</exception>
     public Task Remove(string network) => Send(HttpMethod.Delete, $"/networks/{Uri.EscapeDataString(network)}", null);
 
     public void Dispose() => _http.Dispose();
@@ -134,8 +134,8 @@ internal sealed class DockerApi : IDisposable
     }
 
     /// <summary>
-    /// Without a version dockerd answers in its own newest, which is all that is left where it has given up those that
-    /// are known here. It is asked each time, since another one may have taken the socket.
+    /// Prefixes the path with a negotiated API version. If dockerd has dropped all supported versions, omits the
+    /// prefix, which selects its newest. Negotiates on every call because dockerd may have been replaced.
     /// </summary>
     private async Task<string> InVersion(string path)
     {
@@ -147,7 +147,7 @@ internal sealed class DockerApi : IDisposable
         return known.StatusCode == HttpStatusCode.BadRequest ? path : $"/v{Newest}{path}";
     }
 
-    /// <summary><c>registry/team/ipvland:latest</c>: ipvland.</summary>
+    /// <summary>Extracts the plugin name, such as ipvland from <c>registry/team/ipvland:latest</c>.</summary>
     private static string NameOf(string reference) => reference.Split('/')[^1].Split(':')[0];
 
     private static string Words(string body)

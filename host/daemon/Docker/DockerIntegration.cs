@@ -3,7 +3,7 @@ using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Docker;
 
-/// <summary>All of Docker's side: the plugin, and what asks dockerd.</summary>
+/// <summary>Runs the Docker plugin server and the watcher that polls dockerd.</summary>
 internal sealed class DockerIntegration : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(55);
@@ -18,11 +18,11 @@ internal sealed class DockerIntegration : IAsyncDisposable
     public WebApplication Server { get; private set; } = null!;
 
     /// <summary>
-    /// dockerd, which may start at the same time, gives up on a plugin whose socket is not there after some seconds: so
-    /// it is opened before the journal is read, and who calls waits.
+    /// Opens the plugin socket before the journal is read, because a starting dockerd waits only a few seconds for it.
+    /// Requests wait until the node is ready.
     /// </summary>
-    /// <param name="data">The node's directory.</param>
-    /// <returns>Null: not wanted here.</returns>
+    /// <param name="data">The node's data directory.</param>
+    /// <returns>The integration, or null if it is disabled.</returns>
     public static async Task<DockerIntegration?> Open(DockerSettings settings, string data)
     {
         if (!settings.IsWanted)
@@ -49,7 +49,9 @@ internal sealed class DockerIntegration : IAsyncDisposable
         _service.SetResult(new(plugin, node.System.Log));
     }
 
-    /// <summary>Docker names no container, but the sandbox that it makes for it, which docker inspect shows.</summary>
+    /// <summary>
+    /// Identifies the caller by sandbox, as shown by docker inspect. Docker does not pass the container.
+    /// </summary>
     private static Asker AskerOf(INodeCommand command) =>
         new(
             command is HandOverEndpointCommand { Sandbox: var path }
@@ -59,7 +61,7 @@ internal sealed class DockerIntegration : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _service.TrySetCanceled(); // who still waits for a node that could not start
+        _service.TrySetCanceled(); // Fails requests still waiting for a node that did not start.
         await Server.DisposeAsync();
         if (_watch is not null)
             await _watch.DisposeAsync();

@@ -6,8 +6,8 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Daemon.Docker;
 
-// What dockerd says (libnetwork's remote driver and IPAM API). Whatever may be missing or null in any version may be so
-// here.
+// Requests of libnetwork's remote driver and IPAM APIs. A field is nullable if any Docker version may omit it or send
+// null.
 
 internal sealed record CreateNetworkCall(
     string NetworkID,
@@ -16,8 +16,8 @@ internal sealed record CreateNetworkCall(
     IReadOnlyList<IpamData>? IPv6Data
 );
 
-/// <param name="Pool">A prefix.</param>
-/// <param name="Gateway">With prefix length.</param>
+/// <param name="Pool">The subnet in CIDR notation.</param>
+/// <param name="Gateway">The gateway address with its prefix length.</param>
 internal sealed record IpamData(
     string? AddressSpace,
     string? Pool,
@@ -32,11 +32,11 @@ internal sealed record CreateEndpointCall(
     IReadOnlyDictionary<string, JsonElement>? Options
 );
 
-/// <summary>Addresses with prefix length.</summary>
+/// <summary>An endpoint's interface. The IP addresses include their prefix length.</summary>
 internal sealed record InterfaceData(string? Address, string? AddressIPv6, string? MacAddress);
 
-/// <param name="Proto">Its number in IP.</param>
-/// <param name="HostPort">0: any.</param>
+/// <param name="Proto">The IP protocol number.</param>
+/// <param name="HostPort">The host port, or 0 for any.</param>
 internal sealed record PortBinding(int Proto, int Port, string? HostIP, int HostPort);
 
 internal sealed record EndpointCall(string NetworkID, string EndpointID, string? SandboxKey);
@@ -63,7 +63,7 @@ internal sealed partial class DockerJson : JsonSerializerContext
     private const string PortMap = "com.docker.network.portmap";
     private const string Internal = "com.docker.network.internal";
 
-    /// <summary>What was given by <c>-o key=value</c>.</summary>
+    /// <summary>Returns the options passed with <c>-o key=value</c>.</summary>
     public static ImmutableSortedDictionary<string, string> DriverOptions(
         IReadOnlyDictionary<string, JsonElement>? options
     ) =>
@@ -77,8 +77,8 @@ internal sealed partial class DockerJson : JsonSerializerContext
         options?.GetValueOrDefault(Internal) is { ValueKind: JsonValueKind.True };
 
     /// <summary>
-    /// What -p said: <c>8080:80/tcp</c>, or <c>80/tcp</c> for any port of the host. Of a range Docker names each port,
-    /// and whoever reads this needs but a few.
+    /// Formats the -p options as <c>8080:80/tcp</c>, or <c>80/tcp</c> for any host port. Lists only the first few,
+    /// because Docker expands ranges into individual ports.
     /// </summary>
     public static string PublishedPorts(IReadOnlyDictionary<string, JsonElement>? options)
     {
@@ -104,7 +104,7 @@ internal sealed partial class DockerJson : JsonSerializerContext
             _ => $"{number}",
         };
 
-    /// <summary>Under both names: the network driver's is Err, the IPAM driver's Error.</summary>
+    /// <summary>Sets both error fields: Err for the network driver API and Error for the IPAM API.</summary>
     public static JsonObject Failure(string text) => new() { ["Err"] = text, ["Error"] = text };
 
     public static JsonObject Failure(IEnumerable<Refusal> reasons) =>

@@ -8,23 +8,25 @@ using IpvlanActors.Runtime;
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>
-/// <c>docker.auto-create = on</c>: for each network on this host that Docker can use a Docker network of the same name,
-/// which goes with it. What was made so bears a label; what people made is never removed.
+/// Implements <c>docker.auto-create = on</c>: creates and removes a Docker network of the same name for each usable
+/// network on this host. These networks are labelled, so user-created networks are never removed.
 /// </summary>
 internal sealed class DockerNetworks(ReadModels models, DockerApi api, string socket, ILoggingAdapter log)
 {
     private const string Label = "ipvland.network";
 
-    /// <summary>One that Docker is just making is bound a moment after it has come to this host.</summary>
+    /// <summary>A grace period, because a network that Docker creates is bound shortly after it is attached.</summary>
     private readonly Suspicion<NetworkId> _unbound = new(TimeSpan.FromSeconds(1));
     private readonly Dictionary<string, string> _told = [];
     private string? _seen;
     private bool _isWaiting;
 
-    /// <summary>Networks have come or gone since the last look, or may have to be made.</summary>
+    /// <summary>
+    /// Whether networks have changed since the last synchronization, or some may still need creating.
+    /// </summary>
     public bool IsBehind => _seen != Seen(models.View.Current) || _isWaiting;
 
-    /// <exception cref="HttpRequestException">dockerd is not there.</exception>
+    /// <exception cref="HttpRequestException">dockerd is unreachable.</exception>
     public async Task Follow()
     {
         var view = models.View.Current;
@@ -64,7 +66,7 @@ internal sealed class DockerNetworks(ReadModels models, DockerApi api, string so
             ["CheckDuplicate"] = true,
             ["Driver"] = driver,
             ["Internal"] = spec.Internal,
-            // true unless said otherwise; before Docker 28 nobody reads it
+            // Defaults to true. Versions before Docker 28 ignore it.
             ["EnableIPv4"] = spec.SubnetsOf(IpFamily.V4).Any(),
             ["EnableIPv6"] = spec.SubnetsOf(IpFamily.V6).Any(),
             ["IPAM"] = new JsonObject
@@ -80,8 +82,8 @@ internal sealed class DockerNetworks(ReadModels models, DockerApi api, string so
         };
 
     /// <summary>
-    /// What dockerd will not do now, it may do later (a name that is taken, a container that is still there); told
-    /// once.
+    /// Runs a step and logs each distinct rejection once. Causes such as a name conflict or a remaining container may
+    /// be gone on a later attempt.
     /// </summary>
     private async Task Try(string name, Func<Task> step)
     {

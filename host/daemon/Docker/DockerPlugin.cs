@@ -4,12 +4,12 @@ using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Docker;
 
-/// <summary>Puts a command to the node.</summary>
+/// <summary>Sends a command to the node.</summary>
 internal delegate Task<object> AskNode(INodeCommand command);
 
 /// <summary>
-/// Docker's words translated into the node's commands, and its answers back. It has no rules, and keeps nothing but the
-/// pools that Docker asks for before it says of which network they are.
+/// Translates between Docker's plugin protocol and node commands. It contains no business rules, and its only state is
+/// the pools that Docker requests before it creates their network.
 /// </summary>
 internal sealed class DockerPlugin
 {
@@ -21,8 +21,7 @@ internal sealed class DockerPlugin
     private readonly Action _doubt;
 
     /// <param name="doubt">
-    /// Called when there is another dockerd, or when it gives back an address that an endpoint still holds: it may have
-    /// lost that endpoint.
+    /// Called when dockerd may have lost an endpoint: it restarted, or released an address that is still in use.
     /// </param>
     public DockerPlugin(AskNode ask, ReadModels models, DockerVersion version, Action doubt)
     {
@@ -31,12 +30,12 @@ internal sealed class DockerPlugin
         _ipam = new(ask, models, _pools, doubt);
     }
 
-    /// <param name="method">As in the path: <c>NetworkDriver.Join</c>.</param>
+    /// <param name="method">The method from the request path, such as <c>NetworkDriver.Join</c>.</param>
     /// <param name="body">
-    /// Empty where the method has no argument; and, since its words have been sent already, when dockerd repeats a call
-    /// whose answer broke off. It then takes back what it has begun.
+    /// Empty for methods without arguments. Also empty when dockerd retries an interrupted call, because it has already
+    /// consumed the body. It then rolls the operation back.
     /// </param>
-    /// <returns>Null: there is no such method.</returns>
+    /// <returns>The response, or null if the method is unknown.</returns>
     public async Task<JsonObject?> Answer(string method, string body)
     {
         if (body.Length == 0 && !WithoutBody.Contains(method.Split('.')[^1]))
@@ -75,7 +74,7 @@ internal sealed class DockerPlugin
     }
 }
 
-/// <summary>What the node refused, on its way to Docker.</summary>
+/// <summary>Carries a refusal from the node to the response for Docker.</summary>
 internal sealed class RefusedException(Refused refused) : Exception(refused.Reasons[0].Text)
 {
     public Refused Refused { get; } = refused;
@@ -83,7 +82,7 @@ internal sealed class RefusedException(Refused refused) : Exception(refused.Reas
 
 internal static class Asking
 {
-    /// <exception cref="RefusedException">The node will not.</exception>
+    /// <exception cref="RefusedException">The node refused the command.</exception>
     public static async Task<T> Granted<T>(this AskNode ask, INodeCommand command) =>
         await ask(command) switch
         {

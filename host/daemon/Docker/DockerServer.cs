@@ -9,12 +9,12 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace IpvlanActors.Daemon.Docker;
 
-/// <summary>What answers dockerd.</summary>
+/// <summary>The services that handle plugin requests once the node is ready.</summary>
 internal sealed record DockerService(DockerPlugin Plugin, ILoggingAdapter Log);
 
 /// <summary>
-/// The plugin on its socket, which only root may open. dockerd sends POSTs without a content type, some without a body,
-/// and reads every answer as JSON whatever it is called.
+/// Serves the plugin on a root-only socket. dockerd sends POST requests without a content type, some without a body,
+/// and parses every response as JSON regardless of its content type.
 /// </summary>
 internal static class DockerServer
 {
@@ -22,7 +22,7 @@ internal static class DockerServer
     private const string ContentType = "application/vnd.docker.plugins.v1.2+json";
     private const long MaxBody = ApiServer.MaxBody;
 
-    /// <param name="service">Who calls before it is there waits for it.</param>
+    /// <param name="service">Completes when the node is ready. Earlier requests wait for it.</param>
     public static async Task<WebApplication> Start(DockerSettings settings, TaskCompletionSource<DockerService> service)
     {
         SocketPath.Clear(settings.Socket);

@@ -1,31 +1,31 @@
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>
-/// What the dockerd that calls can do. At boot it starts containers before its API answers anybody, so what was heard
-/// last is kept in a file; without one an old dockerd is assumed, which a newer one understands too.
+/// Tracks dockerd's version. At boot dockerd starts containers before its API responds, so the last known version is
+/// cached in a file. Without one, an old version is assumed, which also works with newer ones.
 /// </summary>
-/// <param name="file">Null: nothing is kept.</param>
+/// <param name="file">The cache file, or null to disable caching.</param>
 internal sealed class DockerVersion(string? file)
 {
-    /// <summary>By its Engine API.</summary>
+    /// <summary>The Engine API version of Docker 28.</summary>
     public static readonly Version Docker28 = new(1, 48);
 
     private Version _api = Kept(file);
 
     /// <summary>
-    /// Of the default routes that a container's networks offer, dockerd sets the one of the highest gw-priority, and
-    /// another when that network is left. An older one sets them all, and fails at the second that has no gateway.
+    /// Whether dockerd installs only the default route with the highest gw-priority, and replaces it when that network
+    /// is disconnected. Older versions install all of them, and fail on the second without a gateway.
     /// </summary>
     public bool PicksDefaultRoute => Volatile.Read(ref _api) >= Docker28;
 
-    /// <summary>It has said something that older ones do not say.</summary>
+    /// <summary>Raises the known version after a request that older versions do not send.</summary>
     public void IsAtLeast(Version api)
     {
         if (Volatile.Read(ref _api) < api)
             Is(api);
     }
 
-    /// <param name="api">The newest version of the Engine API that it speaks.</param>
+    /// <param name="api">The newest Engine API version that dockerd supports.</param>
     public void Is(Version api)
     {
         if (Volatile.Read(ref _api) == api)
@@ -38,7 +38,7 @@ internal sealed class DockerVersion(string? file)
         }
         catch (IOException)
         {
-            // a full disk, say: the next start hears it again, if a little later
+            // The disk may be full. The version is detected again shortly after the next start.
         }
     }
 

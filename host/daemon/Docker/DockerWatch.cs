@@ -8,16 +8,15 @@ using LogLevel = Akka.Event.LogLevel;
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>
-/// Asks dockerd now and then what it has, since it does not always say what it has lost: after a crash of it or of
-/// ours, calls are missing that nobody will repeat. What it knows no more is released. While it does not answer nothing
-/// is done, for containers run without it.
+/// Polls dockerd and releases the resources that it no longer has, because calls lost in a crash of either daemon are
+/// never repeated. Does nothing while dockerd is unreachable, since containers keep running without it.
 /// </summary>
 internal sealed class DockerWatch : IAsyncDisposable
 {
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
 
-    /// <summary>Between two looks while something is missing, or dockerd gave back what we think is in use.</summary>
+    /// <summary>The polling interval while an item is missing, or after dockerd released one that is in use.</summary>
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(3);
 
     /// <summary>dockerd lists what it creates within milliseconds; a machine under load may take seconds.</summary>
@@ -36,7 +35,7 @@ internal sealed class DockerWatch : IAsyncDisposable
     private long _next = TimeProvider.System.GetTimestamp();
     private string _trouble = "";
 
-    /// <param name="networks">Keeps Docker's networks as the cluster's are; null: people do that.</param>
+    /// <param name="networks">Mirrors the cluster's networks in Docker. Null if auto-create is off.</param>
     public DockerWatch(
         AskNode ask,
         ReadModels models,
@@ -50,7 +49,7 @@ internal sealed class DockerWatch : IAsyncDisposable
         _ = Run();
     }
 
-    /// <summary>Look soon: something does not fit.</summary>
+    /// <summary>Schedules an early poll after a suspected inconsistency.</summary>
     public void Doubt() => LookIn(Soon);
 
     public async ValueTask DisposeAsync()
@@ -58,7 +57,7 @@ internal sealed class DockerWatch : IAsyncDisposable
         if (_stop.IsCancellationRequested)
             return;
         await _stop.CancelAsync();
-        await _ended.WaitAsync(); // what it is doing now, it finishes
+        await _ended.WaitAsync(); // Let the current poll finish.
         _ended.Dispose();
         _stop.Dispose();
         _api.Dispose();
@@ -88,7 +87,7 @@ internal sealed class DockerWatch : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // told to stop
+            // Shutdown was requested.
         }
         finally
         {
@@ -107,7 +106,7 @@ internal sealed class DockerWatch : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // an answer that did not come says nothing of what dockerd has
+            // A failed poll is no evidence that anything is missing.
             _endpoints.Clear();
             _bindings.Clear();
             if (_trouble != e.Message)
@@ -126,7 +125,7 @@ internal sealed class DockerWatch : IAsyncDisposable
             LookIn(Soon);
     }
 
-    /// <summary>dockerd is not there, or somebody is slow; anything else is a bug.</summary>
+    /// <summary>Matches connection failures and timeouts. Any other exception is a bug.</summary>
     private static bool IsPassing(Exception e) =>
         e is HttpRequestException or TaskCanceledException or AskTimeoutException;
 
@@ -134,7 +133,7 @@ internal sealed class DockerWatch : IAsyncDisposable
     {
         if (await _api.Version() is { } version)
             _version.Is(version);
-        var view = _models.View.Current; // before dockerd is asked: what comes later is not missed
+        var view = _models.View.Current; // Read first, so that newer items are not reported missing.
         var (endpoints, bindings) = (new List<EndpointId>(), new List<string>());
         foreach (var (id, network) in view.Networks)
         {

@@ -9,8 +9,8 @@ using IpvlanActors.Runtime;
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>
-/// IpamDriver.*: addresses, unique in the cluster. Docker asks for one before it creates the endpoint, so it is
-/// reserved, and taken over by the endpoint.
+/// Implements the IpamDriver methods with addresses that are unique across the cluster. Docker requests an address
+/// before it creates the endpoint, so the address is reserved until then.
 /// </summary>
 internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools pools, Action doubt)
 {
@@ -24,8 +24,8 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
     public async Task<JsonObject?> Answer(string method, string body) =>
         method switch
         {
-            // Replay: our journal needs none, but it makes a starting dockerd load us, so that it tells us of what it
-            // cleans up. What it asks for again it is given again.
+            // The journal needs no replay, but requesting it makes dockerd load the plugin at startup and report what
+            // it cleans up. Replayed requests get the same results as before.
             "GetCapabilities" => new() { ["RequiresMACAddress"] = false, ["RequiresRequestReplay"] = true },
             "GetDefaultAddressSpaces" => new()
             {
@@ -75,8 +75,8 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
     }
 
     /// <summary>
-    /// A subnet of a network of the cluster. dockerd asks again, and again, while what it is offered overlaps a route
-    /// of this host, and an L3 network is routed here: the second time it must hear that it has to name the subnet.
+    /// Returns a subnet of an existing network. dockerd retries indefinitely while the offered subnet overlaps a host
+    /// route, as an L3 subnet does. The second request therefore fails and asks for an explicit subnet.
     /// </summary>
     private Prefix Existing(string name, RequestPoolCall call)
     {
@@ -143,7 +143,7 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
             return new() { ["Address"] = reserved.Address.ToString(), ["Data"] = new JsonObject() };
         }
 
-        // the network is still to come, and will be judged as a whole then; for containers nothing is asked before
+        // The network does not exist yet and is validated on creation. No container address is requested before then.
         if (!isGateway && wanted is null)
         {
             throw Refuse(

@@ -13,21 +13,21 @@ using Route = IpvlanActors.Domain.Kernel.Route;
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>
-/// NetworkDriver.*: networks and endpoints. Docker's ids are ours, shortened, so that whatever is asked twice or after
-/// a crash is about the same thing.
+/// Implements the NetworkDriver methods. Network and endpoint IDs are derived from Docker's, so a request that is
+/// repeated, even after a crash, refers to the same object.
 /// </summary>
 internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools pools, DockerVersion version)
 {
-    /// <summary>What a Docker network is in the cluster: <c>-o network=blue</c>.</summary>
+    /// <summary>The option that maps a Docker network to a cluster network: <c>-o network=blue</c>.</summary>
     private const string NetworkKey = "network";
     private const int IdDigits = 32;
 
     public async Task<JsonObject?> Answer(string method, string body) =>
         method switch
         {
-            // Local: who owns which address is settled in our own cluster, and nobody needs swarm. Global connectivity:
-            // a swarm may tell its hosts of each other's containers. GwAllocChecker: gateway=none is asked about before
-            // any is reserved.
+            // The scope is local because ipvland coordinates addresses itself and does not need swarm. Global
+            // connectivity lets a swarm share container information between hosts. GwAllocChecker makes Docker check
+            // for gateway=none before it reserves a gateway.
             "GetCapabilities" => new()
             {
                 ["Scope"] = "local",
@@ -41,8 +41,8 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
             "DeleteEndpoint" => await DeleteEndpoint(Read(body, DockerJson.Default.EndpointCall)),
             "Join" => await Join(Read(body, DockerJson.Default.EndpointCall)),
             "EndpointOperInfo" => new() { ["Value"] = new JsonObject() },
-            // the link is still in the container at Leave, and comes back before DeleteEndpoint; addresses are told by
-            // no firewall
+            // At Leave the link is still in the container, and it returns before DeleteEndpoint. External connectivity
+            // needs no firewall rules.
             "Leave" or "ProgramExternalConnectivity" or "RevokeExternalConnectivity" => [],
             "AllocateNetwork" or "FreeNetwork" or "DiscoverNew" or "DiscoverDelete" => [],
             _ => null,
@@ -54,12 +54,12 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
         JsonSerializer.Deserialize(body, type) ?? throw new JsonException("null");
 
     /// <summary>
-    /// In L3 a gateway would only cost an address. A network that is there already may have reserved one, and Docker's
-    /// own IPAM has to hear of it.
+    /// Skips gateway allocation in L3 mode, where it would waste an address. An existing network is the exception,
+    /// because it may have reserved a gateway that Docker's own IPAM must know about.
     /// </summary>
     private JsonObject CheckGateway(CreateNetworkCall call)
     {
-        version.IsAtLeast(DockerVersion.Docker28); // an older one does not ask
+        version.IsAtLeast(DockerVersion.Docker28); // Older versions do not make this call.
         var options = DockerJson.DriverOptions(call.Options);
         var skip =
             NetworkOptions.AreWithoutGateway(options)
@@ -76,7 +76,7 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
     private async Task<JsonObject> Create(CreateNetworkCall call)
     {
         if (BindRules.Find(call.NetworkID, models.View.Current) is not null)
-            return []; // asked again, since the answer was lost
+            return []; // A retry after a lost response.
         var options = DockerJson.DriverOptions(call.Options);
         var name = options.GetValueOrDefault(NetworkKey, "docker-" + Shortened(call.NetworkID)[..12]);
         IpamData[] data = [.. call.IPv4Data ?? [], .. call.IPv6Data ?? []];
@@ -121,7 +121,7 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
         return [];
     }
 
-    /// <summary>The null IPAM driver says 0.0.0.0/0.</summary>
+    /// <summary>Parses the pool, rejecting the 0.0.0.0/0 that the null IPAM driver sends.</summary>
     private static Prefix PoolOf(IpamData data) =>
         Prefix.TryParse(data.Pool, out var pool) && !pool.IsDefault
             ? pool
@@ -136,7 +136,7 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
         {
             Name = name,
             Subnets = [.. data.Select(d => d.Pool!)],
-            // one that we chose ourselves is left to be chosen again, by the same rule
+            // Omit gateways that this plugin chose. The node selects the same ones by default.
             Gateways = noGateway
                 ? []
                 :
@@ -160,7 +160,7 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
         };
     }
 
-    /// <summary>Null: Docker's own IPAM, or another's, gives out the addresses.</summary>
+    /// <summary>Returns the pending pool, or null if another IPAM driver allocates the addresses.</summary>
     private PendingPool? Pending(IpamData data)
     {
         if (data.AddressSpace != IpamDriver.Space)
@@ -219,7 +219,7 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
         return new() { ["Interface"] = new JsonObject() };
     }
 
-    /// <returns>Null: as the network has it.</returns>
+    /// <returns>The endpoint's option, or null to use the network's setting.</returns>
     private static bool? WantsDefaultRoute(CreateEndpointCall call) =>
         call.Options?.GetValueOrDefault(NetworkOptions.DefaultRoute.Key).ToString() switch
         {
@@ -232,7 +232,9 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
             ),
         };
 
-    /// <summary>Ours has reserved what it gave out, so it was another that chose what is taken.</summary>
+    /// <summary>
+    /// Explains an address conflict. This plugin reserves its addresses, so another IPAM chose this one.
+    /// </summary>
     private static string OfDockersOwn(string network) =>
         "It was chosen by Docker's own IPAM, which knows this host alone: make the Docker network with "
         + $"--ipam-driver ipvland --ipam-opt network={network}, or say --ip with an address that is free.";
@@ -267,7 +269,7 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
             ["StaticRoutes"] = new JsonArray([
                 .. WaysTo(gateways).Concat(reply.Routes.Except(gateways)).Select(StaticRoute),
             ]),
-            ["DisableGatewayService"] = true, // otherwise Docker adds a bridge of its own to whatever has no gateway
+            ["DisableGatewayService"] = true, // Otherwise Docker adds a bridge if there is no gateway.
         };
         foreach (var route in gateways)
         {
@@ -278,7 +280,7 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
         return answer;
     }
 
-    /// <summary>dockerd knows no gateway outside the subnets, but takes one that a route of its own leads to.</summary>
+    /// <summary>Returns routes to gateways outside the subnets, which dockerd accepts only with such a route.</summary>
     private static IEnumerable<Route> WaysTo(IEnumerable<Route> gateways) =>
         gateways
             .Where(r => r.OnLink)
@@ -303,8 +305,7 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
     private static RefusedException Refuse(string code, string text) => new(new Refused(new Refusal(code, text)));
 
     /// <summary>
-    /// Docker's ids are 64 random hex digits, of which the first 32 are as good; those of swarm networks are other
-    /// letters.
+    /// Truncates Docker's 64-digit random hex ID to 32 digits. Swarm IDs are not hex, so they are hashed.
     /// </summary>
     private static string Shortened(string id) =>
         !IsOfSwarm(id)

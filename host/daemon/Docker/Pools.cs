@@ -4,11 +4,11 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>
-/// Docker's name for what it takes addresses from. All that must be known of a pool is in it, so it outlives ipvland,
-/// and dockerd asks for it again with the same words when it starts.
+/// The ID of a Docker address pool. It encodes the whole pool, so it survives ipvland restarts. dockerd repeats the
+/// same pool request when it starts.
 /// </summary>
-/// <param name="Range">--ip-range; none: all of the subnet.</param>
-/// <param name="Network">The network of the cluster that was named; empty: the one that has this subnet.</param>
+/// <param name="Range">The --ip-range, or null for the whole subnet.</param>
+/// <param name="Network">The cluster network's name, or empty for the network that has this subnet.</param>
 internal sealed record PoolId(Prefix Subnet, Prefix? Range, string Network)
 {
     private const char Separator = '|';
@@ -32,8 +32,8 @@ internal sealed record PoolId(Prefix Subnet, Prefix? Range, string Network)
 }
 
 /// <summary>
-/// Pools that Docker has asked for and that no network has yet: in Docker's protocol a network's range, and whether its
-/// gateway was named, are said only here, before the network.
+/// Pools that Docker has requested for networks that do not exist yet. Only these earlier IPAM calls reveal a network's
+/// range and whether its gateway was specified.
 /// </summary>
 internal sealed class PendingPools
 {
@@ -76,7 +76,7 @@ internal sealed class PendingPools
         }
     }
 
-    /// <summary>Another dockerd has begun: what the last one asked for it will never use.</summary>
+    /// <summary>Discards all pools after a dockerd restart, since they will never be used.</summary>
     public void Clear()
     {
         lock (_lock)

@@ -4,9 +4,8 @@ using IpvlanActors.Domain.Endpoints;
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>
-/// A dockerd that has been started anew asks for the pool of each network that it has, and then once for the address of
-/// each endpoint in it. Nothing comes of it: if a new container asks for such an address in between, its endpoint is
-/// refused.
+/// Tracks the address requests that a restarted dockerd replays, once per endpoint, after requesting each network's
+/// pool. They change nothing. If a new container requests such an address meanwhile, its endpoint is refused.
 /// </summary>
 internal sealed class ReplayedAddresses
 {

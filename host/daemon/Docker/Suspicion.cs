@@ -1,8 +1,8 @@
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>
-/// What was missing at one look may be under way: dockerd lists an endpoint a moment after it has created it. What is
-/// missing at every look for a while is lost.
+/// Reports items that stay missing for a grace period. One miss is not enough, because dockerd lists an endpoint only
+/// shortly after creating it.
 /// </summary>
 internal sealed class Suspicion<T>(TimeSpan patience)
     where T : notnull
@@ -11,8 +11,8 @@ internal sealed class Suspicion<T>(TimeSpan patience)
 
     public bool IsEmpty => _since.Count == 0;
 
-    /// <param name="missing">All that is missing now.</param>
-    /// <returns>What has been missing for as long as it takes.</returns>
+    /// <param name="missing">All items that are currently missing.</param>
+    /// <returns>The items that have been missing for the whole grace period.</returns>
     public IReadOnlyList<T> Look(IEnumerable<T> missing, DateTimeOffset now)
     {
         _since = missing.Distinct().ToDictionary(m => m, m => _since.GetValueOrDefault(m, now));

@@ -33,7 +33,7 @@ internal sealed class ApiAuthentication(RequestDelegate next, NodeFacts facts)
                 : _credentials.Validate(certificate, facts.Settings.ApiTcp?.Clients?.Authorities ?? []);
     }
 
-    /// <summary>Marks those who come by a socket that only those may open who may do everything.</summary>
+    /// <summary>Marks connections as trusted, for a socket that only administrators can open.</summary>
     public static void LetIn(ListenOptions socket) =>
         socket.Use(enter =>
             connection =>
@@ -43,7 +43,7 @@ internal sealed class ApiAuthentication(RequestDelegate next, NodeFacts facts)
             }
         );
 
-    /// <param name="current">What a reload has made of it.</param>
+    /// <param name="current">Returns the settings after any reloads.</param>
     public static void Secure(HttpsConnectionAdapterOptions https, ApiTcp tcp, Func<ApiTcp> current)
     {
         https.ServerCertificate = tcp.Certificate;

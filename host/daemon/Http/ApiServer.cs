@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>
-/// The API on its Unix socket, which only root and the members of <c>ipvland.api.group</c> may open;
-/// <see cref="TcpApi"/> is the same for others.
+/// Serves the API on a Unix socket restricted to root and <c>ipvland.api.group</c>. <see cref="TcpApi"/> serves the
+/// same API to other callers.
 /// </summary>
 internal static class ApiServer
 {
@@ -29,7 +29,7 @@ internal static class ApiServer
     }
 
     /// <param name="listen">
-    /// Whoever comes there is asked who it is, unless <see cref="ApiAuthentication.LetIn"/> says that it need not.
+    /// Configures the listener. Callers must authenticate unless it uses <see cref="ApiAuthentication.LetIn"/>.
     /// </param>
     public static WebApplication Build(NodeFacts facts, Action<KestrelServerOptions> listen)
     {
@@ -42,7 +42,7 @@ internal static class ApiServer
         });
         if (facts.Settings.ApiTcp is not null)
             builder.WebHost.UseKestrelHttpsConfiguration();
-        // so that the asker is told what is wrong
+        // Throw on malformed requests, so that the response can explain the error.
         builder.Services.Configure<RouteHandlerOptions>(o => o.ThrowOnBadRequest = true);
         builder.Services.ConfigureHttpJsonOptions(o =>
             o.SerializerOptions.TypeInfoResolverChain.Insert(0, ContractJson.Default)
@@ -67,8 +67,8 @@ internal static class ApiServer
             await Problems.From(new Refused(busy)).ExecuteAsync(context);
     }
 
-    /// <summary>Everything that may be asked, whatever listener it comes by.</summary>
-    /// <param name="isOpen">The API is: what costs more than a look is left out.</param>
+    /// <summary>Maps the API routes shared by all listeners.</summary>
+    /// <param name="isOpen">Whether any local user can reach the listener. If so, expensive routes are omitted.</param>
     public static void Map(IEndpointRouteBuilder app, NodeFacts facts, bool isOpen)
     {
         NetworkApi.Map(app, facts.Node);

@@ -3,13 +3,12 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>What all servers of HTTP start from.</summary>
+/// <summary>The base configuration of all HTTP servers.</summary>
 internal static class BareWeb
 {
     /// <summary>
-    /// Connections that wait to be accepted. Whoever comes to a Unix socket when there is no room is not made to wait:
-    /// some clients take that for a connection that was reset. The kernel cuts it down to net.core.somaxconn, which is
-    /// as much.
+    /// The listen backlog. When it is full, connecting to a Unix socket fails instead of waiting, which some clients
+    /// report as a reset. The kernel caps it at net.core.somaxconn, which defaults to the same value.
     /// </summary>
     private const int Backlog = 4096;
 
@@ -23,9 +22,8 @@ internal static class BareWeb
     private const int Http2Window = 65_535;
 
     /// <summary>
-    /// It hears of nothing but what it is told: neither of ASPNETCORE_URLS nor of an appsettings.json in the folder
-    /// that it was started in, either of which could open another listener; and no folder is watched, with all that is
-    /// below, for such a file.
+    /// Creates a builder without implicit configuration. ASPNETCORE_URLS or an appsettings.json in the working
+    /// directory could otherwise open another listener, and that directory would be watched recursively.
     /// </summary>
     public static WebApplicationBuilder New()
     {

@@ -37,8 +37,8 @@ internal static class BgpApi
         );
 
     /// <summary>
-    /// Routers are told an address of the family itself, which other hosts can do without. It need not have been told
-    /// to anybody yet.
+    /// Returns the next hop for routers, which unlike peers need an address of the route's own family. It does not have
+    /// to be advertised yet.
     /// </summary>
     private static string NextHop(NetworkId id, HostNetworkState network, IpFamily family, ReadModels models)
     {

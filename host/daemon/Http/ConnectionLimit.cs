@@ -10,19 +10,19 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>
-/// So many connections at a time to one listener. The server's own limit closes those beyond without a word; here they
-/// are answered like any other.
+/// Limits a listener's concurrent connections. Excess connections receive an error response, whereas Kestrel's own
+/// limit closes them silently.
 /// </summary>
 internal sealed class ConnectionLimit(int most)
 {
-    /// <summary>A connection that asks nothing costs some kilobytes.</summary>
+    /// <summary>The default limit. An idle connection uses a few kilobytes.</summary>
     public const int Most = 8000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
     private readonly byte[] _answer = Answer(most);
     private int _open;
 
-    /// <summary>Behind TLS, where there is any.</summary>
+    /// <summary>Adds the limit to a listener. Call this after configuring TLS.</summary>
     public static void Guard(ListenOptions listener, int most = Most)
     {
         var limit = new ConnectionLimit(most);
@@ -45,7 +45,8 @@ internal sealed class ConnectionLimit(int most)
     }
 
     /// <summary>
-    /// Reads until the asker has gone, if that is soon: to close with something unread would take the answer from it.
+    /// Sends the error, then briefly drains the input. Closing with unread data could discard the response before the
+    /// client reads it.
     /// </summary>
     private async Task TurnAway(IDuplexPipe transport)
     {
@@ -63,7 +64,7 @@ internal sealed class ConnectionLimit(int most)
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
-            // it has had its time
+            // The client timed out or disconnected.
         }
     }
 

@@ -6,7 +6,7 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>What a node shows, as the contract has it: the same in lists and in the stream.</summary>
+/// <summary>Maps read models to contract types, for both lists and the event stream.</summary>
 internal static class ContractForm
 {
     public static NetworkSummary Of(NetworkShown n) =>

@@ -102,7 +102,7 @@ internal static class EndpointApi
         return Answer(answer, node);
     }
 
-    /// <summary>Nobody hears that it is there, and nobody will remove it.</summary>
+    /// <summary>Removes an endpoint whose caller has disconnected and would never remove it.</summary>
     private static async Task Undo(Node node, EndpointReply joined)
     {
         var command = new RemoveEndpointCommand(joined.Endpoint.Endpoint.Value);
@@ -146,7 +146,7 @@ internal static class EndpointApi
         var spec = models.View.Current.Networks.GetValueOrDefault(e.Network)?.Spec;
         var routes = Showing.RoutesOf(e, models);
         var link = Showing.LinkOf(e, models);
-        // what has just been done is newer than the last look at the kernel
+        // The command's reply is more recent than the last kernel scan.
         var shown = reply is null ? Showing.Endpoint(e, models) : new(e, Showing.NetworkName(e.Network, models));
         return Results.Json(
             new EndpointDetail(

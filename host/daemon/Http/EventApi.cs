@@ -6,16 +6,14 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>GET /v1/events: what happens, and how things are, as server-sent events.</summary>
+/// <summary>GET /v1/events: streams journal events and state changes as server-sent events.</summary>
 internal static class EventApi
 {
     public const string Path = "/v1/events";
 
     private const int Limit = 500;
 
-    /// <summary>
-    /// So often a follower hears that the node is still there, and the node finds out that a follower is not.
-    /// </summary>
+    /// <summary>The keep-alive interval, which lets both sides detect a dead connection.</summary>
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -37,7 +35,7 @@ internal static class EventApi
                     }
 
                     using var end = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, stopping);
-                    // a browser that comes back sends the header, and the address as it was at first
+                    // The header takes precedence, because a reconnecting browser sends it with the original URL.
                     var last = http.Request.Headers["Last-Event-ID"].FirstOrDefault();
                     var start = (string.IsNullOrEmpty(last) ? from : last) ?? WatchCommand.Now;
                     return await Run(
@@ -84,7 +82,8 @@ internal static class EventApi
     }
 
     /// <summary>
-    /// A refusal is an answer like any other; once the stream has begun it can only end, and who follows asks again.
+    /// Returns an initial refusal as a normal error response. A later failure can only end the stream, and the client
+    /// then reconnects.
     /// </summary>
     private static async Task<IResult> Run(
         Node node,
@@ -118,7 +117,7 @@ internal static class EventApi
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or AskTimeoutException)
         {
-            // the follower is gone, or the node stops: it comes back with the last id
+            // The client disconnected or the node is stopping. The client can resume from its last event ID.
         }
 
         return Results.Empty;
@@ -128,7 +127,7 @@ internal static class EventApi
         node.Commands.Ask<object>(command, Patience, end);
 }
 
-/// <summary>What of the stream somebody wants.</summary>
+/// <summary>The values of the <c>only</c> query parameter.</summary>
 internal static class EventSelection
 {
     public const string Journal = "journal";

@@ -7,10 +7,10 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>One response that goes on: replies of the node in the form of text/event-stream.</summary>
+/// <summary>Writes the node's watch replies as a text/event-stream response.</summary>
 internal sealed class EventStream(HttpResponse response)
 {
-    /// <summary>A node that was restarted is back within a second; browsers would wait for three.</summary>
+    /// <summary>The reconnection delay. A node restarts within a second, but browsers default to three.</summary>
     private const string ComeBack = "retry: 1000\n\n";
 
     private readonly ArrayBufferWriter<byte> _buffer = new();
@@ -20,12 +20,12 @@ internal sealed class EventStream(HttpResponse response)
     {
         response.ContentType = "text/event-stream";
         response.Headers.CacheControl = "no-store";
-        // a proxy that collects an answer before it passes it on would pass on nothing
+        // A buffering proxy would otherwise never forward the stream.
         response.Headers["X-Accel-Buffering"] = "no";
         Text(ComeBack);
     }
 
-    /// <summary>Goes out as a whole, before the node is asked for more: who reads slowly is asked for slowly.</summary>
+    /// <summary>Writes and flushes a reply before the next is requested, so slow clients apply backpressure.</summary>
     public async Task Write(WatchReply reply, CancellationToken end)
     {
         if (reply.EventsReset || reply.StateReset)
@@ -60,7 +60,7 @@ internal sealed class EventStream(HttpResponse response)
         _buffer.ResetWrittenCount();
     }
 
-    /// <summary>JSON has no line breaks of its own, so data is one line.</summary>
+    /// <summary>Writes one event. Compact JSON has no line breaks, so one data line is enough.</summary>
     private void Message<T>(string name, string? id, T data, JsonTypeInfo<T> type)
     {
         Text($"event: {name}\n");

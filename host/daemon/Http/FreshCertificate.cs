@@ -3,10 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>
-/// What a TLS listener shows: the certificate that was read last, from the next connection on, and behind it those
-/// between it and the CA.
-/// </summary>
+/// <summary>Presents the most recently loaded certificate and its intermediates on each new TLS connection.</summary>
 internal sealed class FreshCertificate(Func<(X509Certificate2 Own, X509Certificate2Collection Chain)> current)
 {
     private (X509Certificate2 Own, SslStreamCertificateContext Shown)? _made;

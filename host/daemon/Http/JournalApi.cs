@@ -9,8 +9,8 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>
-/// /v1/journal: what has happened to one thing, and what it was then. Reads the file beside its writer, like ipvland
-/// journal.
+/// /v1/journal: the events and past states of an entity. Like <c>ipvland journal</c>, it reads the file concurrently
+/// with the writer.
 /// </summary>
 internal static class JournalApi
 {
@@ -96,7 +96,7 @@ internal static class JournalApi
                 + "decided is in that host's."
         );
 
-    /// <summary>Off the threads that serve requests: a long journal takes a while.</summary>
+    /// <summary>Runs a read as a separate task, because a long journal takes time to read.</summary>
     private static Task<IResult> Reading(Func<IResult> read) =>
         Task.Run(() =>
         {

@@ -1,6 +1,6 @@
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>The Idempotency-Key header. The node judges it.</summary>
+/// <summary>Reads the Idempotency-Key header, which the node validates.</summary>
 internal static class Keys
 {
     public const string Header = "Idempotency-Key";

@@ -1,18 +1,19 @@
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>
-/// The end of a server. Whoever has asked already is answered: what was acknowledged to nobody has to be asked again,
-/// and a connection that breaks looks like a node that died.
+/// Shuts servers down gracefully by completing the requests in progress. Otherwise clients would have to retry, and a
+/// broken connection would look like a crash.
 /// </summary>
 internal static class LastAnswers
 {
-    /// <summary>Joins take milliseconds; what waits for another host may take a minute, and is asked again.</summary>
+    /// <summary>
+    /// Long enough for joins, which take milliseconds. Requests that wait for another host can take a minute and must
+    /// be retried.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>
-    /// New connections are refused, followers of events sent away, and what is being done is answered.
-    /// </summary>
-    /// <param name="servers">Null: one that is not open.</param>
+    /// <summary>Stops accepting connections, closes event streams and completes the requests in progress.</summary>
+    /// <param name="servers">The servers to stop. Null entries are ignored.</param>
     public static async Task Give(params WebApplication?[] servers)
     {
         using var over = new CancellationTokenSource(Patience);
@@ -27,7 +28,7 @@ internal static class LastAnswers
         }
         catch (OperationCanceledException)
         {
-            // what is left is cut off
+            // The remaining requests are aborted.
         }
     }
 }

@@ -4,8 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>
-/// A list, written as it is made: of what is not written yet nothing is kept but what it is made from, and who reads
-/// slowly is written to slowly.
+/// Streams a JSON array. Items are produced only as they are written, and slow clients apply backpressure.
 /// </summary>
 internal sealed class ListResult<T>(IEnumerable<T> items, JsonTypeInfo<T> type) : IResult
 {
@@ -22,11 +21,11 @@ internal sealed class ListResult<T>(IEnumerable<T> items, JsonTypeInfo<T> type) 
         {
             more = Write(json, rest);
             if ((await response.BodyWriter.FlushAsync(httpContext.RequestAborted)).IsCompleted)
-                return; // nobody reads it any more
+                return; // The client has disconnected.
         }
     }
 
-    /// <returns>Whether there is more than this part.</returns>
+    /// <returns>Whether more items may follow this chunk.</returns>
     private bool Write(Utf8JsonWriter json, IEnumerator<T> rest)
     {
         while (json.BytesPending < Part && rest.MoveNext())

@@ -130,7 +130,7 @@ internal static class NetworkApi
             Key = key,
         };
 
-    /// <summary>JSON may have null where the contract has a text.</summary>
+    /// <summary>Rejects null elements, which JSON allows but the contract does not.</summary>
     public static ImmutableArray<string> Texts(IReadOnlyList<string?>? texts, string where) =>
         texts?.Any(t => t is null) == true
             ? throw new JsonException($"{where} has null among its texts.")

@@ -13,7 +13,8 @@ namespace IpvlanActors.Daemon.Http;
 internal static class NodeApi
 {
     /// <param name="isOpen">
-    /// Every user of the machine may ask: so not for the doctor, who tries out links and pings all hosts.
+    /// Whether any local user can reach the listener. If so, /v1/doctor is omitted, because it creates test links and
+    /// pings all hosts.
     /// </param>
     public static void Map(IEndpointRouteBuilder app, NodeFacts facts, bool isOpen)
     {

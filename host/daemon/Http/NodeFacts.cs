@@ -7,22 +7,20 @@ using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>What the status shows beside the read models.</summary>
+/// <summary>The daemon state that the status shows in addition to the read models.</summary>
 /// <param name="startedTicks">Stopwatch ticks at the start of the process.</param>
 /// <param name="ready">When the APIs opened.</param>
 internal sealed class NodeFacts(Node node, DaemonSettings settings, long startedTicks, DateTimeOffset ready)
 {
     public Node Node => node;
 
-    /// <summary>As they are now: a reload changes some.</summary>
+    /// <summary>The current settings, including reloaded values.</summary>
     public DaemonSettings Settings { get; set; } = settings;
 
-    /// <summary>
-    /// What this host shows to the others; null: nothing, or its files could not be read at the start.
-    /// </summary>
+    /// <summary>The host's TLS credentials, or null if TLS is off or the files were unreadable at startup.</summary>
     public HostCredentials? Credentials { get; set; } = HostCredentials.TryLoad(settings.Tls);
 
-    /// <summary>Null where nobody reloads.</summary>
+    /// <summary>The reload handler, or null if reloading is unavailable.</summary>
     public NodeReload? Reload { get; set; }
 
     /// <summary>When the check of the registry's database began to fail, or null if it passes.</summary>

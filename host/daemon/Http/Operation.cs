@@ -1,23 +1,23 @@
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>What the API's document says of a route, beside what the route itself says.</summary>
-/// <param name="Summary">One sentence.</param>
-/// <param name="Reply">Of the contract; null: no body.</param>
-/// <param name="Status">If it succeeds.</param>
+/// <summary>The OpenAPI metadata that cannot be derived from a route itself.</summary>
+/// <param name="Summary">A one-sentence description.</param>
+/// <param name="Reply">The response contract type, or null if there is no body.</param>
+/// <param name="Status">The status code on success.</param>
 internal sealed record Operation(string Summary, Type? Reply, int Status)
 {
     public Type? Request { get; init; }
 
-    /// <summary>Of the reply.</summary>
+    /// <summary>The media type of the response.</summary>
     public string MediaType { get; init; } = "application/json";
 
-    /// <summary>What a reply that is no JSON has in it.</summary>
+    /// <summary>The message types carried by a non-JSON response.</summary>
     public IReadOnlyList<Type> Messages { get; init; } = [];
 
     public IReadOnlyList<OperationParameter> Parameters { get; init; } = [];
 }
 
-/// <param name="In">query or header.</param>
+/// <param name="In">The parameter location, <c>query</c> or <c>header</c>.</param>
 internal sealed record OperationParameter(string Name, string In, string Description, string Type = "string");
 
 internal static class OperationMetadata
@@ -44,7 +44,7 @@ internal static class OperationMetadata
         ),
     ];
 
-    /// <summary>Every route says what it is; a test holds them to it.</summary>
+    /// <summary>Attaches OpenAPI metadata to a route. A test checks that every route has it.</summary>
     public static RouteHandlerBuilder Is(this RouteHandlerBuilder route, Operation operation) =>
         route.WithMetadata(operation);
 

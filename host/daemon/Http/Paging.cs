@@ -5,17 +5,16 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>
-/// A part of a list: <c>?limit=</c> and, for the next part, <c>?after=</c> the last one's key, which the Link header
-/// has ready. Parts are in the order of keys, and what comes or goes meanwhile moves nothing: who walks through all
-/// parts has seen everything that was there all the while, once.
+/// Keyset pagination with <c>?limit=</c> and <c>?after=</c>. The Link header points to the next page. Pages are ordered
+/// by key, so every item that exists throughout an iteration is returned exactly once, despite concurrent changes.
 /// </summary>
-/// <param name="After">Null: from the first.</param>
-/// <param name="Limit">Null: all.</param>
+/// <param name="After">The last key of the previous page, or null for the first page.</param>
+/// <param name="Limit">The page size, or null for no limit.</param>
 internal sealed record Paging(string? After, int? Limit)
 {
     public const int MaxLimit = 1000;
 
-    /// <summary>Nobody asked for a part.</summary>
+    /// <summary>Whether the request has no paging parameters.</summary>
     public bool IsWhole => After is null && Limit is null;
 
     public static (Paging? Paging, IResult? Refusal) Read(HttpRequest request)
@@ -33,9 +32,9 @@ internal sealed record Paging(string? After, int? Limit)
             );
     }
 
-    /// <param name="all">In any order.</param>
-    /// <param name="whole">How all of them are sorted if nobody asks for a part.</param>
-    /// <param name="form">As the contract has it; made of one after the other, as they are written.</param>
+    /// <param name="all">The items, in any order.</param>
+    /// <param name="whole">Sorts the items for an unpaged request.</param>
+    /// <param name="form">Maps each item to its contract type as it is written.</param>
     public static IResult List<TShown, T>(
         HttpContext http,
         IEnumerable<TShown> all,

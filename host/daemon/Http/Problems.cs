@@ -14,9 +14,7 @@ internal static class Problems
 {
     public const string ContentType = "application/problem+json";
 
-    /// <summary>
-    /// In seconds, for whoever was refused because of too many others: they are not to come back all at once.
-    /// </summary>
+    /// <summary>The maximum Retry-After in seconds. The value is randomized to spread out retries.</summary>
     public const int LongestPause = 5;
 
     private const string TypePrefix = "urn:ipvland:refusal:";
@@ -77,7 +75,7 @@ internal static class Problems
             _ => StatusCodes.Status400BadRequest,
         };
 
-    /// <summary>Says when to ask again.</summary>
+    /// <summary>Adds a Retry-After header to a response.</summary>
     private sealed class Later(IResult problem) : IResult
     {
         public Task ExecuteAsync(HttpContext httpContext)
@@ -89,7 +87,7 @@ internal static class Problems
     }
 }
 
-/// <summary>A request that cannot be read is the asker's mistake and is told as one; anything else is ours.</summary>
+/// <summary>Reports malformed requests as client errors and all other exceptions as server errors.</summary>
 internal sealed partial class ProblemMiddleware(RequestDelegate next, ILoggingAdapter log)
 {
     public async Task InvokeAsync(HttpContext context)
@@ -111,7 +109,7 @@ internal sealed partial class ProblemMiddleware(RequestDelegate next, ILoggingAd
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
-            // nobody is there to hear what became of it
+            // The client has disconnected, so no response can be sent.
         }
         catch (Exception e) when (!context.Response.HasStarted)
         {
@@ -125,7 +123,7 @@ internal sealed partial class ProblemMiddleware(RequestDelegate next, ILoggingAd
         }
     }
 
-    /// <summary>What the server itself has refused, without a word.</summary>
+    /// <summary>Builds a problem body for an error status that ASP.NET Core returned without one.</summary>
     private static IResult Bare(HttpContext context)
     {
         var (request, status) = (context.Request, context.Response.StatusCode);
@@ -171,7 +169,7 @@ internal sealed partial class ProblemMiddleware(RequestDelegate next, ILoggingAd
         );
     }
 
-    /// <summary>The library's words for it, which name a type of ours.</summary>
+    /// <summary>Matches System.Text.Json's unknown-property message, which exposes an internal type name.</summary>
     [GeneratedRegex("^The JSON property '(.*)' could not be mapped")]
     private static partial Regex UnknownField();
 

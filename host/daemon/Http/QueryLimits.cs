@@ -4,9 +4,8 @@ using IpvlanActors.Runtime.Load;
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>
-/// Limits how many GET requests run at the same time. Lists, single things and event streams have separate limits, so
-/// that none of them keeps the others or the page from being served. Commands are limited where they are dispatched,
-/// for all APIs together.
+/// Limits concurrent GET requests. Lists, single resources and event streams have separate limits, so that they cannot
+/// starve each other or the web page. The dispatcher limits commands across all APIs.
 /// </summary>
 internal sealed class QueryLimits(RequestDelegate next)
 {

@@ -9,12 +9,13 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>
-/// Who speaks through a Unix socket, as the kernel knows. Its mode has judged them already, so they may do everything.
+/// The peer of a Unix socket connection, as reported by the kernel. It has full rights, because the socket's file mode
+/// already controls access.
 /// </summary>
-/// <param name="Number">The user's; null: the kernel does not say.</param>
+/// <param name="Number">The user ID, or null if the kernel does not report it.</param>
 internal sealed record SocketUser(uint? Number)
 {
-    /// <summary>By which a container runtime's plugin, as root, says for which container it speaks.</summary>
+    /// <summary>The header in which a runtime plugin running as root names the container that it acts for.</summary>
     private const string Header = "Ipvland-For";
 
     private const int SocketLevel = 1; // SOL_SOCKET
@@ -47,10 +48,10 @@ internal sealed record SocketUser(uint? Number)
             { } number => Find(number) ?? number.ToString(CultureInfo.InvariantCulture),
         };
 
-    /// <returns>Null: the user has no name, as one of a container.</returns>
+    /// <returns>The user name, or null if the ID has none, as with a container's user.</returns>
     private static string? Find(uint number)
     {
-        lock (Lookup) // what is found stands in one place for all
+        lock (Lookup) // getpwuid returns a shared static buffer.
         {
             var found = Entry(number);
             return found == 0 ? null : Marshal.PtrToStringUTF8(Marshal.ReadIntPtr(found));

@@ -6,8 +6,8 @@ using IpvlanActors.Runtime.Health;
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>
-/// The API by TLS, at ipvland.api.tcp. When a machine boots, its addresses may come after ipvland, and a port may be
-/// another program's: that is told as a problem and tried again, since networks matter more.
+/// Serves the API over TLS at ipvland.api.tcp. The address may not exist yet at boot, or the port may be in use. Such
+/// failures are reported and retried rather than fatal, so that networks keep working.
 /// </summary>
 internal sealed class TcpApi : IAsyncDisposable
 {
@@ -21,11 +21,11 @@ internal sealed class TcpApi : IAsyncDisposable
 
     public IPEndPoint Address => new(_tcp.Bind, _tcp.Port);
 
-    /// <summary>Null: it could not open yet.</summary>
+    /// <summary>The server, or null if it has not started yet.</summary>
     public WebApplication? App { get; private set; }
 
-    /// <summary>Tries once; if it cannot, the node goes on, and so do the tries.</summary>
-    /// <returns>Null: it is not configured.</returns>
+    /// <summary>Tries to start the listener once, and retries in the background on failure.</summary>
+    /// <returns>The API, or null if it is not configured.</returns>
     public static async Task<TcpApi?> Open(NodeFacts facts, TimeSpan? pause = null)
     {
         if (facts.Settings.ApiTcp is not { } tcp)
@@ -43,7 +43,7 @@ internal sealed class TcpApi : IAsyncDisposable
         if (_stop.IsCancellationRequested)
             return;
         await _stop.CancelAsync();
-        await _settled.WaitAsync(); // or it would open behind us
+        await _settled.WaitAsync(); // Otherwise a retry could open the listener after disposal.
         if (App is not null)
             await App.DisposeAsync();
         _settled.Dispose();
@@ -65,7 +65,7 @@ internal sealed class TcpApi : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // told to stop
+            // Shutdown was requested.
         }
         finally
         {
@@ -73,7 +73,7 @@ internal sealed class TcpApi : IAsyncDisposable
         }
     }
 
-    /// <returns>Why it cannot open; null: it is open.</returns>
+    /// <returns>The error message, or null if the listener started.</returns>
     private async Task<string?> Try()
     {
         var app = ApiServer.Build(_facts, kestrel => kestrel.Listen(Address, o =>

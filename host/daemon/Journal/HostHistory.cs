@@ -15,7 +15,7 @@ using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Journal;
 
-/// <summary>The host's journal for those who follow it: a share in the open file, read beside its writer.</summary>
+/// <summary>Reads the host's journal for event subscribers, sharing the open database with its writer.</summary>
 public sealed class HostHistory(string path) : IHistory
 {
     private readonly SqliteDatabase _database = SqliteDatabase.Open(path);
@@ -42,9 +42,7 @@ public sealed class HostHistory(string path) : IHistory
 
     public JournalChange Tell(Recorded recorded) => Told(recorded);
 
-    /// <summary>
-    /// An event that was read by itself. Of an endpoint's only the first says of which network it is.
-    /// </summary>
+    /// <summary>Converts a single event. For an endpoint, only the first event identifies the network.</summary>
     public static JournalChange Alone(JournalEntry entry) =>
         Told(Recorded(entry, entry is { Event: EndpointCreated e } ? new() { [e.Endpoint] = e.Network } : []));
 
@@ -71,7 +69,9 @@ public sealed class HostHistory(string path) : IHistory
         _database.Dispose();
     }
 
-    /// <summary>Of a row that nobody else's journal has: the time of writing is in it, to 100 ns.</summary>
+    /// <summary>
+    /// Builds a cursor unique to this journal. Its hash includes the row's timestamp, precise to 100 ns.
+    /// </summary>
     private static Cursor CursorOf(JournalRow row)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -124,7 +124,7 @@ public sealed class HostHistory(string path) : IHistory
             _ => PersistenceIds.IsEndpoint(entry.Row.PersistenceId, out var endpoint) ? endpoint : null,
         };
 
-    /// <summary>Only an endpoint's first event says of which network it is.</summary>
+    /// <summary>Looks up each endpoint's network, which only its first event records.</summary>
     private async Task<Dictionary<EndpointId, NetworkId>> NetworksOf(List<JournalEntry> entries)
     {
         var known = new Dictionary<EndpointId, NetworkId>();

@@ -50,9 +50,9 @@ public sealed class JournalCommand
         _progress = progress;
     }
 
-    /// <param name="args">What stands behind <c>ipvland journal</c>.</param>
-    /// <param name="terminal">Where a person sees how far it is; null: nobody looks.</param>
-    /// <returns>0 done, 1 refused or problems found, 2 usage.</returns>
+    /// <param name="args">The arguments after <c>ipvland journal</c>.</param>
+    /// <param name="terminal">The terminal for progress output, or null if there is none.</param>
+    /// <returns>0 on success, 1 if refused or problems were found, or 2 for a usage error.</returns>
     public static int Run(string[] args, TextWriter output, TextWriter error, TextWriter? terminal = null)
     {
         using var progress = new ProgressLine(terminal);
@@ -249,16 +249,16 @@ public sealed class JournalCommand
 
     private JournalPrinter Printer(ParseResult parsed)
     {
-        _progress.Dispose(); // what is printed has a line of its own
+        _progress.Dispose(); // Erase the progress line before printing.
         return new(_output, parsed.GetRequiredValue(_format) == "json");
     }
 
     private string FileOf(ParseResult parsed) => FileIn(parsed.GetValue(_data));
 
-    /// <param name="data">--data; none: as configured.</param>
+    /// <param name="data">The --data option, or null to use the configured directory.</param>
     internal static string FileIn(string? data) => Path.Combine(data ?? DaemonSettings.ConfiguredData(), FileName);
 
-    /// <summary>What a file, a directory or a journal may do to a reader is a sentence, not a stack trace.</summary>
+    /// <summary>Reports expected file and journal errors as messages instead of stack traces.</summary>
     private int Guarded(Func<int> action)
     {
         try

@@ -4,7 +4,7 @@ using IpvlanActors.Journal.Transfer;
 
 namespace IpvlanActors.Daemon.Journal;
 
-/// <summary>What was found in a journal, for eyes or for programs.</summary>
+/// <summary>Prints the results of journal commands as text or JSON.</summary>
 internal sealed class JournalPrinter(TextWriter output, bool json)
 {
     public void Print(IReadOnlyList<JournalListing> ids)

@@ -3,10 +3,9 @@ using IpvlanActors.Journal;
 namespace IpvlanActors.Daemon.Journal;
 
 /// <summary>
-/// One line on a terminal, written over and over while a person waits, and gone at the end. What is done before anybody
-/// would wonder shows nothing.
+/// A terminal progress line that is redrawn in place and erased at the end. Quick operations show nothing.
 /// </summary>
-/// <param name="terminal">Null: there is none, and nothing is shown.</param>
+/// <param name="terminal">The terminal, or null to disable output.</param>
 internal sealed class ProgressLine(TextWriter? terminal) : IProgress<JournalProgress>, IDisposable
 {
     private const string StartAndErase = "\r\e[K";
@@ -28,7 +27,6 @@ internal sealed class ProgressLine(TextWriter? terminal) : IProgress<JournalProg
         }
     }
 
-    /// <summary>Draws it as it is.</summary>
     internal void Show()
     {
         lock (_gate)

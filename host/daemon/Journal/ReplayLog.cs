@@ -4,10 +4,7 @@ using IpvlanActors.Journal;
 
 namespace IpvlanActors.Daemon.Journal;
 
-/// <summary>
-/// Says how far the replay at start is, where one takes so long that somebody might ask; systemd then waits for as long
-/// as it goes on.
-/// </summary>
+/// <summary>Logs the progress of a slow journal replay and extends systemd's startup timeout meanwhile.</summary>
 internal sealed class ReplayLog(ILoggingAdapter log, TimeProvider clock) : IProgress<JournalProgress>
 {
     private static readonly TimeSpan Every = TimeSpan.FromSeconds(1);

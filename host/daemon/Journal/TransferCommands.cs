@@ -6,9 +6,9 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Daemon.Journal;
 
 /// <summary>
-/// <c>ipvland journal export</c> and <c>import</c>: a journal as a file that any other journal can take in.
+/// <c>ipvland journal export</c> and <c>import</c>: transfer events between journals through a portable file.
 /// </summary>
-/// <param name="data">The option of all journal commands.</param>
+/// <param name="data">The --data option shared by all journal commands.</param>
 internal sealed class TransferCommands(
     Option<string?> data,
     ProgressLine progress,
@@ -43,7 +43,7 @@ internal sealed class TransferCommands(
             async (parsed, _) =>
             {
                 var (journal, path) = Where(parsed);
-                // one that goes on deciding would know elsewhere of less than it has granted
+                // A running registry could make further grants that the export would miss.
                 if (!journal.IsShared && parsed.GetValue(_registry) && File.Exists(path))
                     await MustBeFree(path);
                 print(
@@ -95,7 +95,7 @@ internal sealed class TransferCommands(
         return command;
     }
 
-    /// <summary>Which journal is meant: the configured one, or the file in the data directory.</summary>
+    /// <summary>Selects the journal from --config, or else the file in the data directory.</summary>
     private (RegistryJournal Journal, string Path) Where(ParseResult parsed)
     {
         if (parsed.GetValue(_config) is not { } config)
@@ -120,7 +120,7 @@ internal sealed class TransferCommands(
         }
     }
 
-    /// <exception cref="DatabaseInUseException">A node runs on it.</exception>
+    /// <exception cref="DatabaseInUseException">A running node is using the journal.</exception>
     private static async Task MustBeFree(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);

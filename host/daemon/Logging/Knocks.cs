@@ -4,15 +4,15 @@ using Akka.Event;
 namespace IpvlanActors.Daemon.Logging;
 
 /// <summary>
-/// Whoever looks whether a port takes connections (other hosts do, doctor, a monitor) opens one and closes it.
-/// Akka.Remote then tells of a failed TLS handshake, and of malicious traffic, in two lines that are left out here. So
-/// are those about a certificate that was refused, of which the log has the reason by then.
+/// Suppresses log noise from TCP probes by other hosts, doctor or monitoring. For each probe, Akka.Remote logs a failed
+/// TLS handshake and a warning about malicious traffic. The same lines are suppressed for rejected certificates, whose
+/// cause has already been logged.
 /// </summary>
 internal sealed partial class Knocks
 {
     private const string Source = "TcpServerHandler";
 
-    /// <summary>Several may be at it at once, so that the lines of one are between those of another.</summary>
+    /// <summary>The number of peers to track, since the log lines of concurrent probes interleave.</summary>
     private const int Most = 64;
 
     private readonly Queue<string> _peers = new();
@@ -41,7 +41,7 @@ internal sealed partial class Knocks
             || said.Contains("RemoteCertificateValidationCallback", StringComparison.Ordinal)
         );
 
-    /// <summary>Behind the arrow of <c>[here->there]</c>.</summary>
+    /// <summary>Matches the remote address in <c>[local->remote]</c>.</summary>
     [GeneratedRegex(@"->(.+?:\d+)\]")]
     private static partial Regex Peer();
 }

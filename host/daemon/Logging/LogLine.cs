@@ -8,8 +8,8 @@ using LogLevel = Akka.Event.LogLevel;
 namespace IpvlanActors.Daemon.Logging;
 
 /// <summary>
-/// One event as one line. Text is time, level, who, what, for people and grep. JSON has besides the values of the
-/// message by their names (endpoint, network, host), so that ids can be searched for as such.
+/// Formats a log event as one line. Text has the time, level, source and message. JSON adds the message's named values,
+/// such as endpoint, network and host, as searchable fields.
 /// </summary>
 public static class LogLine
 {
@@ -62,8 +62,8 @@ public static class LogLine
         };
 
     /// <summary>
-    /// Of connections to other hosts: from the part as a whole, or an actor that it made for one connection, whose name
-    /// says nothing that the message does not.
+    /// Returns whether the event comes from Akka.Remote or one of its per-connection actors, whose names add nothing to
+    /// the message.
     /// </summary>
     internal static bool IsOfRemoting(LogEvent e) =>
         e.LogSource == Remoting
@@ -75,7 +75,7 @@ public static class LogLine
         json.WriteString("template", message.Format);
         foreach (var (name, value) in message.GetProperties())
         {
-            if (name.Length > 0 && char.IsLetter(name[0])) // {0} names nothing
+            if (name.Length > 0 && char.IsLetter(name[0])) // Skip positional placeholders such as {0}.
             {
                 json.WriteString(
                     JsonNamingPolicy.CamelCase.ConvertName(name),
@@ -86,8 +86,7 @@ public static class LogLine
     }
 
     /// <summary>
-    /// An actor's path below its system (<c>akka://host/user/node</c>), or a name without it (<c>Cluster
-    /// (akka://host)</c>).
+    /// Strips the actor system from a log source such as <c>akka://host/user/node</c> or <c>Cluster (akka://host)</c>.
     /// </summary>
     private static string Who(LogEvent e)
     {
@@ -108,7 +107,7 @@ public static class LogLine
             : source;
     }
 
-    /// <summary>Remoting writes stacks into its warnings.</summary>
+    /// <summary>Returns the message without the stack trace that Akka.Remote embeds in its warnings.</summary>
     private static string MessageOf(LogEvent e)
     {
         var text = e.Message?.ToString() ?? "";

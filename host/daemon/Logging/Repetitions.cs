@@ -3,9 +3,8 @@ using Akka.Event;
 namespace IpvlanActors.Daemon.Logging;
 
 /// <summary>
-/// While a host is away Akka.Remote tries it every two seconds, and tells of each try in three lines. What it has said
-/// in these very words in the last ten minutes is left out, so that a log of that time can be read. So is the error
-/// about a connection that was closed, with its stack: a warning says it too.
+/// Suppresses Akka.Remote messages repeated within ten minutes. While a host is down, it retries every two seconds and
+/// logs three lines each time. Also suppresses the disassociation error and its stack trace, which duplicate a warning.
 /// </summary>
 internal sealed class Repetitions(TimeProvider clock)
 {

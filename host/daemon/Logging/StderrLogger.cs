@@ -5,19 +5,19 @@ using LogLevel = Akka.Event.LogLevel;
 
 namespace IpvlanActors.Daemon.Logging;
 
-/// <summary>One line per event on stderr, as text or as JSON. Standard output is for what scripts read.</summary>
+/// <summary>Logs one text or JSON line per event to stderr. Stdout is reserved for output that scripts read.</summary>
 public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSemantics>
 {
-    /// <summary>Where the actor system's configuration says which: text or json.</summary>
+    /// <summary>The configuration key that selects text or json.</summary>
     public const string FormatKey = "ipvland.log.format";
 
-    /// <summary>Several actor systems write, and what each leaves out depends on what came before.</summary>
+    /// <summary>Protects the stateful filters, which several actor systems share.</summary>
     private static readonly Lock One = new();
     private static readonly Knocks Knocks = new();
     private static readonly Repetitions Repetitions = new(TimeProvider.System);
     private static volatile bool _isJson;
 
-    /// <summary>What counts less is left out; for all of the process, as stderr is.</summary>
+    /// <summary>The minimum log level for the whole process.</summary>
     public static LogLevel Least { get; set; } = LogLevel.DebugLevel;
 
     public StderrLogger()
@@ -38,9 +38,7 @@ public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         }
     }
 
-    /// <summary>
-    /// Hears what a logger has not written when its actor system ends. Akka's own would write it on standard output.
-    /// </summary>
+    /// <summary>Logs the events left at actor system shutdown, which Akka's default would write to stdout.</summary>
     public sealed class Rest : MinimalLogger
     {
         protected override void Log(object message)

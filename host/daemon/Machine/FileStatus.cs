@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace IpvlanActors.Daemon.Machine;
 
-/// <summary>What statx(2) says of a file, and .NET does not.</summary>
+/// <summary>File metadata from statx(2) that .NET does not expose.</summary>
 internal sealed class FileStatus
 {
     private const int CurrentDirectory = -100;
@@ -26,7 +26,7 @@ internal sealed class FileStatus
 
     public ulong Inode => BitConverter.ToUInt64(_stat, InodeAt);
 
-    /// <summary>Null: the file system does not keep it.</summary>
+    /// <summary>The birth time, or null if the file system does not record it.</summary>
     public (long Seconds, uint Nanoseconds)? Born =>
         (BitConverter.ToUInt32(_stat, 0) & WantBirth) == 0
             ? null
@@ -35,8 +35,8 @@ internal sealed class FileStatus
     public (uint Major, uint Minor) Device =>
         (BitConverter.ToUInt32(_stat, DeviceAt), BitConverter.ToUInt32(_stat, DeviceAt + sizeof(uint)));
 
-    /// <returns>Null: there is no such file.</returns>
-    /// <exception cref="IOException">It cannot be looked at.</exception>
+    /// <returns>The status, or null if the file does not exist.</returns>
+    /// <exception cref="IOException">statx failed for another reason.</exception>
     public static FileStatus? Of(string path)
     {
         var status = new FileStatus();

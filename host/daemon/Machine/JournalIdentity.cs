@@ -3,15 +3,15 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>
-/// Which file on which machine the journal lies in. A file that was copied, or restored from a copy, is another one:
-/// another inode, born at another time; on another machine, or one of our own backups by its number. A plain restart
-/// changes none of it, also after a reboot, which may number the disks anew: so the device counts only where no time of
-/// birth is kept.
+/// Identifies the journal file by inode, birth time, machine and backup number, so that a copied or restored file is
+/// detected. The identity survives restarts and reboots. Device numbers can change at boot, so they are used only if
+/// the file system records no birth time.
 /// </summary>
 internal static class JournalIdentity
 {
     /// <summary>
-    /// Makes the file if it is missing, so that the first start is told apart from a copy of what it wrote.
+    /// Returns the identity. Creates a missing file, so that the journal of the first start can be distinguished from
+    /// its copies.
     /// </summary>
     public static string Of(string path)
     {

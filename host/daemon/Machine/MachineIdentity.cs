@@ -4,8 +4,8 @@ using System.Text;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>
-/// Which machine this is, whatever becomes of its data directory. Neither source is enough: some machines have no
-/// product id, and virtual ones that were cloned share the other.
+/// Identifies the machine independently of its data directory. Combines two sources, because some machines have no
+/// product UUID and cloned virtual machines share a machine-id.
 /// </summary>
 internal static class MachineIdentity
 {
@@ -13,11 +13,11 @@ internal static class MachineIdentity
     private const string SystemPath = "/etc/machine-id";
 
     /// <summary>
-    /// machine-id(5) asks that the number itself is told to nobody. Empty: this machine does not say who it is.
+    /// A hash of both IDs, since machine-id(5) forbids exposing the raw ID. Empty if neither is available.
     /// </summary>
     public static string Hash { get; } = HashOf(Product(), Read(SystemPath));
 
-    /// <summary>Not every machine says who it is, and none to everybody.</summary>
+    /// <summary>Returns the product UUID, or null if there is none or this user may not read it.</summary>
     public static string? Product() => Read(ProductPath);
 
     internal static string HashOf(string? product, string? system) =>

@@ -3,8 +3,8 @@ using Akka.Event;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>
-/// With <c>IPVLAND_BREAK=macvlan</c> a node makes macvlan links, so that benchmarks run the shipped program on kernels
-/// without ipvlan too. Containers get along with them, but not the networks that users ask for.
+/// With <c>IPVLAND_BREAK=macvlan</c> the node creates macvlan links, so that the release binary can be benchmarked on
+/// kernels without ipvlan. Containers work, but networks do not behave as configured.
 /// </summary>
 internal static class MacvlanInstead
 {
@@ -12,7 +12,7 @@ internal static class MacvlanInstead
 
     public static bool IsWanted => Environment.GetEnvironmentVariable(Variable)?.Split(',').Contains("macvlan") == true;
 
-    /// <summary>Who has the variable without knowing must hear of it.</summary>
+    /// <summary>Logs a warning in case the variable was set unintentionally.</summary>
     public static void Warn(ILoggingAdapter log)
     {
         if (IsWanted)

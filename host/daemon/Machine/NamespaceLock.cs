@@ -5,25 +5,25 @@ using System.Runtime.InteropServices;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>
-/// One node per network namespace: two would each sweep away what bears the mark of both. Held as an abstract Unix
-/// socket, which belongs to the namespace and goes with the process, however it ends. Such a name has no permissions:
-/// any user may take it. So it counts only if root holds it, which the kernel tells whoever connects.
+/// Ensures one node per network namespace, since two would delete each other's kernel objects. The lock is an abstract
+/// Unix socket, which is scoped to the namespace and released when the process exits. Any user can bind an abstract
+/// name, so the lock is honoured only if the peer credentials show that root holds it.
 /// </summary>
 internal static class NamespaceLock
 {
     private const int SocketLevel = 1; // SOL_SOCKET
     private const int PeerCredentials = 17; // SO_PEERCRED: struct ucred of pid, uid, gid
 
-    /// <summary>A node that is just starting answers a moment after it has the name.</summary>
+    /// <summary>The time allowed for a starting node to accept connections after binding the name.</summary>
     private static readonly TimeSpan AnswersWithin = TimeSpan.FromSeconds(1);
 
-    /// <summary>Time for a node to end that was killed before this one was started.</summary>
+    /// <summary>How long to wait for a previous node that was killed to exit.</summary>
     public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(3);
 
-    /// <param name="patience">How long a node that runs may take to end.</param>
-    /// <param name="name">One for all nodes, but for tests.</param>
-    /// <param name="root">Whose socket counts.</param>
-    /// <exception cref="InvalidOperationException">Another node runs here.</exception>
+    /// <param name="patience">How long to wait for a running node to exit.</param>
+    /// <param name="name">The socket name. Only tests override it.</param>
+    /// <param name="root">The user ID whose lock is honoured.</param>
+    /// <exception cref="InvalidOperationException">Another node is running in this namespace.</exception>
     public static IDisposable Take(TimeSpan patience, string name = "ipvland.node", uint root = 0)
     {
         var address = new UnixDomainSocketEndPoint("\0" + name);
@@ -76,8 +76,8 @@ internal static class NamespaceLock
     }
 
     /// <summary>
-    /// Lets everybody in and out again: a queue that nobody empties is full some day, and whoever comes then is told
-    /// nothing.
+    /// Accepts and closes connections. Otherwise the backlog would fill up, and other processes could no longer
+    /// identify the lock's holder.
     /// </summary>
     private static async Task Greet(Socket socket)
     {
@@ -88,17 +88,17 @@ internal static class NamespaceLock
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // the node has stopped
+            // The node has stopped.
         }
     }
 
-    /// <returns>The user whose it is; null: nobody is let in.</returns>
+    /// <returns>The user ID of the socket's owner, or null if the connection fails.</returns>
     private static uint? Holder(UnixDomainSocketEndPoint address)
     {
         using var caller = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
         {
             Blocking = false,
-        }; // a full queue would hold us up
+        }; // A blocking connect would hang on a full backlog.
         try
         {
             caller.Connect(address);

@@ -8,14 +8,14 @@ using IpvlanActors.Runtime;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>
-/// What tests put something wrong in the place of, to see that it is noticed. The shipped program has these parts and
-/// no others: only <c>host/build --faults</c> compiles <c>tests/faults</c>, which replaces them.
+/// The fault injection points for tests. Release builds always use the defaults, because only <c>host/build
+/// --faults</c> compiles the replacements in <c>tests/faults</c>.
 /// </summary>
 internal sealed partial record NodeParts
 {
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
-    /// <summary>What stands between the node and the kernel.</summary>
+    /// <summary>Wraps the node's kernel interface.</summary>
     public Func<IKernel, IKernel> Kernel { get; init; } = static kernel => kernel;
 
     public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> Fence { get; init; } = Runtime.Fence.Of;

@@ -3,8 +3,8 @@ using Tmds.Linux;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>
-/// What a node writes is for its own user alone: the journal says who is where, and whoever has a copy of it can be
-/// this host.
+/// Restricts the node's files to their owner. The journal reveals the network layout, and a copy of it allows
+/// impersonating this host.
 /// </summary>
 internal static class PrivateFiles
 {
@@ -16,16 +16,14 @@ internal static class PrivateFiles
         | UnixFileMode.OtherWrite
         | UnixFileMode.OtherExecute;
 
-    /// <summary>
-    /// From now on, what this process makes is private, unless it says otherwise: backups and exports too.
-    /// </summary>
+    /// <summary>Sets the umask so that new files, including backups and exports, are private by default.</summary>
     public static void MakeNew() => LibC.umask((mode_t)(uint)Others);
 
     /// <summary>
-    /// What earlier versions, or an editor, left for everybody to read: the data directory, and a configuration with a
-    /// password in it. A node that may not change that runs all the same.
+    /// Tightens permissions that an earlier version or an editor left on the data directory and on a configuration file
+    /// containing a password. Failures do not stop the node.
     /// </summary>
-    /// <returns>What the operator should know.</returns>
+    /// <returns>Messages for the operator.</returns>
     public static IReadOnlyList<string> Protect(string? configuration, string journal)
     {
         var said = new List<string>();
@@ -38,7 +36,7 @@ internal static class PrivateFiles
             }
             catch (FileNotFoundException)
             {
-                // SQLite has removed it meanwhile
+                // SQLite removed the file in the meantime.
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -49,7 +47,7 @@ internal static class PrivateFiles
         return said;
     }
 
-    /// <summary>The data directory itself only where nobody else's files are in it.</summary>
+    /// <summary>Returns the paths to protect. Includes the data directory only if it has no unrelated files.</summary>
     private static IEnumerable<FileSystemInfo> Secrets(string? configuration, string journal)
     {
         if (configuration is not null && HasPassword(configuration))

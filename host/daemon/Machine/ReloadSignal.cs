@@ -4,8 +4,8 @@ using System.Threading.Channels;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>
-/// SIGHUP. One that comes while the node starts waits until it runs, since the configuration may have been read by
-/// then; however many come during a reload, one more follows.
+/// Reloads on SIGHUP. A signal during startup is deferred, because the configuration may already have been read.
+/// Signals during a reload are coalesced into one further reload.
 /// </summary>
 internal sealed class ReloadSignal : IDisposable
 {

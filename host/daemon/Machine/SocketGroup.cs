@@ -4,13 +4,13 @@ using IpvlanActors.Daemon.Config;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>Lets the members of a group use a socket, as Docker does with its own.</summary>
-/// <param name="Number">Null: only root may.</param>
+/// <param name="Number">The group ID, or null to allow only root.</param>
 public sealed record SocketGroup(uint? Number)
 {
     private const UnixFileMode OnlyRoot = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode Members = OnlyRoot | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
 
-    /// <summary>struct group: name, password, number, members.</summary>
+    /// <summary>The offset of gr_gid in struct group, after the name and password pointers.</summary>
     private const int NumberAt = 2 * sizeof(long);
 
     private const uint SameOwner = uint.MaxValue;
@@ -28,7 +28,7 @@ public sealed record SocketGroup(uint? Number)
             : throw section.Wrong(key, $"is no group on this machine; groupadd --system {name} makes it.");
     }
 
-    /// <exception cref="IOException">The socket cannot be given to that group.</exception>
+    /// <exception cref="IOException">The socket's group cannot be changed.</exception>
     public void Allow(string socket)
     {
         if (Number is { } group && ChangeOwner(socket, SameOwner, group) != 0)

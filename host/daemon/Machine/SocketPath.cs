@@ -2,10 +2,10 @@ using IpvlanActors.Daemon.Config;
 
 namespace IpvlanActors.Daemon.Machine;
 
-/// <summary>Where a socket of ours is to be made.</summary>
+/// <summary>Prepares the path of a listening Unix socket.</summary>
 internal static class SocketPath
 {
-    /// <summary>Whoever may not open the socket may still see that it is there.</summary>
+    /// <summary>The directory mode. Users without access to the socket can still see that it exists.</summary>
     private const UnixFileMode Open =
         UnixFileMode.UserRead
         | UnixFileMode.UserWrite
@@ -15,9 +15,9 @@ internal static class SocketPath
         | UnixFileMode.OtherRead
         | UnixFileMode.OtherExecute;
 
-    /// <summary>Makes its folder, and removes the socket that a node which was killed has left there.</summary>
+    /// <summary>Creates the directory and removes a stale socket left by a killed node.</summary>
     /// <exception cref="ConfigException">
-    /// What is there is no socket, so a mistyped path must not cost somebody a file.
+    /// The path exists and is not a socket. It is kept, so that a mistyped path cannot delete a file.
     /// </exception>
     public static void Clear(string path)
     {

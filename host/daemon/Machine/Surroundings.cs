@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Daemon.Machine;
 
-/// <summary>What this machine is and what is around it, out of /proc and /etc.</summary>
+/// <summary>Reads the machine's boot ID, routes and name servers from /proc and /etc.</summary>
 internal static class Surroundings
 {
     private const string BootIdPath = "/proc/sys/kernel/random/boot_id";
@@ -14,7 +14,7 @@ internal static class Surroundings
     private const string Route6Path = "/proc/net/ipv6_route";
     private const string ResolvPath = "/etc/resolv.conf";
 
-    /// <summary>Where systemd-resolved runs, the other file names nobody but itself.</summary>
+    /// <summary>The upstream name servers. With systemd-resolved, /etc/resolv.conf lists only its local stub.</summary>
     private const string ResolvedPath = "/run/systemd/resolve/resolv.conf";
 
     private const string NoGateway = "00000000";
@@ -31,8 +31,8 @@ internal static class Surroundings
     private const int WidestNetwork = 13;
 
     /// <summary>
-    /// What a default subnet must not swallow though no link has an address of it: name servers, and what this host has
-    /// routes to.
+    /// Returns name servers and routed prefixes, which a default subnet must avoid even if no link has an address in
+    /// them.
     /// </summary>
     public static ImmutableArray<Prefix> Taken() =>
         [
@@ -53,9 +53,9 @@ internal static class Surroundings
     }
 
     /// <summary>
-    /// The destinations of /proc/net/route. A default route is none of them, also where a VPN has put two halves in its
-    /// place; nor is a whole private range by a gateway (10.0.0.0/8), which says no more than a default route. Our own
-    /// are either unreachable or within networks, which nobody makes another of.
+    /// Returns the destinations in /proc/net/route. Ignores default routes, including a VPN's two /1 routes, and
+    /// gateway routes to a whole private range such as 10.0.0.0/8, which are equally unspecific. The node's own routes
+    /// do not matter: they are unreachable routes or lie within existing networks.
     /// </summary>
     internal static IEnumerable<Prefix> Routed(IEnumerable<string> lines)
     {

@@ -6,8 +6,8 @@ using System.Text;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>
-/// What systemd is told (sd_notify(3)): whoever is ordered after this service waits until its APIs are open, and
-/// <c>systemctl status</c> shows what came of the last reload.
+/// Sends sd_notify(3) messages, so that dependent units wait until the APIs are open and <c>systemctl status</c> shows
+/// the result of the last reload.
 /// </summary>
 internal static class Systemd
 {
@@ -15,7 +15,9 @@ internal static class Systemd
 
     public static void Ready() => Tell("READY=1\nSTATUS=");
 
-    /// <summary>Until <see cref="Reloaded"/>; the time is by which systemd tells one reload from another.</summary>
+    /// <summary>
+    /// Reports a reload, which lasts until <see cref="Reloaded"/>. systemd uses the timestamp to distinguish reloads.
+    /// </summary>
     public static void Reloading() =>
         Tell(
             string.Create(
@@ -24,18 +26,18 @@ internal static class Systemd
             )
         );
 
-    /// <param name="status">One line.</param>
+    /// <param name="status">A one-line status text.</param>
     public static void Reloaded(string status) => Tell($"READY=1\nSTATUS={status.ReplaceLineEndings(" ")}");
 
     public static void Stopping() => Tell("STOPPING=1");
 
-    /// <summary>Where the unit has a WatchdogSec, it ends a node that has not said this for so long.</summary>
+    /// <summary>Sends a watchdog heartbeat. systemd kills a node that sends none within WatchdogSec.</summary>
     public static void Works() => Tell("WATCHDOG=1");
 
-    /// <summary>It waits another half minute from now on; <c>systemctl status</c> shows the text.</summary>
+    /// <summary>Extends the startup timeout to 30 s from now, and sets the <c>systemctl status</c> text.</summary>
     public static void StillStarting(string text) => Tell($"STATUS={text}\nEXTEND_TIMEOUT_USEC=30000000");
 
-    /// <summary>Does nothing where nobody wants to know.</summary>
+    /// <summary>Sends a notification, or does nothing if NOTIFY_SOCKET is not set.</summary>
     private static void Tell(string words)
     {
         if (Environment.GetEnvironmentVariable(Variable) is not { Length: > 1 } path)

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace IpvlanActors.Daemon.Probe;
 
 /// <summary>
-/// What goes between the daemons: 16 bytes, "ipvlec" (6), the version (1), whether it asks or answers (1), the asker's
-/// number (8). An answer is as long as its question, so nobody can have more sent than he sends.
+/// The 16-byte probe packet: "ipvlec" (6), version (1), request or reply (1), and the sender's number (8). A reply is
+/// the same size as its request, which prevents amplification.
 /// </summary>
 public static class EchoPacket
 {
@@ -25,7 +25,7 @@ public static class EchoPacket
         BinaryPrimitives.WriteUInt64BigEndian(packet[NumberAt..], number);
     }
 
-    /// <returns>False for anything that is not exactly one of ours.</returns>
+    /// <returns>False unless the data is exactly one valid probe packet.</returns>
     public static bool TryRead(ReadOnlySpan<byte> packet, out EchoKind kind, out ulong number)
     {
         (kind, number) = (default, 0);

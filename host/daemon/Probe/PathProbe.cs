@@ -9,9 +9,8 @@ using IpvlanActors.Netlink.Neighbours;
 namespace IpvlanActors.Daemon.Probe;
 
 /// <summary>
-/// How large a packet may be on the way to an address on a link: echo requests of several sizes, none of which may be
-/// cut into fragments. The other host's kernel answers them, whether or not a daemon runs there, and of whichever
-/// version.
+/// Measures the path MTU to an on-link address with unfragmented ICMP echo requests of several sizes. The peer's kernel
+/// replies, so the result does not depend on its daemon.
 /// </summary>
 internal static class PathProbe
 {
@@ -19,16 +18,15 @@ internal static class PathProbe
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(300);
 
     /// <summary>
-    /// What links and tunnels usually carry: jumbo frames, VXLAN in them, Ethernet, PPPoE, tunnels in Ethernet, the
-    /// least that IPv6 may have.
+    /// Common MTUs: jumbo frames, VXLAN over jumbo frames, Ethernet, PPPoE, tunnels over Ethernet and the IPv6 minimum.
     /// </summary>
     private static readonly int[] Usual = [9000, 8950, 4000, 1500, 1492, 1480, 1450, 1420, 1400, 1380, 1280, 576, 100];
 
+    /// <param name="mtu">The link's MTU, which is the largest size tried.</param>
     /// <returns>
-    /// Bytes of the largest packet that was answered, IP header included; 0: none was, or no socket for it may be
-    /// opened.
+    /// The size in bytes of the largest echoed packet, including the IP header, or 0 if there was no reply or the
+    /// socket could not be opened.
     /// </returns>
-    /// <param name="mtu">Of the link: the largest that is tried.</param>
     public static async Task<int> Largest(Ip address, LinkName link, int mtu)
     {
         try
@@ -43,13 +41,11 @@ internal static class PathProbe
         }
     }
 
-    /// <summary>
-    /// What has not been answered by the end of a round is sent once more, since a packet may also be lost.
-    /// </summary>
+    /// <summary>Resends unanswered sizes in each round to tolerate ordinary packet loss.</summary>
     private static async Task<int> Try(Socket socket, int[] sizes, bool isV6)
     {
         var id = BinaryPrimitives.ReadUInt16LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ushort)));
-        // the smaller the place, the larger the packet
+        // The sizes are in descending order, so a lower index is better.
         var (buffer, best) = (new byte[EchoRequest.MaxPacket], sizes.Length);
         for (var round = 0; round < Rounds && best > 0; round++)
         {
@@ -74,7 +70,7 @@ internal static class PathProbe
         }
         catch (SocketException)
         {
-            // too large for the link after all, or an answer that somebody is not there: lost like any other
+            // The packet is too large for the link or the host is unreachable. Treat it as lost.
         }
     }
 
@@ -86,7 +82,7 @@ internal static class PathProbe
         }
         catch (SocketException)
         {
-            return 0; // an ICMP error about one of ours
+            return 0; // An ICMP error for one of the probes.
         }
         catch (OperationCanceledException)
         {
@@ -95,8 +91,8 @@ internal static class PathProbe
     }
 
     /// <summary>
-    /// A raw socket that hears this address alone, sends by this link alone, and leaves nothing to fragments or to what
-    /// the kernel believes of the path.
+    /// Opens a raw socket connected to the address and bound to the link. It never fragments and ignores the kernel's
+    /// cached path MTU.
     /// </summary>
     private static Socket Open(Ip address, LinkName link)
     {

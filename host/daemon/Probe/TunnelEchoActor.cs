@@ -7,12 +7,12 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Daemon.Probe;
 
 /// <summary>
-/// Sends back what comes by TCP to this host's own address in the tunnels, so that others can try them with packets of
-/// full size. Nobody else gets there. The address comes and goes with the tunnels.
+/// A TCP echo server that lets peers test tunnels with full-size packets. It listens on this host's inner tunnel
+/// address, which is reachable only through tunnels and exists only while they do.
 /// </summary>
 internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
 {
-    /// <summary>Of one connection.</summary>
+    /// <summary>The maximum lifetime of a connection.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(10);
 
     private TcpListener? _listener;
@@ -34,7 +34,7 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
             Unhandled(message);
     }
 
-    /// <summary>A report tells of before its run: so the kernel is asked.</summary>
+    /// <summary>Queries the kernel directly, because a report shows the state before reconciling.</summary>
     private void Follow()
     {
         var inside = node.Fabric.End is { } self ? TunnelInside.Of(self) : null;
@@ -67,7 +67,7 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // it was closed, or the next report opens another
+            // The listener was closed or failed. The next report reopens it if needed.
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                // whoever asked has gone, or nothing comes any more
+                // The client disconnected or timed out.
             }
         }
     }

@@ -4,16 +4,16 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Daemon.Probe;
 
-/// <summary>Where hosts are reached in the tunnels, to try these.</summary>
+/// <summary>The addresses of hosts inside the tunnels, used for tunnel tests.</summary>
 internal static class TunnelInside
 {
-    /// <returns>Null: there are no tunnels.</returns>
+    /// <returns>The host's inner endpoint, or null if there are no tunnels.</returns>
     public static IPEndPoint? Of(TunnelEnd host) =>
         IPAddress.TryParse($"{host.Inside}%{Ownership.TunnelBridge}", out var address) && address.ScopeId > 0
             ? new(address, host.Port)
             : null;
 
-    /// <summary>This host has its address there; not so without IPv6.</summary>
+    /// <summary>Returns whether this host has its inner tunnel address, which requires IPv6.</summary>
     public static bool Has(TunnelEnd self)
     {
         if (Of(self) is not { } inside)

@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Daemon.Probe;
 
-/// <summary>How far a tunnel carries TCP.</summary>
+/// <summary>The traffic that passed a tunnel test.</summary>
 internal enum TunnelCarries
 {
     /// <summary>Neither TCP nor pings.</summary>
@@ -21,8 +21,8 @@ internal enum TunnelCarries
 }
 
 /// <summary>
-/// Sends to another host by a tunnel what makes the network card cut, sum and pack as much as containers do, and wants
-/// it back unchanged: some cards spoil it, while pings pass.
+/// Echoes enough data through a tunnel to exercise segmentation, checksum and encapsulation offloads, and verifies the
+/// result. Some network cards corrupt such traffic while pings still work.
 /// </summary>
 internal static class TunnelProbe
 {

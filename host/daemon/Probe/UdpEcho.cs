@@ -7,8 +7,8 @@ using IpvlanActors.Domain.Routes;
 namespace IpvlanActors.Daemon.Probe;
 
 /// <summary>
-/// The echo over UDP, one socket and one thread per family. It answers a question, and nothing else, and only one that
-/// comes from the probe's own port, so it can be made to send neither to other services nor to and fro.
+/// The UDP echo service, with one socket and thread per address family. It replies only to requests sent from the probe
+/// port, which prevents reflection to other services and reply loops.
 /// </summary>
 public sealed class UdpEcho : IEcho
 {
@@ -18,10 +18,10 @@ public sealed class UdpEcho : IEcho
     private readonly Action<ulong> _answered;
     private readonly Socket? _v4;
     private readonly Socket? _v6;
-    private readonly ManualResetEventSlim _closed = new(); // not disposed: the threads still look at it
+    private readonly ManualResetEventSlim _closed = new(); // Not disposed, because the threads still use it.
 
-    /// <param name="bind">The addresses to listen at; a test has several of these on one host.</param>
-    /// <exception cref="SocketException">The port is taken.</exception>
+    /// <param name="bind">The listen addresses. Tests run several instances on one host.</param>
+    /// <exception cref="SocketException">The port is in use.</exception>
     public UdpEcho((IPAddress V4, IPAddress? V6) bind, int port, Action<ulong> answered)
     {
         (_port, _answered) = (port, answered);
@@ -40,8 +40,8 @@ public sealed class UdpEcho : IEcho
         Listen(_v6);
     }
 
-    /// <summary>Listens at all addresses of the host, on every link: which of them are next hops changes.</summary>
-    /// <exception cref="IOException">The port is taken.</exception>
+    /// <summary>Listens on all addresses and links, because the set of next hops changes.</summary>
+    /// <exception cref="IOException">The port is in use.</exception>
     public static UdpEcho Open(int port, Action<ulong> answered)
     {
         try
@@ -71,7 +71,7 @@ public sealed class UdpEcho : IEcho
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // no route, link down, neighbour table full: lost, like one that nobody answers
+            // A missing route, a link that is down or a full neighbour table counts as a lost probe.
         }
     }
 
@@ -111,7 +111,7 @@ public sealed class UdpEcho : IEcho
 
     private void Listen(Socket socket, SocketAddress from)
     {
-        var packet = new byte[EchoPacket.Length + 1]; // one more byte tells what is too long
+        var packet = new byte[EchoPacket.Length + 1]; // The extra byte detects oversized packets.
         while (!_closed.IsSet)
         {
             try
@@ -139,7 +139,7 @@ public sealed class UdpEcho : IEcho
         socket.SendTo(packet, SocketFlags.None, from);
     }
 
-    // sin_port and sin6_port lie at the same place, in network order
+    // sin_port and sin6_port have the same offset and use network byte order.
     private static int PortOf(SocketAddress address) => BinaryPrimitives.ReadUInt16BigEndian(address.Buffer.Span[2..]);
 
     private static IPAddress Address(Ip ip, int link)

@@ -3,12 +3,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace IpvlanActors.Daemon.Security;
 
-/// <summary>A CA of one cluster, and what it signs: P-256 keys, X.509 version 3.</summary>
+/// <summary>Creates a cluster's CA and its certificates, using X.509 v3 and P-256 keys.</summary>
 public static class CertificateMaker
 {
     private const int SerialBytes = 16;
 
-    /// <summary>Signs hosts' certificates, and nothing below them.</summary>
+    /// <summary>Creates a CA that can sign only leaf certificates.</summary>
     public static X509Certificate2 Authority(string name, DateTimeOffset from, DateTimeOffset to)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -28,8 +28,8 @@ public static class CertificateMaker
         return request.CreateSelfSigned(from, to);
     }
 
-    /// <summary>For a host or a client, as server and as client of TLS; with its key.</summary>
-    /// <param name="role">Null: none, as certificates had it before there were roles.</param>
+    /// <summary>Creates a host or client certificate with its key, valid for TLS server and client use.</summary>
+    /// <param name="role">The role, or null for a legacy certificate without one.</param>
     public static X509Certificate2 Signed(
         X509Certificate2 authority,
         string name,

@@ -9,8 +9,8 @@ using IpvlanActors.Client.Security;
 namespace IpvlanActors.Daemon.Security;
 
 /// <summary>
-/// <c>ipvland certs --out DIR HOST...</c>: a CA if there is none in the directory yet, and a certificate for each host
-/// that has none there. Repeating it changes nothing; naming more hosts adds them.
+/// <c>ipvland certs --out DIR HOST...</c>: creates the CA and the host certificates that are missing from the
+/// directory. It is idempotent, and can be rerun to add hosts.
 /// </summary>
 public static class CertificatesCommand
 {
@@ -21,11 +21,11 @@ public static class CertificatesCommand
     private const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const UnixFileMode Public = Secret | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    /// <summary>A clock that is behind by a little must not find its new certificate to be of the future.</summary>
+    /// <summary>Backdates certificates so that hosts with slightly slow clocks accept them.</summary>
     private static readonly TimeSpan Slack = TimeSpan.FromHours(1);
 
-    /// <param name="args">What stands behind <c>ipvland certs</c>.</param>
-    /// <returns>0 done, 1 refused, 2 usage.</returns>
+    /// <param name="args">The arguments after <c>ipvland certs</c>.</param>
+    /// <returns>0 on success, 1 if refused, or 2 for a usage error.</returns>
     public static int Run(string[] args, TextWriter output, TextWriter error)
     {
         var folder = new Option<string>("--out")
@@ -194,7 +194,7 @@ public static class CertificatesCommand
     {
         if (File.Exists(Certificate(folder, AuthorityName)))
             return X509Certificate2.CreateFromPemFile(Certificate(folder, AuthorityName), Key(folder, AuthorityName));
-        // two clusters' CAs are told apart by their names
+        // The random suffix distinguishes the CAs of different clusters.
         var authority = CertificateMaker.Authority(
             $"ipvland cluster CA {Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(3))}",
             now - Slack,
@@ -206,7 +206,7 @@ public static class CertificatesCommand
         return authority;
     }
 
-    /// <summary>The key first: a certificate whose key is missing would be taken for whole by the next run.</summary>
+    /// <summary>Writes the key first, because the next run treats an existing certificate as complete.</summary>
     private static void Write(string folder, string name, X509Certificate2 certificate, ECDsa key)
     {
         Write(Key(folder, name), key.ExportPkcs8PrivateKeyPem(), Secret);
@@ -227,15 +227,15 @@ public static class CertificatesCommand
         );
         using var writer = new StreamWriter(file);
         writer.WriteLine(pem);
-        File.SetUnixFileMode(file.SafeFileHandle, mode); // whatever this process makes private otherwise
+        File.SetUnixFileMode(file.SafeFileHandle, mode); // Overrides the restrictive umask.
     }
 
     private static string Certificate(string folder, string name) => Path.Combine(folder, name + ".pem");
 
     private static string Key(string folder, string name) => Path.Combine(folder, name + ".key");
 
-    /// <param name="Role">Null: as that of the one it renews has it, and else a host's.</param>
-    /// <param name="Networks">Null: the same.</param>
+    /// <param name="Role">The role, or null to keep that of a renewed certificate and otherwise use host.</param>
+    /// <param name="Networks">The network patterns, or null to keep those of a renewed certificate.</param>
     private sealed record Wanted(
         TimeSpan Validity,
         bool IsRenewal,

@@ -3,12 +3,12 @@ using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Daemon.Security;
 
-/// <summary>Whoever shows a certificate for clients that one of these has signed may use the API.</summary>
+/// <summary>The CAs whose client certificates the API accepts.</summary>
 public sealed record ClientAuthorities(X509Certificate2Collection Authorities)
 {
     private const string ForClients = "1.3.6.1.5.5.7.3.2";
 
-    /// <exception cref="CredentialsException">The file holds none.</exception>
+    /// <exception cref="CredentialsException">The file contains no certificate.</exception>
     public static ClientAuthorities Load(string file)
     {
         var authorities = new X509Certificate2Collection();

@@ -4,11 +4,9 @@ using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Daemon.Security;
 
-/// <summary>
-/// What this host shows to the others, and by what it judges what they show; see <see cref="MeshCredentials"/>.
-/// </summary>
-/// <param name="Certificate">With its key.</param>
-/// <param name="Authorities">Whoever is signed by one of these is of this cluster.</param>
+/// <summary>This host's certificate and the CAs that validate its peers. See <see cref="MeshCredentials"/>.</summary>
+/// <param name="Certificate">The host certificate, including its private key.</param>
+/// <param name="Authorities">The CAs whose certificates belong to this cluster.</param>
 public sealed record HostCredentials(X509Certificate2 Certificate, X509Certificate2Collection Authorities)
 {
     /// <inheritdoc cref="MeshCredentials.RequiresRole"/>
@@ -16,8 +14,8 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
 
     private MeshCredentials Rules => new(Certificate, Authorities) { RequiresRole = RequiresRole };
 
-    /// <summary>Reads the files, and holds this host to what the others will hold it to.</summary>
-    /// <exception cref="CredentialsException">A file cannot be read, or others would refuse this host.</exception>
+    /// <summary>Loads the files and validates the certificate as peers will.</summary>
+    /// <exception cref="CredentialsException">A file cannot be read, or peers would reject this host.</exception>
     public static HostCredentials Load(TlsFiles files)
     {
         var read = MeshCredentials.Load(files.Authorities, files.Certificate, files.Key);
@@ -44,7 +42,7 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
             : credentials;
     }
 
-    /// <returns>Null: there are none, or none that could be used.</returns>
+    /// <returns>The credentials, or null if they are not configured or unusable.</returns>
     public static HostCredentials? TryLoad(TlsFiles? files)
     {
         try

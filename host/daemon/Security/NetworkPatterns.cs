@@ -4,19 +4,18 @@ using System.CommandLine;
 namespace IpvlanActors.Daemon.Security;
 
 /// <summary>
-/// Which networks a token or certificate may change: names with <c>*</c> and <c>?</c> for what may stand there, and
-/// commas between them.
+/// The networks that a token or certificate may change, as comma-separated names with <c>*</c> and <c>?</c> wildcards.
 /// </summary>
 internal static class NetworkPatterns
 {
-    /// <returns>Null: one of them fits no name of a network.</returns>
+    /// <returns>The patterns, or null if any is empty or contains an invalid character.</returns>
     public static ImmutableArray<string>? Read(string text)
     {
         ImmutableArray<string> patterns = [.. text.Split(',')];
         return patterns.All(p => p.Length > 0 && p.All(IsOfPattern)) ? patterns : null;
     }
 
-    /// <summary><c>--networks</c> of the commands that make tokens and certificates.</summary>
+    /// <summary>Creates the <c>--networks</c> option for the token and certificate commands.</summary>
     public static Option<string?> Option()
     {
         var option = new Option<string?>("--networks")

@@ -2,18 +2,18 @@ using IpvlanActors.Daemon.Config;
 
 namespace IpvlanActors.Daemon.Security;
 
-/// <summary>Where security.tls says that this host's credentials are; PEM.</summary>
+/// <summary>The paths of this host's PEM credentials, from security.tls.</summary>
 public sealed record TlsFiles(string Authorities, string Certificate, string Key)
 {
-    /// <summary>What this host is called, which its certificate must name. Empty: nobody looks.</summary>
+    /// <summary>The host name that the certificate must contain, or empty to skip the check.</summary>
     public string Host { get; init; } = "";
 
     /// <inheritdoc cref="Client.Security.MeshCredentials.RequiresRole"/>
     public bool RequiresRole { get; init; }
 
-    /// <returns>None: nothing is set, and hosts speak plain text.</returns>
-    /// <exception cref="ConfigException">Only some of them are set, or one is not there.</exception>
-    /// <param name="host">What this host is called.</param>
+    /// <param name="host">This host's name.</param>
+    /// <returns>The paths, or null if none is set and cluster traffic is unencrypted.</returns>
+    /// <exception cref="ConfigException">Only some paths are set, or a file is missing.</exception>
     public static TlsFiles? Read(SettingReader tls, string host)
     {
         var requiresRole = tls.IsOn("require-role");

@@ -5,7 +5,7 @@ using System.Globalization;
 namespace IpvlanActors.Daemon.Security;
 
 /// <summary>
-/// <c>ipvland token NAME</c>: a token for the API over TCP, shown this once, and the line by which the node knows it.
+/// <c>ipvland token NAME</c>: generates a token for the TCP API and its token file entry. The token is shown only once.
 /// </summary>
 public static class TokenCommand
 {
@@ -119,7 +119,7 @@ public static class TokenCommand
         );
         stream.Seek(-Math.Min(stream.Length, 1), SeekOrigin.End);
         if (stream.ReadByte() is not (-1 or '\n'))
-            stream.WriteByte((byte)'\n'); // the last line has no end, and one line that is wrong locks everybody out
+            stream.WriteByte((byte)'\n'); // Terminate the last line: one malformed line disables all tokens.
         using var writer = new StreamWriter(stream);
         writer.WriteLine(line);
     }

@@ -5,10 +5,10 @@ using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Daemon.Security;
 
-/// <summary>What somebody with a token may do.</summary>
+/// <summary>The rights that a token grants.</summary>
 public enum TokenRole : byte
 {
-    /// <summary>Look, and nothing else.</summary>
+    /// <summary>Read-only access.</summary>
     Read,
 
     /// <summary>Use the whole API. A token restricted to some networks has the rights of a client.</summary>
@@ -18,26 +18,26 @@ public enum TokenRole : byte
     Client,
 }
 
-/// <param name="Name">For people.</param>
+/// <param name="Name">The name of the token's holder.</param>
 public sealed record Token(string Name, TokenRole Role)
 {
     /// <inheritdoc cref="Runtime.Asker.Networks"/>
     public ImmutableArray<string> Networks { get; init; } = [];
 
-    /// <summary>The last day on which it counts, in UTC; null: no day is.</summary>
+    /// <summary>The last valid day in UTC, or null if the token never expires.</summary>
     public DateOnly? Until { get; init; }
 
-    /// <summary>What it is known by: the SHA-256 of its text, in hex.</summary>
+    /// <summary>The hexadecimal SHA-256 hash that identifies the token.</summary>
     public string Hash { get; init; } = "";
 
     public bool HasExpired(DateTimeOffset now) => Until is { } last && DateOnly.FromDateTime(now.UtcDateTime) > last;
 }
 
 /// <summary>
-/// Whom the API knows by a token: lines of NAME ROLE HASH, the hash being SHA-256 of the token in hex; behind them may
-/// stand until=2027-01-31 and networks=team-a-*,lab. A token is 256
-/// bits of chance, so its hash tells nothing and needs no salt. The file is read again when it has changed: a line that
-/// is taken out lets nobody in from then on. A file that has become unreadable lets in nobody at all.
+/// The API token file. Each line is NAME ROLE HASH, optionally followed by until=2027-01-31 and networks=team-a-*,lab.
+/// HASH is the token's hexadecimal SHA-256, which needs no salt because a token has 256 random bits. The file is
+/// reloaded when it changes, so removing a line revokes that token immediately. If the file becomes unreadable, all
+/// tokens are rejected.
 /// </summary>
 public sealed class TokenFile
 {
@@ -47,19 +47,19 @@ public sealed class TokenFile
 
     private TokenFile(string path) => (_path, _state) = (path, Load(path));
 
-    /// <exception cref="CredentialsException">A line is none, or others than its owner may write the file.</exception>
-    /// <exception cref="IOException">There is no such file, or it cannot be read.</exception>
+    /// <exception cref="CredentialsException">A line is invalid, or the file is writable by other users.</exception>
+    /// <exception cref="IOException">The file is missing or unreadable.</exception>
     public static TokenFile Open(string path)
     {
         var file = new TokenFile(Path.GetFullPath(path));
         return file._state.Problem.Length == 0 ? file : throw new CredentialsException(file._state.Problem);
     }
 
-    /// <summary>Why nobody is known now; empty otherwise.</summary>
+    /// <summary>The reason all tokens are currently rejected, or empty.</summary>
     public string Problem => _state.Problem;
 
-    /// <summary>A new token, and its line.</summary>
-    /// <param name="limits">Its name, its role, and what else limits it.</param>
+    /// <summary>Generates a token and its line for the file.</summary>
+    /// <param name="limits">The token's name, role and restrictions.</param>
     public static (string Token, string Line) Make(Token limits)
     {
         const int Bytes = 32;

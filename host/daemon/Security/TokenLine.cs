@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace IpvlanActors.Daemon.Security;
 
-/// <summary>How a token stands in the file of those that a node knows.</summary>
+/// <summary>Formats and parses lines of the token file.</summary>
 internal static class TokenLine
 {
     private const string Until = "until=";
@@ -24,7 +24,7 @@ internal static class TokenLine
             ]
         );
 
-    /// <returns>Null: it is no such line.</returns>
+    /// <returns>The token, or null if the line is invalid.</returns>
     public static Token? Read(string line)
     {
         if (

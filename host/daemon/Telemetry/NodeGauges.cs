@@ -12,7 +12,7 @@ using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Telemetry;
 
-/// <summary>What can be read off the read models and the machine, observed whenever metrics are asked for.</summary>
+/// <summary>Gauges computed from the read models and the machine each time metrics are collected.</summary>
 internal sealed class NodeGauges : IDisposable
 {
     private const string NetworkTag = "ipvland.network";
@@ -321,7 +321,7 @@ internal sealed class NodeGauges : IDisposable
         }
         catch (CredentialsException)
         {
-            return -1; // the doctor says why
+            return -1; // The doctor command reports the cause.
         }
     }
 

@@ -9,8 +9,8 @@ using OpenTelemetry.Trace;
 namespace IpvlanActors.Daemon.Telemetry;
 
 /// <summary>
-/// What the node measures, kept for whoever scrapes it, and sent to a collector if one is configured. Traces are made
-/// only for a collector.
+/// Exposes metrics for scraping and exports them to a collector if one is configured. Tracing is enabled only with a
+/// collector.
 /// </summary>
 internal sealed class NodeTelemetry : IDisposable
 {
@@ -62,7 +62,8 @@ internal sealed class NodeTelemetry : IDisposable
     }
 
     /// <summary>
-    /// An endpoint that is set by hand gets no path of itself (OTLP/HTTP specification, "Endpoint URLs").
+    /// Sets the full URL, because no signal path is appended to an explicit endpoint (OTLP/HTTP specification,
+    /// "Endpoint URLs").
     /// </summary>
     private static void SendTo(OtlpExporterOptions exporter, Uri collector, string signal)
     {
@@ -70,7 +71,7 @@ internal sealed class NodeTelemetry : IDisposable
         exporter.Endpoint = Endpoint(collector, signal);
     }
 
-    /// <summary>A collector may be behind a path, as hosted ones are: the signal's comes after it.</summary>
+    /// <summary>Appends the signal's path, keeping any base path such as hosted collectors use.</summary>
     internal static Uri Endpoint(Uri collector, string signal) =>
         new($"{collector.GetLeftPart(UriPartial.Path).TrimEnd('/')}/{signal}");
 }

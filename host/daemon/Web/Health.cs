@@ -6,16 +6,16 @@ using IpvlanActors.Runtime.Watching;
 namespace IpvlanActors.Daemon.Web;
 
 /// <summary>
-/// For whoever starts nodes and watches over them, as Kubernetes does: 200 or 503, and a sentence. Whether a restart
-/// would help is another question than whether containers can be connected here; what an operator should see to is
-/// neither, and stands in /v1/status.
+/// Probes for supervisors such as Kubernetes, which return 200 or 503 with a short message. Liveness indicates whether
+/// a restart would help, and readiness whether containers can be connected. Other problems that need an operator are
+/// listed in /v1/status.
 /// </summary>
 internal static class Health
 {
     public const string LivePath = "/livez";
     public const string ReadyPath = "/readyz";
 
-    /// <summary>A node at work answers within milliseconds; a machine at its limits may take longer.</summary>
+    /// <summary>A healthy node responds within milliseconds, but an overloaded machine may take longer.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     public static void Map(IEndpointRouteBuilder app, Node node)
@@ -31,8 +31,7 @@ internal static class Health
         );
 
     /// <summary>
-    /// The actor that takes all commands is asked whether it is there. Nothing else: a restart mends neither the
-    /// cluster nor the kernel.
+    /// Checks only that the command dispatcher responds. A restart would not fix cluster or kernel problems.
     /// </summary>
     private static async Task<string?> WhyNotLive(Node node)
     {
@@ -48,8 +47,8 @@ internal static class Health
     }
 
     /// <summary>
-    /// A host that was in its cluster before connects containers from the blocks that it owns, whether or not the
-    /// others can be reached.
+    /// Returns why the host is not ready, or null. A host that has joined a cluster before can connect containers from
+    /// its own blocks even if the other hosts are unreachable.
     /// </summary>
     private static string? WhyNotReady(ReadModels models)
     {

@@ -5,8 +5,8 @@ using System.Security.Cryptography;
 namespace IpvlanActors.Daemon.Web;
 
 /// <summary>
-/// The page: the files of Web/Page as they are, out of this very program. A browser may keep them, and asks each time
-/// whether they are still the same, since the node may be a newer one.
+/// Serves the embedded files of Web/Page. Browsers may cache them but must revalidate each time, because the node may
+/// have been upgraded.
 /// </summary>
 internal static class PageFiles
 {
@@ -14,7 +14,7 @@ internal static class PageFiles
     private const string First = "/page/index.html";
 
     /// <summary>
-    /// Nothing from elsewhere, nothing inline, no markup out of text: what a network is called can be no script.
+    /// Forbids external and inline content and HTML built from strings, so that a network name cannot inject a script.
     /// </summary>
     private const string ContentSecurityPolicy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri "
@@ -23,7 +23,7 @@ internal static class PageFiles
 
     private static readonly Lazy<FrozenDictionary<string, PageFile>> Files = new(Load);
 
-    /// <summary>On every answer of this listener, so also on what is not of the page.</summary>
+    /// <summary>Adds security headers to every response of this listener, including API responses.</summary>
     public static Task Guard(HttpContext context, RequestDelegate next)
     {
         var headers = context.Response.Headers;
@@ -90,6 +90,6 @@ internal static class PageFiles
             var other => throw new InvalidOperationException($"the page has {name}, and nobody says what {other} is."),
         };
 
-    /// <param name="Tag">The same as long as the bytes are.</param>
+    /// <param name="Tag">The ETag, derived from the content.</param>
     private sealed record PageFile(ReadOnlyMemory<byte> Bytes, string Type, string Tag);
 }

@@ -13,8 +13,8 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 namespace IpvlanActors.Daemon.Web;
 
 /// <summary>
-/// What may be read over TCP: the page, metrics, and the API's questions. Nothing can be changed here. Beyond loopback
-/// it speaks TLS, and only with whoever shows a certificate of the cluster's CA.
+/// The read-only TCP listener for the web page, metrics and API queries. On a non-loopback address it requires TLS and
+/// a client certificate signed by the cluster's CA.
 /// </summary>
 internal static class WebServer
 {
@@ -22,7 +22,8 @@ internal static class WebServer
     private const long NoBody = 0;
 
     /// <returns>
-    /// Null: it is off. A port that is taken is told in the log and as a problem, since networks matter more.
+    /// The server, or null if it is disabled or fails to start. A failure is logged and reported as a health condition
+    /// rather than thrown, so that networks keep working.
     /// </returns>
     public static async Task<WebApplication?> Start(NodeFacts facts, NodeTelemetry telemetry)
     {
@@ -99,7 +100,7 @@ internal static class WebServer
             new HttpsConnectionAdapterOptions
             {
                 ServerCertificate = first.Certificate,
-                // with its authorities, of which those between it and the root are sent: a browser knows the root alone
+                // Send the intermediate certificates too, because a browser has only the root.
                 OnAuthenticate = (_, tls) => certificate.Show(tls),
                 ClientCertificateMode = ClientCertificateMode.RequireCertificate,
                 ClientCertificateValidation = (shown, _, _) => Now().Judge(shown) is null,
@@ -109,10 +110,7 @@ internal static class WebServer
         HostCredentials Now() => facts.Credentials ?? first;
     }
 
-    /// <summary>
-    /// A page of another origin may send its reader's browser here under a name of its own (DNS rebinding), so on
-    /// loopback only loopback's names are answered.
-    /// </summary>
+    /// <summary>On loopback, accepts only loopback host names, to protect against DNS rebinding.</summary>
     private static Task OnlyReaders(HttpContext context, RequestDelegate next, NodeFacts facts)
     {
         var host = context.Request.Host.Host;
