@@ -98,7 +98,12 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
     private void NameCluster()
     {
         var (kept, cluster) = (node.ReadModels.Catalogue.Current, node.View.Current.Host.Cluster?.Id ?? default);
-        if (kept.Version > 0 && kept.Cluster == default && cluster != default)
+
+        // A host without networks remembers a new cluster before it has received that cluster's catalogue.
+        var isJoining =
+            kept is { Networks.IsEmpty: true, Hosts.Count: 1 }
+            && node.View.Current.Host.Cluster is { Members.IsEmpty: true };
+        if (!isJoining && kept.Version > 0 && kept.Cluster == default && cluster != default)
             SaveSnapshot(node.ReadModels.Catalogue.Current = kept with { Cluster = cluster });
     }
 
