@@ -43,7 +43,7 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
         var other = (await Ask<MembershipAnswer>(address, MembershipActor.Name, query))?.Report;
         if (other is null && !contact.IsLegacy)
             return null;
-        other ??= new(contact.Host, default, 0, 0) { Reached = 1 }; // version 0.1 has no membership actor
+        other ??= new(contact.Host, default, 0, 0) { Reached = 1 }; // early builds have no membership actor
         var own = new MembershipReports(node, _cluster, _settings).Report(default, null);
         return new(address, own, other, [self], [contact])
         {

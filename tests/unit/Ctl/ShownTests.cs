@@ -265,6 +265,23 @@ public class ShownTests
     }
 
     [Fact]
+    public async Task Cluster_merge_lists_hosts_and_networks()
+    {
+        await using var node = await FakeNode.Start();
+        node.On("POST /v1/cluster/merge", new(DryRun: true, [], ["web"], ["h3", "h4"]), c => c.MergeReply);
+        Assert.Equal(
+            """
+            Joining hosts:     h3, h4
+            Imported networks: none
+            Unified networks:  web
+            No conflicts. Nothing was changed (dry run).
+
+            """,
+            (await Tool.Run(node, "cluster merge --dry-run")).Out
+        );
+    }
+
+    [Fact]
     public async Task Terminal_escape_sequences_in_names_are_sanitized()
     {
         await using var node = await FakeNode.Start();

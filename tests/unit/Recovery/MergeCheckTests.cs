@@ -1,0 +1,101 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Domain.Registry;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Recovery;
+
+public sealed class MergeCheckTests
+{
+    private static readonly HostId One = new(Guid.Parse(new string('1', 32)));
+    private static readonly HostId Two = new(Guid.Parse(new string('2', 32)));
+    private static readonly MergePreview Clean = new([], [], [], [], []);
+    private static readonly MergeCheck Joiner = Check(Report(Two), Report(One));
+
+    [Theory]
+    [InlineData("other self", false, true)]
+    [InlineData("self other", false, false)]
+    [InlineData("self other", true, true)]
+    [InlineData("self", true, false)]
+    [InlineData("third other self", false, false)]
+    [InlineData("", true, false)]
+    public void Single_host_merges_automatically_only_towards_its_seeds(string seeds, bool hasPeers, bool expected)
+    {
+        var check = Joiner with
+        {
+            Seeds = [.. seeds.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
+            Other = Joiner.Other with { Known = hasPeers ? [One, new(Guid.NewGuid())] : [One] },
+        };
+        Assert.Equal(expected, check.IsAutomatic);
+        Assert.False((check with { Own = check.Own with { IsAlone = false } }).IsAutomatic);
+    }
+
+    [Fact]
+    public void Exactly_one_side_follows_when_each_has_absorbed_the_other()
+    {
+        var (one, two) = (Report(One, new MergedCluster(Two.Value)), Report(Two, new MergedCluster(One.Value)));
+        Assert.Equal((false, true), (Check(one, two).MustFollow, Check(two, one).MustFollow));
+        Assert.Single(Check(one, two).Evaluate(Clean));
+        Assert.True(Check(Report(One), two).MustFollow);
+    }
+
+    [Fact]
+    public void Legacy_cluster_accepts_only_a_host_without_networks()
+    {
+        var legacy = HostReport.FromLegacy(One, Report(One).Catalogue);
+        var empty = Report(Two);
+        var used = empty with { Holdings = empty.Holdings.SetItem(default, new(null, default, 0)) };
+        Assert.Empty(Check(empty, legacy).Evaluate(Clean));
+        Assert.Contains("Upgrade", Assert.Single(Check(used, legacy).Evaluate(Clean)).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Merge_is_refused_if_it_could_not_complete()
+    {
+        var noRegistry = Joiner with { Other = Joiner.Other with { Registry = default } };
+        Assert.Empty(noRegistry.Evaluate(Clean));
+        Refuses(RefusalCodes.RegistryUnreachable, noRegistry with { Own = Joiner.Own with { IsAlone = false } });
+        Refuses(RefusalCodes.ConfigurationInvalid, noRegistry with { Seeds = [] });
+        Refuses(RefusalCodes.ConfigurationInvalid, Joiner with { Incompatibility = "the journals differ." });
+        Refuses(RefusalCodes.NotReady, Joiner with { Other = Joiner.Other with { Reached = 0 } });
+        Refuses(RefusalCodes.NotReady, Joiner with { Other = Joiner.Other with { Registry = new(Guid.NewGuid()) } });
+        Refuses(RefusalCodes.NotReady, Joiner with { Target = [Report(One) with { Catalogue = Catalogue.Empty }] });
+
+        static void Refuses(string code, MergeCheck check) =>
+            Assert.Equal(code, Assert.Single(check.Evaluate(Clean)).Code);
+    }
+
+    [Fact]
+    public void Standalone_data_needs_a_merge_even_if_a_cluster_id_is_missing()
+    {
+        var unnamed = Joiner.Own with { Cluster = default };
+        Assert.False(ClusterSearch.Fits(unnamed, Joiner.Other));
+        Assert.False(ClusterSearch.Fits(Joiner.Own, Joiner.Other with { Cluster = default }));
+        Assert.True(ClusterSearch.Fits(unnamed with { IsAlone = false }, Joiner.Other));
+    }
+
+    private static HostReport Report(HostId host, params Tombstone[] tombstones) =>
+        new(
+            host,
+            Catalogue.Empty with
+            {
+                Version = 1,
+                Cluster = host.Value,
+                Tombstones = Tombstones.Of(tombstones),
+            },
+            SortedMap<NetworkId, Holding>.Empty
+        );
+
+    private static MembershipReport Member(HostId host) =>
+        new(host, host.Value, 1, 1)
+        {
+            Reached = 1,
+            Registry = host,
+            IsAlone = true,
+        };
+
+    private static MergeCheck Check(HostReport own, HostReport other) =>
+        new("other", Member(own.Host), Member(other.Host), [own], [other]) { Self = "self", Seeds = ["other"] };
+}
