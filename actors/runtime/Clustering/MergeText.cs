@@ -22,14 +22,14 @@ internal static class MergeText
     )
     {
         var other = check?.Target[0].Catalogue.HostName(check.Other.Host) ?? "the host";
+        var reverse = check is { Own.IsMember: true } ? ", or 'ipvlanctl cluster merge' there to join this one" : "";
         var reasons = string.Join(' ', refusals.Take(MaxListed).Select(r => r.Text));
         return Of(
             shared,
             $"{node.HostName} and {other} at {address} are in different clusters",
             refusals.IsEmpty
-                ? $"Run 'ipvlanctl cluster merge {address}' here to join that cluster, or 'ipvlanctl cluster merge' "
-                    + "there to join this one. Add '--dry-run' for a preview. To keep them apart, correct "
-                    + "ipvland.cluster.seeds."
+                ? $"Run 'ipvlanctl cluster merge {address}' here to join that cluster{reverse}. Add '--dry-run' "
+                    + "for a preview. To keep them apart, correct ipvland.cluster.seeds."
                 : $"The merge is blocked: {reasons} Run 'ipvlanctl cluster merge --dry-run' to check again."
         );
     }
