@@ -96,6 +96,10 @@ internal sealed class OwnershipMerge
             SetOwners(block, claims, keepOffers: false);
             if (!contest.Equals(previous))
                 _draft.Emit(_id, new BlockContested(_draft.Now, block, contest));
+
+            // Hosts cannot see a contest in an unlisted network. That network's own conflict covers the block.
+            if (!_draft.State.Networks.ContainsKey(_id))
+                return;
             _draft.Conflicts.Add(
                 duplicates.Count > 0
                     ? ConflictTexts.Duplicates(_draft, _id, block, hosts, duplicates)

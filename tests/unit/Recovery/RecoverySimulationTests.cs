@@ -57,6 +57,7 @@ public class RecoverySimulationTests(ITestOutputHelper output)
         "Create 0 114; JoinFixed 0 25; Merge 2 0; Cut 2 53; Promote 2 8; Create 1 49; Merge 1 62; "
             + "Settle 2 92; Create 2 67"
     )]
+    [InlineData("Create 0 3; Merge 2 0; Settle 0 0; Create 1 117; JoinFixed 0 16; JoinFixed 2 95; Merge 2 7")]
     public void Recorded_history_keeps_every_invariant(string steps) => Assert.Null(History.Run(History.Parse(steps)));
 
     [Theory]
