@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
@@ -50,9 +51,18 @@ public static class JournalTransfer
         await using var journal = new OpenJournal(persistence);
         var registry = await journal.Read(PersistenceIds.Registry);
         var events = registry.ToList();
-        foreach (var reserved in registry.Select(e => e.Read()).OfType<NetworkNameReserved>())
-            events.AddRange(await journal.Read(PersistenceIds.Network(reserved.Network)));
+        foreach (var network in registry.SelectMany(e => NetworksIn(e.Read())).Distinct())
+            events.AddRange(await journal.Read(PersistenceIds.Network(network)));
         return Write(destination, events);
+
+        // A network that is in conflict with another has a journal but no reserved name.
+        static IEnumerable<NetworkId> NetworksIn(object @event) =>
+            @event switch
+            {
+                NetworkNameReserved e => [e.Network],
+                ConflictsChanged e => e.Conflicts.Select(c => c.Network),
+                _ => [],
+            };
     }
 
     /// <summary>
