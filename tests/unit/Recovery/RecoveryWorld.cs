@@ -83,7 +83,7 @@ internal sealed class RecoveryWorld
             case Act.Forget when host != cluster.RegistryHost: // the machine is off, so its containers are gone
                 host.Containers.Clear();
                 host.Restart(host.Disk);
-                host.IsCut = true;
+                (host.IsCut, host.IsForgotten) = (true, true);
                 cluster.Forget(host.Id);
                 break;
             case Act.Cut or Act.Heal:
@@ -219,7 +219,12 @@ internal sealed class RecoveryWorld
             cluster.Hosts.ForEach(h => cluster.Register(h));
             if (round == 0 || before != Progress())
                 continue;
-            cluster.IsSplit &= cluster.State.IsDoubted || !cluster.Hosts.TrueForAll(cluster.Reaches);
+            if (!cluster.State.IsDoubted && cluster.Hosts.TrueForAll(cluster.Reaches))
+            {
+                cluster.IsSplit = false;
+                cluster.Hosts.ForEach(h => h.IsForgotten = false);
+            }
+
             return;
         }
 

@@ -51,6 +51,9 @@ internal sealed class SimHost
 
     public bool IsFenced { get; set; }
 
+    /// <summary>An operator took its blocks. Until it has rejoined, its containers may lose their links.</summary>
+    public bool IsForgotten { get; set; }
+
     /// <summary>A report on its way to the registry. The host keeps working in the meantime.</summary>
     public HostReport? InFlight { get; set; }
 
@@ -174,11 +177,15 @@ internal sealed class SimHost
         foreach (var @event in accepted.Events)
         {
             state = HostNetworkDecider.Evolve(state, @event);
-            if (!state.Lost.IsEmpty)
+            if (!state.Lost.IsEmpty && !IsForgotten)
                 Assert.Fail($"a container on {Name} lost its link in {state.Lost.Keys.First()}");
             Disk = Disk with { View = Disk.View.With(id, state) };
         }
 
+        if (command is LoseBlock)
+            Containers
+                .FindAll(c => state.Holders.ContainsKey(c.Endpoint) && state.BlockOf(c.Address) is null)
+                .ForEach(Stop);
         return true;
     }
 
