@@ -82,12 +82,15 @@ public static class References
     {
         var found = catalogue.Tombstones.Recoverable.Where(n => n.Name == text).ToList();
         if (found.Count == 0)
+        {
             found =
             [
                 .. catalogue.Tombstones.Recoverable.Where(n =>
                     catalogue.IdsOf(n.Network).Any(id => IsBeginning(text, id.Value))
                 ),
             ];
+        }
+
         return found.Count switch
         {
             1 => (found[0], null),

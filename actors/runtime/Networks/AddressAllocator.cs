@@ -73,11 +73,17 @@ internal sealed class AddressAllocator(
             allocation.Asker.Tell(fence);
         }
         else if (!isKnown && node.ReadModels.Confirmation.Current is { IsCompleted: false } confirmation)
+        {
             network.Then(confirmation, _ => Try(allocation), e => allocation.Asker.Tell(NetworkServices.NoAnswer(e)));
+        }
         else if (AddressChoice.Need(command, network.Decided) is { } need)
+        {
             claims.Claim(need, refusal => Claimed(need, refusal, allocation));
+        }
         else
+        {
             Decide(command, isNew: !command.IsReservation && !isKnown, allocation);
+        }
     }
 
     private Refusal? WhyRemoved() =>

@@ -44,7 +44,7 @@ public sealed class ReleasedDataTests : IDisposable
 
             Assert.False(result.After.State.IsDoubted);
             Assert.Empty(result.Conflicts);
-            Assert.Equal(stored.State.Networks.ToList(), result.After.State.Networks.ToList());
+            Assert.Equal(stored.State.Networks.Values, result.After.State.Networks.Values);
             Assert.Equal(Owners(stored), Owners(result.After));
             Assert.All(reports, r => Assert.True(result.After.Version > r.Catalogue.Version));
         }

@@ -183,9 +183,12 @@ internal sealed class SimHost
         }
 
         if (command is LoseBlock)
+        {
             Containers
                 .FindAll(c => state.Holders.ContainsKey(c.Endpoint) && state.BlockOf(c.Address) is null)
                 .ForEach(Stop);
+        }
+
         return true;
     }
 
