@@ -17,7 +17,8 @@ internal sealed record Tenant(string Name, string Network, string Address, int B
 /// Containers of one machine that come and go all the time, and a list of those that the node has acknowledged. Of what
 /// it refused, or never answered, nothing is expected but that the container can go.
 /// </summary>
-internal sealed class Clients(LabMachine machine, IReadOnlyList<string> networks) : IAsyncDisposable
+internal sealed class Clients(LabMachine machine, IReadOnlyList<(string Name, string Subnet)> networks)
+    : IAsyncDisposable
 {
     private const int Enough = 8;
 
@@ -47,11 +48,11 @@ internal sealed class Clients(LabMachine machine, IReadOnlyList<string> networks
     public Task Idle() => Task.WhenAll(_work);
 
     /// <returns>Why not; null: it has joined.</returns>
-    public async Task<string?> Join(string network)
+    public async Task<string?> Join(string network, string? address = null)
     {
-        var (name, boot) = ($"{machine.Name}c{++_named}", machine.Boots);
+        var (name, boot) = ($"{machine.Name}c{Interlocked.Increment(ref _named)}", machine.Boots);
         await machine.AddContainer(name);
-        var request = new JoinEndpointRequest(network, $"/run/netns/{name}", name);
+        var request = new JoinEndpointRequest(network, $"/run/netns/{name}", name, address);
         var answer = await machine.Ask(HttpMethod.Post, "v1/endpoints", request);
         if (answer is Answered { Body: var body })
         {
@@ -78,6 +79,15 @@ internal sealed class Clients(LabMachine machine, IReadOnlyList<string> networks
         await machine.RemoveContainer(tenant.Name);
     }
 
+    /// <summary>Removes all endpoints of a network, including those whose join was never acknowledged.</summary>
+    public async Task Vacate(string network)
+    {
+        foreach (var tenant in Tenants.Where(t => t.Network == network))
+            await Leave(tenant);
+        foreach (var endpoint in (await machine.Ctl.Endpoints()).Where(e => e.Network == network))
+            await machine.Ask(HttpMethod.Delete, $"v1/endpoints/{endpoint.Id}");
+    }
+
     public async ValueTask DisposeAsync()
     {
         Pause();
@@ -102,11 +112,22 @@ internal sealed class Clients(LabMachine machine, IReadOnlyList<string> networks
         }
     }
 
+    /// <summary>
+    /// Picks an address near the start of one of the first four blocks. Usually another host must lend it, and would
+    /// soon allocate it again if it forgot the loan.
+    /// </summary>
+    private static string FixedAddress(string subnet)
+    {
+        var blockSize = subnet.EndsWith("/24", StringComparison.Ordinal) ? 16 : 64;
+        return $"{subnet[..subnet.LastIndexOf('.')]}.{(blockSize * Random.Shared.Next(4)) + Random.Shared.Next(2, 12)}";
+    }
+
     private async Task One()
     {
         var tenants = Tenants;
+        var (network, subnet) = networks[Random.Shared.Next(networks.Count)];
         if (tenants.Count < Enough || (Random.Shared.Next(2) == 0 && tenants.Count < 2 * Enough))
-            await Join(networks[Random.Shared.Next(networks.Count)]);
+            await Join(network, Random.Shared.Next(3) == 0 ? FixedAddress(subnet) : null);
         else
             await Leave(tenants[Random.Shared.Next(tenants.Count)]);
     }

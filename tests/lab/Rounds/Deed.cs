@@ -38,6 +38,21 @@ public enum Act
 
     /// <summary>The database's server is lost; a replica that lacks the last seconds takes its place.</summary>
     FailOver,
+
+    /// <summary>Saves a backup for a later <see cref="Revert"/>.</summary>
+    Backup,
+
+    /// <summary>Restores the last saved backup. The first dates from the machine's installation.</summary>
+    Revert,
+
+    /// <summary>Removes a network and its containers, and creates it again with the same name and subnet.</summary>
+    Recreate,
+
+    /// <summary>Replaces the machine with one that runs containers standalone and then joins the cluster.</summary>
+    Merge,
+
+    /// <summary>Moves the registry to the host with <c>cluster promote</c>.</summary>
+    Promote,
 }
 
 /// <param name="Hosts">Counted from 0; none: of the database.</param>
@@ -82,6 +97,11 @@ public sealed record Deed(Act Act, ImmutableArray<int> Hosts, int Seconds)
 public sealed record Round(ImmutableArray<Deed> Deeds)
 {
     public override string ToString() => string.Join("; ", Deeds);
+
+    public bool Affects(int host, params Act[] acts) => Deeds.Any(d => acts.Contains(d.Act) && d.Hosts.Contains(host));
+
+    /// <summary>Returns whether the host's journal keeps the networks that existed before this round.</summary>
+    public bool KeepsNetworks(int host) => !Affects(host, Act.Lose, Act.Replace, Act.Revert, Act.Merge);
 
     /// <param name="text">Rounds with a slash between them: <c>Kill h1 3; Cut h2 5 / Restart h1 h2</c>.</param>
     public static ImmutableArray<Round> Parse(string text, int cluster) =>

@@ -17,6 +17,11 @@ internal sealed class Dice(int seed, int hosts, bool hasDatabase, IReadOnlyColle
         (Act.Lose, 6),
         (Act.Replace, 6),
         (Act.Retire, 5),
+        (Act.Backup, 10),
+        (Act.Revert, 10),
+        (Act.Recreate, 6),
+        (Act.Merge, 5),
+        (Act.Promote, 5),
     ];
 
     private static readonly ImmutableArray<(Act Act, int Weight)> OfDatabases = [(Act.Part, 12), (Act.FailOver, 10)];
@@ -37,7 +42,7 @@ internal sealed class Dice(int seed, int hosts, bool hasDatabase, IReadOnlyColle
         if (_away is { } back)
         {
             _away = null;
-            var others = Some(_random.Next(2)).Where(d => d.Act != Act.Retire && !d.Hosts.Contains(back));
+            var others = Some(_random.Next(2)).Where(d => !IsProcedure(d) && !d.Hosts.Contains(back));
             return new([new(Act.Return, [back], 0), .. others]);
         }
 
@@ -49,18 +54,32 @@ internal sealed class Dice(int seed, int hosts, bool hasDatabase, IReadOnlyColle
                 _ => 3,
             }
         );
-        if (deeds.FirstOrDefault(d => d.Act == Act.Retire) is not { } retire)
+        if (deeds.Find(IsProcedure) is not { } procedure)
             return new([.. deeds]);
-        _away = retire.Hosts[0];
-        if (_registry == _away)
-            _registry = (_registry + 1) % hosts;
-        return new([retire]); // an operator's procedure has its steps and waits, and takes a healthy rest for granted
+        switch (procedure.Act)
+        {
+            case Act.Recreate:
+                return new([.. deeds.Where(d => d.Act == Act.FailOver), procedure]);
+            case Act.Promote when !hasDatabase:
+                _registry = procedure.Hosts[0];
+                break;
+            case Act.Retire:
+                _away = procedure.Hosts[0];
+                if (_registry == _away)
+                    _registry = (_registry + 1) % hosts;
+                break;
+        }
+
+        return new([procedure]);
     }
+
+    /// <summary>Operator procedures require the other hosts to be up, so they get a round of their own.</summary>
+    private static bool IsProcedure(Deed deed) => deed.Act is Act.Retire or Act.Recreate or Act.Merge or Act.Promote;
 
     private List<Deed> Some(int count)
     {
         var deeds = new List<Deed>();
-        while (deeds.Count < count)
+        while (deeds.Count < Math.Min(count, _acts.Length))
         {
             var deed = One();
             if (deeds.TrueForAll(d => d.Act != deed.Act))
@@ -78,8 +97,9 @@ internal sealed class Dice(int seed, int hosts, bool hasDatabase, IReadOnlyColle
             Act.FailOver => new(act, [], _random.Next(1, 5)),
             Act.Restart or Act.Kill or Act.Reboot => new(act, Several(), _random.Next(3) == 0 ? 0 : _random.Next(1, 9)),
             Act.Cut or Act.Part => new(act, [_random.Next(hosts)], _random.Next(1, 16)),
-            Act.Restore => new(act, [_random.Next(hosts)], _random.Next(1, 5)),
-            Act.Lose or Act.Replace => new(act, [WithoutRegistry()], 0),
+            Act.Restore => new(act, Several(), _random.Next(1, 5)),
+            Act.Lose or Act.Backup or Act.Revert => new(act, Several(), 0),
+            Act.Replace or Act.Merge => new(act, [WithoutRegistry()], 0),
             _ => new(act, [_random.Next(hosts)], 0),
         };
     }

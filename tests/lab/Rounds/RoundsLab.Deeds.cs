@@ -1,5 +1,3 @@
-using IpvlanActors.Tests.Lab.Support;
-
 namespace IpvlanActors.Tests.Lab.Rounds;
 
 /// <summary>How each deed is done. Afterwards all is as it should be but for machines that are gone.</summary>
@@ -66,6 +64,11 @@ internal sealed partial class RoundsLab
             Act.Replace => Replace(machine),
             Act.Retire => Retire(machine),
             Act.Return => Return(machine),
+            Act.Backup => Backup(machine, SavedBackup(machine)),
+            Act.Revert => Restore(machine, SavedBackup(machine)),
+            Act.Recreate => Recreate(machine),
+            Act.Merge => Merge(machine),
+            Act.Promote => Promote(machine),
             _ => throw new InvalidOperationException($"{act} is not done to a machine."),
         };
 
@@ -84,20 +87,6 @@ internal sealed partial class RoundsLab
         await machine.Daemon.Start();
     }
 
-    /// <summary>As the README says under Install.</summary>
-    private static async Task Restore(LabMachine machine, TimeSpan age)
-    {
-        var backup = machine.Daemon.Data + ".backup";
-        File.Delete(backup);
-        (await machine.Ctl.Journal($"backup {backup}")).Must();
-        await Task.Delay(age);
-        await machine.Daemon.Stop();
-        File.Move(backup, machine.Daemon.Journal, overwrite: true);
-        foreach (var rest in new[] { "-wal", "-shm" })
-            File.Delete(machine.Daemon.Journal + rest);
-        await machine.Daemon.Start();
-    }
-
     private static async Task Lose(LabMachine machine)
     {
         await machine.Daemon.Kill();
@@ -105,13 +94,21 @@ internal sealed partial class RoundsLab
         await machine.Daemon.Start();
     }
 
-    private async Task Replace(LabMachine machine)
+    /// <returns>The ID of the previous installation.</returns>
+    private static async Task<string> Reinstall(LabMachine machine)
     {
         var old = (await machine.Ctl.Status()).HostId;
         await machine.PowerOff();
         Directory.Delete(machine.Daemon.Data, recursive: true);
         await machine.Boot();
+        return old;
+    }
+
+    private async Task Replace(LabMachine machine)
+    {
+        var old = await Reinstall(machine);
         await machine.Daemon.Start();
+        await Backup(machine, SavedBackup(machine));
         await Forget(_machines[(machine.Number + 1) % Hosts], old);
     }
 
@@ -120,15 +117,8 @@ internal sealed partial class RoundsLab
         var next = _machines[(lost.Number + 1) % Hosts];
         var other = _machines[(lost.Number + 2) % Hosts];
         await lost.PowerOff();
-        await Forget(other, lost.Name);
-        if (_registry != lost)
-            return;
-        _registry = next;
-        string[] seeds = [next.Address, .. _machines.Where(m => m != next).Select(m => m.Address)];
-        next.Daemon.Config = DaemonConfig.InCluster(next.Name, next.Address, seeds);
-        await next.Daemon.Stop();
-        await next.Daemon.Start();
-        await Task.Delay(TimeSpan.FromMinutes(1));
+        if (_registry == lost)
+            await Promote(next);
         await Forget(other, lost.Name);
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using IpvlanActors.Tests.Lab.Support;
+using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Rounds;
 
@@ -12,8 +13,6 @@ internal sealed partial class RoundsLab : IAsyncDisposable
 {
     public const int Hosts = 3;
 
-    private static readonly string[] Networks = ["flat", "wide"];
-
     private readonly Rack _rack;
     private readonly PostgresServer? _database;
     private readonly ImmutableArray<LabMachine> _machines;
@@ -24,7 +23,7 @@ internal sealed partial class RoundsLab : IAsyncDisposable
     private RoundsLab(Rack rack, PostgresServer? database, ImmutableArray<LabMachine> machines)
     {
         (_rack, _database, _machines) = (rack, database, machines);
-        _clients = [.. machines.Select(m => new Clients(m, Networks))];
+        _clients = [.. machines.Select(m => new Clients(m, [.. _networks.Select(n => (n.Key, n.Value))]))];
         _lookout = new(machines);
         _registry = database is null ? machines[0] : null;
     }
@@ -66,6 +65,17 @@ internal sealed partial class RoundsLab : IAsyncDisposable
     /// <summary>Does the round, and says what is wrong after it.</summary>
     public async Task<Outcome> Run(Round round)
     {
+        var removesFlat = round.Deeds.Any(d => d.Act == Act.Recreate);
+        var kept = _networks.Keys.Where(n => n != Flat || !removesFlat).ToList();
+        var survivors = Running.Where(m => round.KeepsNetworks(m.Number)).ToList();
+        var execution = Execute(round);
+        var lost = await Task.WhenAll(survivors.Select(m => NetworkWatch.Run(m, kept, execution)));
+        var outcome = await execution;
+        return outcome with { Faults = [.. lost.OfType<string>(), .. outcome.Faults] };
+    }
+
+    private async Task<Outcome> Execute(Round round)
+    {
         foreach (var client in _clients)
             client.Begin();
         await SomethingToLose();
@@ -77,11 +87,24 @@ internal sealed partial class RoundsLab : IAsyncDisposable
             await Task.Delay(TimeSpan.FromSeconds(1));
         }
 
-        await Task.WhenAll(deeds);
+        try
+        {
+            await Task.WhenAll(deeds);
+            await Repair(round);
+        }
+        catch (LabException failure)
+        {
+            return new(round, DateTimeOffset.UtcNow - begun, null, [failure.Message.Split("\n--- last lines")[0]]);
+        }
+
         var healed = DateTimeOffset.UtcNow;
         foreach (var client in _clients)
             client.Pause();
-        var inspection = new Inspection([.. _machines.Zip(_clients).Where(m => m.First.IsOn)], Networks, ++_done);
+        var inspection = new Inspection(
+            [.. _machines.Zip(_clients).Where(m => m.First.IsOn)],
+            [.. _networks.Keys],
+            ++_done
+        );
         var (whole, faults) = await inspection.Run();
         return new(round, healed - begun, whole, [.. _lookout.Take(), .. faults]);
     }
@@ -112,24 +135,30 @@ internal sealed partial class RoundsLab : IAsyncDisposable
     {
         foreach (var machine in _machines)
             await machine.Boot();
-        await Task.WhenAll(_machines.Select(m => m.Daemon.Start()));
         var first = _machines[0];
+        if (_database is null)
+        {
+            await JoinAfterStandaloneUse(first);
+        }
+        else
+        {
+            await first.Daemon.Start();
+            await Create(first, Wide);
+            await Backup(first, SavedBackup(first));
+        }
+
+        await Create(first, Flat);
+        foreach (var machine in _machines.Skip(1))
+            await JoinAfterStandaloneUse(machine);
         await Eventually.Holds(
             async () =>
             {
-                foreach (var (network, i) in Networks.Select((n, i) => (n, i)))
-                    await Make(first, network, $"10.{50 + i}.0.0/{(i == 0 ? 24 : 16)}");
+                foreach (var machine in _machines)
+                    Assert.Equal(_networks.Keys.Order(), (await machine.Ctl.Networks()).Select(n => n.Name).Order());
             },
             seconds: 40
         );
         _lookout.Begin();
-    }
-
-    /// <summary>Made already is as good.</summary>
-    private static async Task Make(LabMachine machine, string network, string subnet)
-    {
-        if (!(await machine.Ctl.Networks()).Any(n => n.Name == network))
-            await machine.Ctl.Must($"network create --subnet={subnet} -o parent=eth0 -o ipvlan_mode=l3 {network}");
     }
 }
 

@@ -32,6 +32,16 @@ public class RoundWordsTests
     }
 
     [Theory]
+    [InlineData(Act.Restore)]
+    [InlineData(Act.Revert)]
+    [InlineData(Act.Lose)]
+    public void Random_rounds_damage_the_data_of_every_subset_of_hosts(Act act)
+    {
+        var deeds = Throw(7, hasDatabase: false, count: 2000).SelectMany(r => r.Deeds).Where(d => d.Act == act);
+        Assert.Equal((1 << Hosts) - 1, deeds.DistinctBy(d => string.Join(' ', d.Hosts)).Count());
+    }
+
+    [Theory]
     [InlineData("Kill", "'Kill': it names no host.")]
     [InlineData("FailOver h1 3", "'FailOver h1 3': the database has no host's name.")]
     [InlineData("Kill h4", "'Kill h4': 'h4' is no host; there are h1 to h3.")]

@@ -1,0 +1,169 @@
+using IpvlanActors.Tests.Lab.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Rounds;
+
+/// <summary>Operator actions that give the hosts different histories: standalone use, backups, re-creation.</summary>
+internal sealed partial class RoundsLab
+{
+    private const string Flat = "flat";
+    private const string Wide = "wide";
+    private const int CommandSeconds = 60;
+
+    /// <summary>The subnet of each network that must exist on every host after a round.</summary>
+    private readonly Dictionary<string, string> _networks = new() { [Flat] = "10.50.0.0/24", [Wide] = "10.51.0.0/16" };
+
+    private int _standaloneRuns;
+    private bool _promoted;
+    private bool _promotionBackedUp;
+
+    private IEnumerable<LabMachine> Running => _machines.Where(m => m.IsOn);
+
+    private static string SavedBackup(LabMachine machine) => machine.Daemon.Data + ".saved";
+
+    private static async Task Journal(LabMachine machine, string verb, string file)
+    {
+        var program = Path.Combine(Machine.Programs, "ipvland");
+        (await Shell.Run(program, ["journal", verb, file, "--data", machine.Daemon.Data], seconds: 30)).Must();
+    }
+
+    private static Task Backup(LabMachine machine, string file)
+    {
+        File.Delete(file);
+        return Journal(machine, "backup", file);
+    }
+
+    private static async Task Restore(LabMachine machine, TimeSpan age)
+    {
+        var file = machine.Daemon.Data + ".backup";
+        await Backup(machine, file);
+        await Task.Delay(age);
+        await Restore(machine, file);
+    }
+
+    private static async Task Restore(LabMachine machine, string file)
+    {
+        await machine.Daemon.Stop();
+        await Journal(machine, "restore", file);
+        await machine.Daemon.Start();
+    }
+
+    /// <summary>
+    /// Starts a machine that has no data standalone, with one network to import and one to unify. Then restarts it with
+    /// its cluster configuration.
+    /// </summary>
+    private async Task JoinAfterStandaloneUse(LabMachine machine)
+    {
+        var (run, clustered, clients) = (_standaloneRuns++, machine.Daemon.Config, _clients[machine.Number]);
+        var own = $"own{run}";
+        _networks[own] = $"10.{60 + (run / 256)}.{run % 256}.0/24";
+        machine.Daemon.Config = new(machine.Name);
+        await machine.Daemon.Start();
+        await Create(machine, own);
+        await Create(machine, Wide);
+
+        // The first hosts share a block. Later ones avoid it, because the cluster has allocated from it since.
+        var address = run < Hosts ? $"10.51.100.{60 - run}" : $"10.51.{101 + (run % 150)}.60";
+        if ((await clients.Join(own) ?? await clients.Join(Wide, address)) is { } error)
+            throw new LabException($"A join failed on standalone {machine.Name}: {error}");
+        await Backup(machine, SavedBackup(machine));
+        await machine.Daemon.Stop();
+        machine.Daemon.Config = clustered;
+        await machine.Daemon.Start();
+    }
+
+    private async Task Merge(LabMachine machine)
+    {
+        _clients[machine.Number].Pause();
+        await _clients[machine.Number].Idle();
+        var old = await Reinstall(machine);
+        await Forget(_machines[(machine.Number + 1) % Hosts], old);
+        await JoinAfterStandaloneUse(machine);
+    }
+
+    private async Task Promote(LabMachine machine)
+    {
+        await Eventually.Holds(() => machine.Ctl.Must("cluster promote"), CommandSeconds);
+        if (_database is null)
+            (_registry, _promoted, _promotionBackedUp) = (machine, true, false);
+    }
+
+    private async Task Recreate(LabMachine machine)
+    {
+        await StopClients();
+        await Eventually.Holds(
+            async () =>
+            {
+                await Task.WhenAll(Running.Select(m => _clients[m.Number].Vacate(Flat)));
+                if (await Lists(machine, Flat))
+                    await machine.Ctl.Must($"network rm {Flat}");
+                foreach (var host in Running)
+                    Assert.False(await Lists(host, Flat), $"{host.Name} still lists the removed network.");
+            },
+            CommandSeconds
+        );
+        await Create(machine, Flat);
+        foreach (var host in Running)
+            await Eventually.Holds(async () => Assert.Null(await _clients[host.Number].Join(Flat)), CommandSeconds);
+    }
+
+    /// <summary>Performs the steps that the manual requires of an operator after this round's data loss.</summary>
+    private async Task Repair(Round round)
+    {
+        if (_promoted)
+            await RepeatLostPromotion(round, _registry!);
+        if (_database is not null || Running.Any(m => round.KeepsNetworks(m.Number)))
+            return;
+
+        // No current copy of the networks is left, so they are created again and get new containers.
+        await StopClients();
+        foreach (var clients in _clients)
+        {
+            foreach (var tenant in clients.Tenants)
+                await clients.Leave(tenant);
+        }
+
+        foreach (var network in _networks.Keys)
+            await Create(Running.First(), network);
+    }
+
+    /// <summary>A host loses its promotion with its data, or when it is restored from an earlier backup.</summary>
+    private async Task RepeatLostPromotion(Round round, LabMachine registry)
+    {
+        if (Wiped(registry) || (round.Affects(registry.Number, Act.Revert) && !_promotionBackedUp))
+        {
+            // A wiped host cannot be promoted until it has registered again. Dice expects the registry back there.
+            if (Running.Where(m => !Wiped(m)).MaxBy(m => round.KeepsNetworks(m.Number)) is { } survivor)
+                await Promote(survivor);
+            await Promote(registry);
+        }
+        else if (round.Affects(registry.Number, Act.Backup))
+        {
+            _promotionBackedUp = true;
+        }
+
+        bool Wiped(LabMachine machine) => round.Affects(machine.Number, Act.Lose, Act.Replace, Act.Merge);
+    }
+
+    private Task StopClients()
+    {
+        foreach (var clients in _clients)
+            clients.Pause();
+        return Task.WhenAll(_clients.Select(c => c.Idle()));
+    }
+
+    /// <summary>Creates the network unless it exists, retrying while the registry is unavailable.</summary>
+    private Task Create(LabMachine machine, string network) =>
+        Eventually.Holds(
+            async () =>
+            {
+                var options = $"--subnet={_networks[network]} -o parent=eth0 -o ipvlan_mode=l3";
+                if (!await Lists(machine, network))
+                    await machine.Ctl.Must($"network create {options} {network}");
+            },
+            seconds: 40
+        );
+
+    private static async Task<bool> Lists(LabMachine machine, string network) =>
+        (await machine.Ctl.Networks()).Any(n => n.Name == network);
+}
