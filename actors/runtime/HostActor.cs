@@ -69,11 +69,11 @@ internal sealed class HostActor(NodeContext node)
                 break;
             case HostKnown known:
                 Accepted(known);
-                Remember(known.Cluster, known.Term);
+                Remember(known.Cluster, known.Term, known.RegistryMachine);
                 break;
             case ClusterMet met:
                 _wait?.Meet();
-                Remember(met.Id, met.Term);
+                Remember(met.Id, met.Term, met.RegistryMachine);
                 break;
             case MemberGone gone:
                 var left = KnownMembers.Of(node.ReadModels).Where(m => m.Host != gone.Host);
@@ -162,7 +162,7 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>Persists the member list. Keeps the journaled list until the registry provides a current one.</summary>
-    private void Remember(Guid cluster, long term)
+    private void Remember(Guid cluster, long term, string machine = "")
     {
         // During a merge, the catalogue still lists the hosts of the previous cluster.
         var listed = node.ReadModels.Catalogue.Current.Cluster;
@@ -170,7 +170,8 @@ internal sealed class HostActor(NodeContext node)
         var isTold = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
         var members = isTold ? KnownMembers.Told(node.ReadModels) : State.Cluster?.Members ?? [];
         if (isTold || cluster != default)
-            Decide(new RememberCluster(node.Now(), cluster, term, members), static _ => { });
+            Decide(new RememberCluster(node.Now(), cluster, term, members) { RegistryMachine = machine }, static _ =>
+            { });
     }
 
     /// <summary>Writes one batch, so that a crash cannot leave a second registry in the new cluster.</summary>

@@ -19,6 +19,19 @@ public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMembe
 {
     public static ClusterMemory Empty { get; } = new(default, 0, []);
 
+    /// <summary>The host name and machine ID of the registry's host in this term. Empty if unknown.</summary>
+    public string RegistryMachine { get; init; } = "";
+
+    /// <summary>Advances to a term. An earlier term's registry machine is never carried over.</summary>
+    public ClusterMemory InTerm(long term, string registryMachine = "") =>
+        term > Term || (term == Term && registryMachine.Length > 0)
+            ? this with
+            {
+                Term = term,
+                RegistryMachine = registryMachine,
+            }
+            : this;
+
     /// <param name="hosts">Those that the registry knows.</param>
     /// <param name="seen">Where they are members now; of others the address stays as it was.</param>
     public ImmutableArray<KnownMember> With(
@@ -32,7 +45,9 @@ public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMembe
         ];
 
     public bool Equals(ClusterMemory? other) =>
-        other is not null && Id == other.Id && Term == other.Term && Members.SequenceEqual(other.Members);
+        other is not null
+        && (Id, Term, RegistryMachine) == (other.Id, other.Term, other.RegistryMachine)
+        && Members.SequenceEqual(other.Members);
 
     public override int GetHashCode() => HashCode.Combine(Id, Term, Members.Length);
 

@@ -127,6 +127,10 @@ public sealed record ClusterSearch(TimeSpan Since)
     public bool HasSaid(HostId host, TimeSpan now) =>
         Answers.Values.Any(a => IsFresh(a, now) && a.Report is { IsMember: true } report && report.Host == host);
 
+    /// <summary>Returns the current reports from the hosts of a cluster.</summary>
+    public ImmutableArray<MembershipReport> ReportsOf(Guid cluster, TimeSpan now) =>
+        [.. Answers.Values.Where(a => IsFresh(a, now) && a.Report.Cluster == cluster).Select(a => a.Report)];
+
     public bool IsAnswered(TimeSpan now) => Answers.Values.Any(a => IsFresh(a, now));
 
     /// <summary>A member that was heard, if there is any.</summary>

@@ -25,6 +25,9 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// </summary>
     public HostId Registry { get; init; }
 
+    /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
+    public string RegistryMachine { get; init; } = "";
+
     /// <summary>Of this instance of its actor system: an address has another after each restart.</summary>
     public int InstanceId { get; init; }
 
@@ -74,7 +77,10 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     }
 
     public bool Equals(MembershipReport? other) =>
-        other is not null && Known.SequenceEqual(other.Known) && Facts == other.Facts;
+        other is not null
+        && Known.SequenceEqual(other.Known)
+        && RegistryMachine == other.RegistryMachine
+        && Facts == other.Facts;
 
     public override int GetHashCode() => Facts.GetHashCode();
 

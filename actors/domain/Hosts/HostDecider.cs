@@ -55,12 +55,16 @@ public sealed record ConfirmHost(Stamp Stamp, long Incarnation) : HostCommand(St
 /// <summary>Records the cluster's ID, registry term and members.</summary>
 /// <param name="Id">The cluster ID, or the default value to keep the current one.</param>
 public sealed record RememberCluster(Stamp Stamp, Guid Id, long Term, ImmutableArray<KnownMember> Members)
-    : HostCommand(Stamp);
+    : HostCommand(Stamp)
+{
+    /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
+    public string RegistryMachine { get; init; } = "";
+}
 
 /// <summary>Disables the local registry after a takeover by another host, or enables it again.</summary>
 public sealed record AllowRegistry(Stamp Stamp, bool IsAllowed) : HostCommand(Stamp);
 
-/// <summary>Records that an operator moved the registry to or from this host.</summary>
+/// <summary>Records that the registry moved to or from this host.</summary>
 public sealed record RecordPromotion(Stamp Stamp, Promotion Promotion) : HostCommand(Stamp);
 
 public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
@@ -133,24 +137,14 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
     {
         var isHere = promotion.Host == state.Id;
         var term = isHere ? promotion.Term - 1 : promotion.Term;
-        return state with
-        {
-            Promotion = promotion,
-            IsReplaced = !isHere,
-            Cluster = state.Cluster is { } known ? known with { Term = Math.Max(known.Term, term) } : null,
-        };
+        return state with { Promotion = promotion, IsReplaced = !isHere, Cluster = state.Cluster?.InTerm(term) };
     }
 
     private static Decision<HostEvent> Remember(RememberCluster command, ClusterMemory known)
     {
         var isSame = command.Id == default || command.Id == known.Id;
-        var told = isSame
-            ? known with
-            {
-                Term = Math.Max(known.Term, command.Term),
-                Members = command.Members,
-            }
-            : new(command.Id, command.Term, command.Members);
+        var cluster = isSame ? known : new(command.Id, command.Term, []);
+        var told = cluster.InTerm(command.Term, command.RegistryMachine) with { Members = command.Members };
         return told.Equals(known)
             ? Outcome.Accept<HostEvent>()
             : Outcome.Accept<HostEvent>(new ClusterRemembered(command.Stamp, told));

@@ -116,6 +116,9 @@ public sealed record HostKnown(HostId Host, long Version = 0, long Later = 0, Da
 
     /// <summary>Of the registry: each host that takes it over counts on.</summary>
     public long Term { get; init; }
+
+    /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
+    public string RegistryMachine { get; init; } = "";
 }
 
 /// <summary>

@@ -92,6 +92,7 @@ public sealed class ClusterSupervisor(
             case Searching
             or JoinInstead
             or RegistryReplaced
+            or RegistryReclaimed
             or OtherCluster
             or Removed
             or SilentMember
@@ -200,6 +201,9 @@ public sealed class ClusterSupervisor(
                 break;
             case RegistryReplaced replaced:
                 _placement.GiveUp(replaced);
+                break;
+            case RegistryReclaimed:
+                _placement.Reclaim();
                 break;
             case SilentMember silent:
                 _silent.Handle(silent);

@@ -101,6 +101,7 @@ internal sealed class HostRegistration(
                 {
                     Cluster = registry.State.Cluster,
                     Term = registry.State.Term,
+                    RegistryMachine = RegistryClaim.MachineOf(node),
                 }
             );
         }

@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Clustering;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>To the host itself: it is about to join this cluster.</summary>
-internal sealed record ClusterMet(Guid Id, long Term) : INoSerializationVerificationNeeded;
+internal sealed record ClusterMet(Guid Id, long Term, string RegistryMachine = "") : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// To the host itself: an operator says that this one is gone for good, and no registry is there to hear it.

@@ -57,7 +57,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         _older = new(_cluster, Context);
         _lost = new(_cluster, _settings.HasResolver, _log);
         _silent = new(_cluster, Context, supervisor);
-        _registry = new(node, _settings);
+        _registry = new(node, _settings, supervisor, host);
         Self.Tell(Look.Instance);
         Timers.StartPeriodicTimer(Look.Instance, Look.Instance, Every);
     }
@@ -201,7 +201,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         if (mayJoin == false)
             supervisor.Tell(new RegistryReplaced(address, _registry.Successor(member)));
         else if (mayJoin == true && Join(address) && member.Cluster != default)
-            host.Tell(new ClusterMet(member.Cluster, member.Term));
+            host.Tell(new ClusterMet(member.Cluster, member.Term, member.RegistryMachine));
     }
 
     /// <returns>Whether it was not under way already.</returns>

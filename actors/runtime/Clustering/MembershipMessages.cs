@@ -71,3 +71,6 @@ internal sealed record JoinInstead(Address Address, bool IsOlder = false) : INoS
 /// <param name="Seen">Who said so.</param>
 /// <param name="Successor">Set if this is expected, because this host is joining from a cluster of its own.</param>
 internal sealed record RegistryReplaced(string Seen, Promotion? Successor) : INoSerializationVerificationNeeded;
+
+/// <summary>Tells the supervisor that this host has journaled its own promotion and must rejoin.</summary>
+internal sealed record RegistryReclaimed : INoSerializationVerificationNeeded;

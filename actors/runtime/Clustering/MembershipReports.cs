@@ -21,7 +21,7 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
     public IEnumerable<string> Others() =>
         KnownMembers
             .Of(node.ReadModels)
-            .Where(m => m.Address.Length > 0)
+            .Where(m => m.Address.Length > 0 && !(m.Host == node.Host && IsNew))
             .Select(m => MembershipSettings.AddressOf(m.Address, cluster.SelfAddress))
             .Concat(settings.Seeds)
             .Distinct()
@@ -68,6 +68,7 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
                     ? MemberRoles.HostOf(on) ?? default
                     : default,
             Eldest = members.Count > 0 ? members.Aggregate((a, b) => b.IsOlderThan(a) ? b : a).Address.ToString() : "",
+            RegistryMachine = memory?.Term == term ? memory.RegistryMachine : "",
             Promise = promise,
             IsAlone = known.Length == 1 && members.Count <= 1,
             Roles = string.Join(' ', cluster.SelfRoles.Where(MemberRoles.MustMatch).Order(StringComparer.Ordinal)),

@@ -28,6 +28,9 @@ internal sealed record MembershipSettings(
     /// <summary>See <see cref="Domain.Clustering.SearchFacts.IgnoresQuorum"/>.</summary>
     public bool IgnoresQuorum { get; private init; }
 
+    /// <summary>The registry is in PostgreSQL.</summary>
+    public bool IsShared { get; private init; }
+
     public static MembershipSettings Of(Config config)
     {
         var roles = config.GetStringList(RolesKey);
@@ -38,6 +41,7 @@ internal sealed record MembershipSettings(
             !string.IsNullOrEmpty(config.GetString("akka.cluster.downing-provider-class"))
         )
         {
+            IsShared = HasSharedRegistry(config),
             IgnoresQuorum = config.GetBoolean(IgnoresQuorumKey),
             First = config.GetString(FirstKey) is { Length: > 0 } first ? first : null,
         };

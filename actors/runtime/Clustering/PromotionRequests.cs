@@ -32,6 +32,12 @@ internal sealed class PromotionRequests(
         }
 
         var cluster = Cluster.Get(connection.Cluster!.System);
+        if (MemberRoles.RegistryOf(cluster.State)?.UniqueAddress == cluster.SelfUniqueAddress)
+        {
+            replyTo.Tell(Done.Instance); // the registry arrived after the caller checked
+            return;
+        }
+
         var check = Check(cluster);
         if (check.Evaluate() is { } refusal)
         {

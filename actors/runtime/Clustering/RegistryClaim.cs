@@ -1,13 +1,19 @@
+using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Whether a host that is configured to run the registry, and was in the cluster before, may join with it: not where
-/// another host has it, or had it in the meantime.
+/// Decides whether a host joins with the SQLite registry. It gives the role up if another machine has taken it over,
+/// and takes it back if the registry last ran on this machine in a term that the host's journal has lost.
 /// </summary>
-internal sealed class RegistryClaim(NodeContext node, MembershipSettings settings)
+internal sealed class RegistryClaim(
+    NodeContext node,
+    MembershipSettings settings,
+    IActorRef supervisor,
+    IActorRef hostActor
+)
 {
     /// <summary>
     /// Members name the registry's host until they notice that it is gone, some ten seconds later. Until then only that
@@ -16,9 +22,14 @@ internal sealed class RegistryClaim(NodeContext node, MembershipSettings setting
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private TimeSpan? _since;
+    private Promotion? _reclaimed;
 
     /// <summary>The host that is said to have it while that is in doubt; null: it is not.</summary>
     public HostId? Doubted { get; private set; }
+
+    /// <summary>Returns an identity that survives the loss of the data directory, or an empty string.</summary>
+    public static string MachineOf(NodeContext node) =>
+        node.Machine.Length > 0 ? $"{node.HostName}@{node.Machine}" : "";
 
     /// <summary>Returns the member's registry if it belongs to another cluster, or null.</summary>
     public Promotion? Successor(MembershipReport member) =>
@@ -33,6 +44,8 @@ internal sealed class RegistryClaim(NodeContext node, MembershipSettings setting
     public bool? MayJoin(MembershipReport member, ClusterSearch search, TimeSpan now)
     {
         Doubted = null;
+        if (IsReclaiming(member, search, now))
+            return null;
         if (!settings.OwnsRegistry || node.View.Current.Host.Cluster is not { } known)
             return true;
         // Unless a later term has begun, a promoted host joins and RegistryPlacement decides among the members.
@@ -52,4 +65,50 @@ internal sealed class RegistryClaim(NodeContext node, MembershipSettings setting
         Doubted = member.Registry;
         return null;
     }
+
+    /// <summary>
+    /// Journals the lost term, so that the registry recovers in a higher one, and a promotion if the host lacks the
+    /// role. Returns true while the join must wait.
+    /// </summary>
+    private bool IsReclaiming(MembershipReport member, ClusterSearch search, TimeSpan now)
+    {
+        if (_reclaimed is not null && _reclaimed == node.View.Current.Host.Promotion)
+        {
+            supervisor.Tell(new RegistryReclaimed());
+            return true;
+        }
+
+        var reports = search.ReportsOf(member.Cluster, now);
+        if (!HasLostTerm(member) || reports.Any(r => r.Term > member.Term) || !reports.Any(NamesThisMachine))
+            return false;
+        _since ??= now;
+        if (now - _since >= Patience || reports.Any(r => r.Registry == r.Host))
+            return false;
+        Doubted = reports.FirstOrDefault(r => r.Registry != default)?.Registry;
+        if (Doubted is not null)
+            return true;
+
+        if (!settings.OwnsRegistry)
+        {
+            _reclaimed = new(node.Host, member.Term + 1);
+            hostActor.Tell(new PersistPromotion(new(node.Now(), _reclaimed)), ActorRefs.NoSender);
+        }
+
+        hostActor.Tell(new ClusterMet(member.Cluster, member.Term, MachineOf(node)));
+        return true;
+
+        bool NamesThisMachine(MembershipReport report) =>
+            report.Term == member.Term
+            && report.RegistryMachine.Length > 0
+            && report.RegistryMachine == MachineOf(node);
+    }
+
+    /// <summary>A host that knows the current term and lacks the role gave it up deliberately.</summary>
+    private bool HasLostTerm(MembershipReport member) =>
+        !settings.IsShared
+        && (
+            node.View.Current.Host.Cluster is { } known && known.Id == member.Cluster
+                ? member.Term > known.Term
+                : !settings.OwnsRegistry
+        );
 }

@@ -49,6 +49,15 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
             connection.Close("this host was promoted and is rejoining to run the registry.", isWelcome: true);
     }
 
+    public void Reclaim()
+    {
+        _hasSteppedDown = false;
+        connection.Close(
+            "the registry last ran on this machine, so this host is rejoining to run it.",
+            isWelcome: true
+        );
+    }
+
     public void GiveUp(RegistryReplaced replaced)
     {
         (_hasSteppedDown, _pending) = (true, null);

@@ -36,7 +36,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
     public async Task<object> Handle()
     {
         var clock = Stopwatch.StartNew();
-        await WaitUntil(() => Cluster.Members.Any(m => m.IsSelf), JoinTimeout);
+        await WaitUntil(() => Cluster.Members.Any(m => m.IsSelf && (!m.MayRegistry || m.Status == "Up")), JoinTimeout);
         var isPlanned = Cluster.Registry is not null && !Cluster.IsRegistryHere;
         RegistrationReadModel? stale = null;
         if (!Cluster.IsRegistryHere)

@@ -34,6 +34,7 @@ internal static class HostMapping
             Stamp = e.Stamp.ToProto(),
             Id = e.Cluster.Id.ToBytes(),
             Term = e.Cluster.Term,
+            RegistryMachine = e.Cluster.RegistryMachine,
             Members =
             {
                 e.Cluster.Members.Select(m => new Schema.KnownMember
@@ -53,6 +54,9 @@ internal static class HostMapping
                 p.Term,
                 [.. p.Members.Select(m => new KnownMember(m.Host.ToHostId(), m.Name, m.Address))]
             )
+            {
+                RegistryMachine = p.RegistryMachine,
+            }
         );
 
     public static Schema.RegistryAllowed ToProto(this RegistryAllowed e) =>

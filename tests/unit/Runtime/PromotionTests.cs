@@ -56,7 +56,7 @@ public sealed class PromotionTests : IAsyncLifetime
         var term = _two.View.Host.Cluster!.Term;
         Assert.Empty((await Promote(_one)).WaitingFor);
         await AreHealthy(_one, All);
-        Assert.True(_one.View.Host.Cluster!.Term > term);
+        await KnowTermAfter(term);
         blocks.AddRange([await _three.Join("web", "c3"), await _three.Join("db", "c4")]);
         Assert.Distinct(blocks);
     }
@@ -108,6 +108,70 @@ public sealed class PromotionTests : IAsyncLifetime
         await _three.Join("web", "c3");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Promoted_host_reclaims_the_registry_after_a_restore_or_data_loss(bool isRestored)
+    {
+        var backup = _two.Backup();
+        await Promote(_two);
+        await KnowRegistry("h2@m2");
+        var (term, block) = (_three.View.Host.Cluster!.Term, await _one.Join("web", "c1"));
+        await _two.Kill();
+        if (isRestored)
+            _two.Restore(backup);
+        else
+            _two.LoseJournal();
+        await _two.Start();
+        await AreHealthy(_two, All);
+        await KnowTermAfter(term);
+        Assert.NotEqual(block, await _three.Join("web", "c3"));
+    }
+
+    [Fact]
+    public async Task Registry_host_reclaims_the_registry_when_restored_after_starting_empty()
+    {
+        var block = await _two.Join("web", "c2");
+        var (backup, term) = (_one.Backup(), _one.View.Host.Cluster!.Term);
+        await _one.Stop();
+        _one.LoseJournal();
+        await _one.Start();
+        await KnowTermAfter(term);
+
+        await Task.WhenAll(All.Select(h => h.Kill()));
+        _one.Restore(backup);
+        await Task.WhenAll(All.Select(h => h.Start()));
+        await AreHealthy(_one, All);
+        await KnowTermAfter(term + 1);
+        Assert.Distinct([block, await _one.Join("web", "c1"), await _three.Join("web", "c3")]);
+    }
+
+    [Fact]
+    public async Task Replaced_host_stays_demoted_when_restored_while_the_registry_is_down()
+    {
+        var backup = _one.Backup();
+        await Promote(_two);
+        await KnowRegistry("h2@m2");
+        await _two.Stop();
+        await _one.Stop();
+        _one.Restore(backup);
+        await _one.Start();
+        await Eventually.True(() => _one.View.Host.IsReplaced, "h1 has given the registry up");
+    }
+
+    [Fact]
+    public async Task Wiped_host_stays_demoted_while_its_successor_is_recovering()
+    {
+        await Promote(_two);
+        await KnowRegistry("h2@m2");
+        await _two.Stop();
+        _two.LoseJournal();
+        Assert.Equal("h2", Assert.Single((await Promote(_three)).WaitingFor));
+        await _two.Start();
+        await AreHealthy(_three, All);
+        Assert.Null(_two.View.Host.Promotion);
+    }
+
     [Fact]
     public async Task Concurrent_promotions_leave_one_registry()
     {
@@ -151,6 +215,17 @@ public sealed class PromotionTests : IAsyncLifetime
                 select $"{host.Port}: {problems} {string.Join(", ", cluster.Members)}",
             seconds: 45
         );
+
+    /// <summary>A host journals a new term only after the registry has accepted its registration.</summary>
+    private Task KnowTermAfter(long term) =>
+        Eventually.True(
+            () => All.All(h => h.View.Host.Cluster?.Term > term),
+            "all have journaled a later term",
+            seconds: 45
+        );
+
+    private Task KnowRegistry(string machine) =>
+        Eventually.True(() => All.All(h => h.View.Host.Cluster?.RegistryMachine == machine), $"all remember {machine}");
 
     private static Task<object> Request(ClusterHost host) =>
         host.Node.Ask(new PromoteHostCommand(), TimeSpan.FromSeconds(60));

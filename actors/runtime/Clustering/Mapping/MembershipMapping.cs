@@ -34,6 +34,7 @@ internal static class MembershipMapping
             InstanceId = m.InstanceId,
             CountsYou = m.CountsYou,
             ListsYou = m.ListsYou,
+            RegistryMachine = m.RegistryMachine,
         };
 
     private static MembershipReport ToDomain(Wire.MembershipReport? proto)
@@ -52,6 +53,7 @@ internal static class MembershipMapping
             InstanceId = p.InstanceId,
             CountsYou = p.CountsYou,
             ListsYou = p.ListsYou,
+            RegistryMachine = p.RegistryMachine,
         };
     }
 }

@@ -101,6 +101,7 @@ internal static class RegistryMapping
             AtUnixMs = m.At?.ToMilliseconds() ?? 0,
             Cluster = m.Cluster.ToBytes(),
             Term = Counter(m.Term, "term"),
+            RegistryMachine = m.RegistryMachine,
         };
 
     public static HostKnown ToDomain(Wire.HostKnown p) =>
@@ -113,6 +114,7 @@ internal static class RegistryMapping
         {
             Cluster = p.Cluster.ToGuid(),
             Term = Counter(p.Term, "term"),
+            RegistryMachine = p.RegistryMachine,
         };
 
     public static Wire.NetworkGranted ToProto(NetworkGranted m) =>
