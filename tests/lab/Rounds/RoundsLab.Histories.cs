@@ -15,7 +15,6 @@ internal sealed partial class RoundsLab
 
     private int _standaloneRuns;
     private bool _promoted;
-    private bool _promotionBackedUp;
 
     private IEnumerable<LabMachine> Running => _machines.Where(m => m.IsOn);
 
@@ -85,7 +84,7 @@ internal sealed partial class RoundsLab
     {
         await Eventually.Holds(() => machine.Ctl.Must("cluster promote"), CommandSeconds);
         if (_database is null)
-            (_registry, _promoted, _promotionBackedUp) = (machine, true, false);
+            (_registry, _promoted) = (machine, true);
     }
 
     private async Task Recreate(LabMachine machine)
@@ -110,10 +109,21 @@ internal sealed partial class RoundsLab
     /// <summary>Performs the steps that the manual requires of an operator after this round's data loss.</summary>
     private async Task Repair(Round round)
     {
-        if (_promoted)
-            await RepeatLostPromotion(round, _registry!);
         if (_database is not null || Running.Any(m => round.KeepsNetworks(m.Number)))
             return;
+
+        // No host is certain to remember the promotion. A wiped host cannot be promoted until it has registered.
+        if (_promoted)
+        {
+            if (Running.FirstOrDefault(m => !round.Affects(m.Number, Act.Lose, Act.Replace, Act.Merge)) is { } restored)
+            {
+                var registry = _registry;
+                await Promote(restored);
+                _registry = registry;
+            }
+
+            await Promote(_registry!);
+        }
 
         // No current copy of the networks is left, so they are created again and get new containers.
         await StopClients();
@@ -125,24 +135,6 @@ internal sealed partial class RoundsLab
 
         foreach (var network in _networks.Keys)
             await Create(Running.First(), network);
-    }
-
-    /// <summary>A host loses its promotion with its data, or when it is restored from an earlier backup.</summary>
-    private async Task RepeatLostPromotion(Round round, LabMachine registry)
-    {
-        if (Wiped(registry) || (round.Affects(registry.Number, Act.Revert) && !_promotionBackedUp))
-        {
-            // A wiped host cannot be promoted until it has registered again. Dice expects the registry back there.
-            if (Running.Where(m => !Wiped(m)).MaxBy(m => round.KeepsNetworks(m.Number)) is { } survivor)
-                await Promote(survivor);
-            await Promote(registry);
-        }
-        else if (round.Affects(registry.Number, Act.Backup))
-        {
-            _promotionBackedUp = true;
-        }
-
-        bool Wiped(LabMachine machine) => round.Affects(machine.Number, Act.Lose, Act.Replace, Act.Merge);
     }
 
     private Task StopClients()
