@@ -1,13 +1,24 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>A Docker network as dockerd lists it.</summary>
-internal sealed record DockerNetwork(string Id, string Name, string Driver, IReadOnlyDictionary<string, string> Labels);
+/// <param name="Reference">The value of <c>-o network</c>, or null if it is not set.</param>
+internal sealed record DockerNetwork(
+    string Id,
+    string Name,
+    string Driver,
+    IReadOnlyDictionary<string, string> Labels,
+    string? Reference,
+    DateTimeOffset Created,
+    ImmutableArray<Prefix> Subnets
+);
 
 /// <summary>
 /// A minimal Docker Engine API client. Never use it while handling a plugin call, because dockerd then holds locks that
@@ -51,13 +62,15 @@ internal sealed class DockerApi : IDisposable
         };
     }
 
+    public bool HasSocket => File.Exists(_socket);
+
     /// <summary>
     /// Returns dockerd's newest Engine API version, or null if it reports none or its socket does not exist.
     /// </summary>
     /// <exception cref="HttpRequestException">dockerd is unreachable.</exception>
     public async Task<Version?> Version()
     {
-        if (!File.Exists(_socket))
+        if (!HasSocket)
             return null;
         using var answer = await _http.GetAsync("/_ping");
         return
@@ -77,7 +90,10 @@ internal sealed class DockerApi : IDisposable
                 Text(n!, "Id"),
                 Text(n!, "Name"),
                 Text(n!, "Driver"),
-                n!["Labels"]?.AsObject().ToDictionary(l => l.Key, l => l.Value?.GetValue<string>() ?? "") ?? []
+                n!["Labels"]?.AsObject().ToDictionary(l => l.Key, l => l.Value?.GetValue<string>() ?? "") ?? [],
+                n["Options"]?[NetworkDriver.NetworkKey]?.GetValue<string>(),
+                n["Created"]?.GetValue<DateTimeOffset>() ?? default,
+                [.. SubnetsOf(n)]
             )),
         ];
     }
@@ -148,7 +164,18 @@ internal sealed class DockerApi : IDisposable
     }
 
     /// <summary>Extracts the plugin name, such as ipvland from <c>registry/team/ipvland:latest</c>.</summary>
-    private static string NameOf(string reference) => reference.Split('/')[^1].Split(':')[0];
+    public static string NameOf(string reference) => reference.Split('/')[^1].Split(':')[0];
+
+    /// <summary>Returns the subnets in use. Without --ipv6, dockerd lists IPv6 subnets but ignores them.</summary>
+    private static IEnumerable<Prefix> SubnetsOf(JsonNode network)
+    {
+        var hasIpv6 = network["EnableIPv6"]?.GetValue<bool>() == true;
+        foreach (var pool in network["IPAM"]?["Config"]?.AsArray() ?? [])
+        {
+            if (Prefix.TryParse(Text(pool!, "Subnet"), out var subnet) && (hasIpv6 || subnet.Family == IpFamily.V4))
+                yield return subnet;
+        }
+    }
 
     private static string Words(string body)
     {

@@ -42,7 +42,7 @@ internal sealed class DockerIntegration : IAsyncDisposable
             var networks = _settings.AutoCreate
                 ? new DockerNetworks(node.Context.ReadModels, api, name, node.System.Log)
                 : null;
-            _watch = new(ask, node.Context.ReadModels, api, _version, networks, node.System.Log);
+            _watch = new(ask, node.Context.ReadModels, api, name, _version, networks, node.System.Log);
         }
 
         var plugin = new DockerPlugin(ask, node.Context.ReadModels, _version, () => _watch?.Doubt());

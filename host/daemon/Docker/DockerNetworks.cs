@@ -3,6 +3,7 @@ using Akka.Event;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Docker;
@@ -32,10 +33,11 @@ internal sealed class DockerNetworks(ReadModels models, DockerApi api, string so
         var view = models.View.Current;
         _seen = Seen(view);
         var there = (await api.Networks()).Where(n => n.Labels.ContainsKey(Label)).ToList();
+        var catalogue = models.Catalogue.Current;
         var unbound = view
             .Networks.Where(n =>
                 n.Value is { Binding: null, Spec.Parents.InContainer: false }
-                && !there.Any(t => t.Labels[Label] == n.Key.Value)
+                && !there.Any(t => LabelledId(t, catalogue) == n.Key)
             )
             .Select(n => n.Key)
             .ToList();
@@ -46,7 +48,8 @@ internal sealed class DockerNetworks(ReadModels models, DockerApi api, string so
             await Try(view.Networks[id].Spec!.Name, () => api.Create(Creation(id, view.Networks[id].Spec!, driver)));
         foreach (
             var gone in there.Where(t =>
-                NetworkId.TryParse(t.Labels[Label], out var id)
+                References.CatalogueMissing(t.Name, models) is null
+                && LabelledId(t, models.Catalogue.Current) is { } id
                 && !view.Networks.ContainsKey(id)
                 && !models.Catalogue.Current.Networks.ContainsKey(id)
             )
@@ -55,6 +58,10 @@ internal sealed class DockerNetworks(ReadModels models, DockerApi api, string so
             await Try(gone.Name, () => api.Remove(gone.Id));
         }
     }
+
+    /// <summary>Returns the network that an auto-created Docker network mirrors, or null for any other.</summary>
+    public static NetworkId? LabelledId(DockerNetwork docker, Catalogue catalogue) =>
+        NetworkId.TryParse(docker.Labels.GetValueOrDefault(Label, ""), out var id) ? catalogue.KeyOf(id) : null;
 
     private static string Seen(HostView view) =>
         string.Join(' ', view.Networks.Select(n => $"{n.Key}{(n.Value.Binding is null ? '-' : '+')}"));

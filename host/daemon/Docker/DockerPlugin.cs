@@ -22,11 +22,12 @@ internal sealed class DockerPlugin
 
     /// <param name="doubt">
     /// Called when dockerd may have lost an endpoint: it restarted, or released an address that is still in use.
+    /// Also called when it uses a network that is not bound.
     /// </param>
     public DockerPlugin(AskNode ask, ReadModels models, DockerVersion version, Action doubt)
     {
         _doubt = doubt;
-        _networks = new(ask, models, _pools, version);
+        _networks = new(ask, models, _pools, version, doubt);
         _ipam = new(ask, models, _pools, doubt);
     }
 

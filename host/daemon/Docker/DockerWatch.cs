@@ -27,6 +27,7 @@ internal sealed class DockerWatch : IAsyncDisposable
     private readonly DockerApi _api;
     private readonly DockerVersion _version;
     private readonly DockerNetworks? _networks;
+    private readonly LostBindings _lost;
     private readonly ILoggingAdapter _log;
     private readonly CancellationTokenSource _stop = new();
     private readonly Suspicion<EndpointId> _endpoints = new(MissingFor);
@@ -40,12 +41,14 @@ internal sealed class DockerWatch : IAsyncDisposable
         AskNode ask,
         ReadModels models,
         DockerApi api,
+        string driver,
         DockerVersion version,
         DockerNetworks? networks,
         ILoggingAdapter log
     )
     {
         (_ask, _models, _api, _version, _networks, _log) = (ask, models, api, version, networks, log);
+        _lost = new(ask, models, api, driver, log);
         _ = Run();
     }
 
@@ -78,7 +81,8 @@ internal sealed class DockerWatch : IAsyncDisposable
         {
             while (await timer.WaitForNextTickAsync(_stop.Token))
             {
-                if (TimeProvider.System.GetTimestamp() < Volatile.Read(ref _next) && _networks?.IsBehind != true)
+                var isBehind = _lost.IsBehind || _networks?.IsBehind == true;
+                if (TimeProvider.System.GetTimestamp() < Volatile.Read(ref _next) && !isBehind)
                     continue;
                 Volatile.Write(ref _next, long.MaxValue);
                 LookIn(Period);
@@ -99,6 +103,8 @@ internal sealed class DockerWatch : IAsyncDisposable
     {
         try
         {
+            if (!await _lost.Rebuild())
+                LookIn(Soon);
             await Look();
             if (_networks is not null)
                 await _networks.Follow();

@@ -16,10 +16,16 @@ namespace IpvlanActors.Daemon.Docker;
 /// Implements the NetworkDriver methods. Network and endpoint IDs are derived from Docker's, so a request that is
 /// repeated, even after a crash, refers to the same object.
 /// </summary>
-internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools pools, DockerVersion version)
+internal sealed class NetworkDriver(
+    AskNode ask,
+    ReadModels models,
+    PendingPools pools,
+    DockerVersion version,
+    Action doubt
+)
 {
     /// <summary>The option that maps a Docker network to a cluster network: <c>-o network=blue</c>.</summary>
-    private const string NetworkKey = "network";
+    public const string NetworkKey = "network";
     private const int IdDigits = 32;
 
     public async Task<JsonObject?> Answer(string method, string body) =>
@@ -47,6 +53,8 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
             "AllocateNetwork" or "FreeNetwork" or "DiscoverNew" or "DiscoverDelete" => [],
             _ => null,
         };
+
+    public static NetworkId NetworkIdOf(string docker) => NetworkId.Parse(Shortened(docker));
 
     public static EndpointId EndpointIdOf(string docker) => EndpointId.Parse(Shortened(docker));
 
@@ -110,7 +118,7 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
         if (!exists)
         {
             await ask.Granted<NetworkReply>(
-                new CreateNetworkCommand(Request(name, asked, data)) { Id = NetworkId.Parse(Shortened(call.NetworkID)) }
+                new CreateNetworkCommand(Request(name, asked, data)) { Id = NetworkIdOf(call.NetworkID) }
             );
         }
 
@@ -184,10 +192,12 @@ internal sealed class NetworkDriver(AskNode ask, ReadModels models, PendingPools
     {
         if (BindRules.Find(call.NetworkID, models.View.Current) is not { } network)
         {
+            doubt();
             throw Refuse(
                 RefusalCodes.NetworkUnknown,
-                $"network id {call.NetworkID} not found: its network was removed from the cluster, so remove it "
-                    + "from Docker as well (docker network rm)."
+                $"network id {call.NetworkID} not found: it is not bound to an ipvland network. If this host or "
+                    + "the network has just been recovered, retry in a few seconds. Otherwise remove it with "
+                    + "'docker network rm' and create it again."
             );
         }
 

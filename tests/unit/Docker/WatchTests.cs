@@ -19,6 +19,7 @@ public class WatchTests
             node.Ask,
             node.Context.ReadModels,
             api,
+            "ipvland",
             new(null),
             new(node.Context.ReadModels, api, "ipvland", log),
             log
