@@ -4,17 +4,15 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Clustering;
 
-/// <summary>
-/// A host of the cluster, and where it was when it was last a member; an empty address: nobody has seen it.
-/// </summary>
+/// <summary>A cluster host and its last member address, which is empty if it was never seen.</summary>
 public sealed record KnownMember(HostId Host, string Name, string Address);
 
 /// <summary>
-/// What a host remembers of its cluster, so that after any restart it looks for that one and founds no other.
+/// The cluster state that a host persists, so that it rejoins after a restart instead of founding a new cluster.
 /// </summary>
-/// <param name="Id">Of the cluster for ever; default: its registry is of a version that gave it none.</param>
-/// <param name="Term">Of the registry: each host that takes it over counts on. 0: not told.</param>
-/// <param name="Members">By their ids.</param>
+/// <param name="Id">The permanent cluster ID, or default if the registry's version assigns none.</param>
+/// <param name="Term">The registry term, incremented at each takeover. 0 if unknown.</param>
+/// <param name="Members">The hosts, sorted by ID.</param>
 public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMember> Members)
 {
     public static ClusterMemory Empty { get; } = new(default, 0, []);
@@ -32,8 +30,8 @@ public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMembe
             }
             : this;
 
-    /// <param name="hosts">Those that the registry knows.</param>
-    /// <param name="seen">Where they are members now; of others the address stays as it was.</param>
+    /// <param name="hosts">The registered hosts.</param>
+    /// <param name="seen">Current member addresses. Other hosts keep their previous address.</param>
     public ImmutableArray<KnownMember> With(
         IEnumerable<KeyValuePair<HostId, KnownHost>> hosts,
         IReadOnlyDictionary<HostId, string> seen

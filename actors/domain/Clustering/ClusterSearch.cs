@@ -3,20 +3,18 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Clustering;
 
-/// <summary>What a host that looks for its cluster knows beside what others say.</summary>
-/// <param name="Own">What it says of itself.</param>
-/// <param name="Others">Where other hosts may be; empty: this host is a cluster by itself.</param>
-/// <param name="MayForm">
-/// It was a member before, or the configuration names it as the one that founds the cluster.
-/// </param>
+/// <summary>The local inputs to a cluster search.</summary>
+/// <param name="Own">This host's report.</param>
+/// <param name="Others">Possible peer addresses. Empty for a standalone host.</param>
+/// <param name="MayForm">This host was a member before, or is the configured founder.</param>
 public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Others, bool MayForm)
 {
-    /// <summary>Decides between two halves: the host that has the registry's journal. Default: none does.</summary>
+    /// <summary>The host with the registry's journal, which decides an even split. Default if none.</summary>
     public HostId TieBreaker { get; init; }
 
     /// <summary>
-    /// Of those that do not answer: since when they take connections all the same; null: they do not. Whoever is
-    /// missing has not been tried yet.
+    /// For each unresponsive address, the time since which it has accepted TCP connections, or null if it does not.
+    /// Addresses that have not been probed are absent.
     /// </summary>
     public ImmutableDictionary<string, TimeSpan?> TakesConnections { get; init; } = [];
 
@@ -30,34 +28,33 @@ public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Ot
     public bool IgnoresQuorum { get; init; }
 }
 
-/// <summary>What to do now: join the member at this address, form the membership here, or go on looking.</summary>
+/// <summary>The next action: join the member at an address, form the cluster, or keep searching.</summary>
 public sealed record SearchStep(string? Join, bool Forms)
 {
     public static readonly SearchStep Look = new(null, Forms: false);
     public static readonly SearchStep Form = new(null, Forms: true);
 
     /// <summary>
-    /// The host at this address runs, though nothing is heard from it: this host's own connection may be at fault, and
-    /// is to be opened anew.
+    /// The address of a running host that does not respond. The local connection may be at fault and should be
+    /// reopened.
     /// </summary>
     public string? Silent { get; init; }
 }
 
-/// <param name="Asked">When the question went out that it answers; none: the other asked by itself.</param>
+/// <param name="Asked">When the query was sent, or null if the report was unsolicited.</param>
 public sealed record Heard(MembershipReport Report, TimeSpan At, TimeSpan? Asked);
 
 /// <summary>
-/// A host that is no member looks for its cluster. Whoever is a member lets it in. Where nobody is, the hosts that look
-/// agree on one that forms the membership again: each promises that to the one that has seen most, and to no other for
-/// some seconds, so that two can never have a majority of the known hosts. Time is that of this host's own clock since
-/// some moment.
+/// A non-member's search for its cluster. The host joins through any existing member. If there is none, the searching
+/// hosts elect one to re-form the cluster: each promises its vote to the most up-to-date host for a few seconds, so two
+/// hosts can never both have a majority of the known hosts. All times are local elapsed times.
 /// </summary>
-/// <param name="Since">When it began to look.</param>
+/// <param name="Since">When the search started.</param>
 public sealed record ClusterSearch(TimeSpan Since)
 {
     /// <summary>
-    /// Who has not answered by then, and takes no connection, is down. Longer than remoting refuses to try an address
-    /// again (retry-gate-closed-for).
+    /// A host that neither replies nor accepts a connection within this time is considered down. Must exceed Akka's
+    /// retry-gate-closed-for.
     /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
@@ -67,25 +64,25 @@ public sealed record ClusterSearch(TimeSpan Since)
     /// </summary>
     public static readonly TimeSpan FoundingDelay = TimeSpan.FromSeconds(60);
 
-    /// <summary>An answer counts for so long.</summary>
+    /// <summary>How long a reply stays valid.</summary>
     public static readonly TimeSpan Fresh = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// A promise that was asked for longer ago forms nothing. A host that has just started promises nothing for as
-    /// long, since it may have promised before.
+    /// How long a promise can be used after it was requested. A host makes no promise for this long after starting,
+    /// because it may have made one before the restart.
     /// </summary>
     public static readonly TimeSpan Window = TimeSpan.FromSeconds(2);
 
-    /// <summary>Of several memberships the better one is joined, so the first answer is not taken at once.</summary>
+    /// <summary>How long to collect replies before choosing the best membership to join.</summary>
     public static readonly TimeSpan FirstAnswers = TimeSpan.FromSeconds(1);
 
-    /// <summary>Time enough for whoever has formed the membership to be found.</summary>
+    /// <summary>Long enough to discover the host that has formed the cluster.</summary>
     public static readonly TimeSpan PromiseLifetime = TimeSpan.FromSeconds(4);
 
-    /// <summary>What was heard last from each address.</summary>
+    /// <summary>The latest report from each address.</summary>
     public ImmutableDictionary<string, Heard> Answers { get; init; } = [];
 
-    /// <summary>Default: to nobody.</summary>
+    /// <summary>The host that has this host's vote, or default if none.</summary>
     public HostId Promised { get; init; }
 
     public TimeSpan Until { get; init; }
@@ -96,9 +93,7 @@ public sealed record ClusterSearch(TimeSpan Since)
             Answers = Answers.SetItem(address, new(report, now, asked ?? Answers.GetValueOrDefault(address)?.Asked)),
         };
 
-    /// <summary>
-    /// Promises to the one that has seen most, or stands by what was promised; asked before each word to others.
-    /// </summary>
+    /// <summary>Votes for the most up-to-date host, or keeps the current promise. Call before each report.</summary>
     public ClusterSearch Promise(SearchFacts facts, TimeSpan now)
     {
         var isBound = Promised != default && now < Until;
@@ -123,7 +118,7 @@ public sealed record ClusterSearch(TimeSpan Since)
     public bool HasAnswered(string address, TimeSpan now) =>
         Answers.TryGetValue(address, out var heard) && IsFresh(heard, now);
 
-    /// <summary>Whether that host itself has answered, as a member.</summary>
+    /// <summary>Returns whether the host itself has recently reported that it is a member.</summary>
     public bool HasSaid(HostId host, TimeSpan now) =>
         Answers.Values.Any(a => IsFresh(a, now) && a.Report is { IsMember: true } report && report.Host == host);
 
@@ -133,7 +128,7 @@ public sealed record ClusterSearch(TimeSpan Since)
 
     public bool IsAnswered(TimeSpan now) => Answers.Values.Any(a => IsFresh(a, now));
 
-    /// <summary>A member that was heard, if there is any.</summary>
+    /// <summary>Returns a member that has reported recently, or null.</summary>
     public (string Address, MembershipReport Report)? Member(TimeSpan now)
     {
         foreach (var (address, heard) in Answers)
@@ -182,7 +177,7 @@ public sealed record ClusterSearch(TimeSpan Since)
         return (haveAllAnswered || areDown) && (2 * votes > hosts || isHalf) ? SearchStep.Form : SearchStep.Look;
     }
 
-    /// <summary>Of the members of other clusters none: their registry knows nothing of what this host has.</summary>
+    /// <summary>Picks the best member to join. Skips other clusters, whose registries lack this host's state.</summary>
     private static string? Best(MembershipReport own, List<KeyValuePair<string, Heard>> fresh)
     {
         KeyValuePair<string, Heard>? best = null;

@@ -3,53 +3,44 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Clustering;
 
-/// <summary>What a host says of itself to another that is not among the members that it sees.</summary>
-/// <param name="Cluster">Default: it was never in one, or in one that has no id yet.</param>
-/// <param name="Term">Of the registry, as far as the host has heard.</param>
-/// <param name="Version">Of the newest catalogue that it has seen.</param>
+/// <summary>The status that a host sends to hosts outside its membership view.</summary>
+/// <param name="Cluster">Default if the host was never in a cluster, or the cluster has no ID yet.</param>
+/// <param name="Term">The latest registry term known to the host.</param>
+/// <param name="Version">The latest catalogue version known to the host.</param>
 public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long Version)
 {
     /// <summary>
-    /// The hosts that it takes for those of its cluster, itself among them. None: it was never a member, and founds no
-    /// cluster.
+    /// The known hosts of the cluster, including the sender. Empty if it was never a member and is not the founder.
     /// </summary>
     public ImmutableArray<HostId> Known { get; init; } = [];
 
-    /// <summary>
-    /// How many members it reaches, itself among them; 0: it is no member, and looks for its cluster.
-    /// </summary>
+    /// <summary>The number of reachable members, including the sender. 0 while it is searching.</summary>
     public int Reached { get; init; }
 
-    /// <summary>
-    /// The host that runs the registry, if this one is a member and reaches it; default: it does not.
-    /// </summary>
+    /// <summary>The registry's host, or default unless the sender is a member and can reach it.</summary>
     public HostId Registry { get; init; }
 
     /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
     public string RegistryMachine { get; init; } = "";
 
-    /// <summary>Of this instance of its actor system: an address has another after each restart.</summary>
+    /// <summary>The ID of the sender's actor system, which changes at each restart.</summary>
     public int InstanceId { get; init; }
 
-    /// <summary>It counts the one that it speaks to among its members.</summary>
+    /// <summary>The sender considers the recipient a member.</summary>
     public bool CountsYou { get; init; }
 
     /// <summary>The recipient is one of the host's seeds or remembered peers.</summary>
     public bool ListsYou { get; init; }
 
-    /// <summary>The address of the oldest member that it sees: the same for all members. Empty: it is none.</summary>
+    /// <summary>The oldest member's address, on which all members agree. Empty from a non-member.</summary>
     public string Eldest { get; init; } = "";
 
-    /// <summary>
-    /// While it looks: who may form the membership again, as far as this host has a say. Default: nobody now.
-    /// </summary>
+    /// <summary>The host that a searching sender votes for to re-form the cluster, or default if none.</summary>
     public HostId Promise { get; init; }
 
     public bool IsMember => Reached > 0;
 
-    /// <summary>
-    /// It has seen no network, and no host but itself: nothing is lost if it goes to another cluster.
-    /// </summary>
+    /// <summary>The sender has seen no networks or peers, so it can join another cluster without loss.</summary>
     public bool IsBare { get; init; }
 
     /// <summary>The host's cluster consists of that host only. False from version 0.9 and older.</summary>
@@ -59,8 +50,8 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     public string Roles { get; init; } = "";
 
     /// <summary>
-    /// Of two hosts that look, whether this one has seen more of the cluster; of two memberships, whether this one is
-    /// to stay. Both sides come to the same end.
+    /// Returns whether this searching host is more up to date than the other, or whether this membership takes
+    /// precedence. Both sides compute the same order.
     /// </summary>
     public bool Outranks(MembershipReport other)
     {
@@ -84,12 +75,12 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
 
     public override int GetHashCode() => Facts.GetHashCode();
 
-    /// <summary>Whether the members that this one is of are to leave theirs, and join those of the other.</summary>
+    /// <summary>Returns whether this host's membership should dissolve and join the other's.</summary>
     public bool GivesWayTo(MembershipReport other) =>
         ClusterSearch.Fits(this, other)
         && (Cluster == other.Cluster || IsBare == other.IsBare ? other.Outranks(this) : IsBare);
 
-    /// <summary>All but the array, of which a record would compare only whether it is the very same.</summary>
+    /// <summary>Excludes the array, which a record would compare by reference.</summary>
     private (HostId, Guid, long, long, int, HostId, int, (bool, string, HostId, bool, bool, string, bool)) Facts =>
         (
             Host,

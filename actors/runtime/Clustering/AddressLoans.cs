@@ -5,9 +5,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Lends single addresses of one host's blocks to another host: held for the borrower first, so that nobody else gets
-/// one meanwhile; then its owner is asked; and only when both have journaled it does the borrower hear. Lives inside
-/// <see cref="NetworkActor"/>.
+/// Lends single addresses from one host's blocks to another host. It reserves the address for the borrower, asks the
+/// owner, and replies only once both steps are journaled. Runs inside <see cref="NetworkActor"/>.
 /// </summary>
 internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IHostDirectory hosts)
 {

@@ -5,20 +5,20 @@ using Akka.Event;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <param name="Cluster">Null: it could not be opened.</param>
+/// <param name="Cluster">Null if the connection could not be opened.</param>
 internal sealed record ClusterOpened(ClusterSystem? Cluster, string Why) : INoSerializationVerificationNeeded;
 
 internal sealed record ClusterEnded(ClusterSystem Cluster) : INoSerializationVerificationNeeded;
 
-/// <summary>It is time to open the connection again.</summary>
+/// <summary>Triggers reopening the connection.</summary>
 internal sealed class Reconnect : INoSerializationVerificationNeeded
 {
     public static readonly Reconnect Instance = new();
 }
 
 /// <summary>
-/// This host's connection to the cluster: an actor system that is opened, closed, and opened again with back-off after
-/// it has ended. Lives inside <see cref="ClusterSupervisor"/>.
+/// Manages the cluster actor system, and restarts it with backoff when it terminates. Runs inside
+/// <see cref="ClusterSupervisor"/>.
 /// </summary>
 internal sealed class ClusterConnection(
     IActorRef supervisor,
@@ -29,39 +29,39 @@ internal sealed class ClusterConnection(
 {
     private static readonly TimeSpan FirstBackOff = TimeSpan.FromSeconds(1);
 
-    /// <summary>Longer than remoting refuses to try an address again (retry-gate-closed-for).</summary>
+    /// <summary>Must exceed Akka's retry-gate-closed-for.</summary>
     private static readonly TimeSpan AfterAbort = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan LastBackOff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// On a machine that is overloaded everybody seems silent, and opening connections anew makes it worse.
+    /// Minimum time between aborts. Under overload all peers seem silent, and reconnecting adds load.
     /// </summary>
     private static readonly TimeSpan Calm = TimeSpan.FromSeconds(20);
 
     private Task<ClusterSystem>? _opening;
 
-    /// <summary>Why it is being closed; null: it is not.</summary>
+    /// <summary>The reason for the close in progress, or null.</summary>
     private string? _closing;
     private TimeSpan _backOff = FirstBackOff;
     private long? _aborted;
 
-    /// <summary>Null: there is none now.</summary>
+    /// <summary>The current actor system, or null while disconnected.</summary>
     public ClusterSystem? Cluster { get; private set; }
 
     public bool IsOpening => _opening is not null;
 
     public bool IsOpen => Cluster is not null && _closing is null && !HasLeft;
 
-    /// <summary>It was not opened anew a moment ago.</summary>
+    /// <summary>The connection has not been aborted recently.</summary>
     public bool IsCalm => _aborted is not { } at || Stopwatch.GetElapsedTime(at) >= Calm;
 
-    /// <summary>This host has left the cluster, and joins it again when it is started anew.</summary>
+    /// <summary>This host has left the cluster and does not rejoin until it is restarted.</summary>
     public bool HasLeft { get; private set; }
 
     /// <summary>
-    /// On a thread of its own: remoting blocks the one that opens it until its own actors have run, and the pool may
-    /// have no other for them.
+    /// Opens the connection on a dedicated thread. Remoting blocks the caller until its actors have run, which could
+    /// starve the thread pool.
     /// </summary>
     public void Open(Func<ClusterSystem> start)
     {
@@ -94,8 +94,8 @@ internal sealed class ClusterConnection(
         log.Info("the connection to the cluster is open at {Address}", ExtensionOf(cluster).SelfAddress);
     }
 
-    /// <summary>This host may not be where it is; it tries again, since either side may have been put right.</summary>
-    /// <param name="isWelcome">Others are there that may let it in at once.</param>
+    /// <summary>Closes the connection and retries later, since either side may have been fixed by then.</summary>
+    /// <param name="isWelcome">Resets the backoff, because peers may admit this host immediately.</param>
     public void Close(string why, bool isWelcome = false)
     {
         if (isWelcome)
@@ -104,10 +104,7 @@ internal sealed class ClusterConnection(
         Cluster!.System.Terminate();
     }
 
-    /// <summary>
-    /// A connection shows one certificate as long as it stands, so it is opened anew; one that could not be opened is
-    /// tried again at once.
-    /// </summary>
+    /// <summary>Reconnects to present a new certificate. A pending retry runs immediately.</summary>
     public void Renew()
     {
         if (IsOpen)
@@ -117,8 +114,8 @@ internal sealed class ClusterConnection(
     }
 
     /// <summary>
-    /// Without a goodbye, where the others do not hear it anyway. It is opened again when their remoting has done with
-    /// this one.
+    /// Closes without a graceful leave, which peers would not receive. Reconnects once their remoting has released the
+    /// old connection.
     /// </summary>
     public void Abort(string why)
     {
@@ -128,12 +125,10 @@ internal sealed class ClusterConnection(
         ((ExtendedActorSystem)Cluster!.System).Abort();
     }
 
-    /// <summary>The next time it ends it is opened again at once.</summary>
+    /// <summary>Resets the backoff.</summary>
     public void IsWell() => _backOff = FirstBackOff;
 
-    /// <summary>
-    /// The others hear of it, and remove this member; should none of them see it go, it ends all the same.
-    /// </summary>
+    /// <summary>Leaves gracefully. Terminates after a timeout if no peer confirms the removal.</summary>
     public void Leave()
     {
         HasLeft = true;

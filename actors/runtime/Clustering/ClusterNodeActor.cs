@@ -7,15 +7,14 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>From the host system: put this to the registry and give its answer to <paramref name="Asker"/>.</summary>
+/// <summary>A registry request from the host system. The reply goes to <paramref name="Asker"/>.</summary>
 internal sealed record ToRegistry(IRegistryRequest Request, IActorRef Asker) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// This host, as the other members of the cluster reach it: carries requests to the registry and back, lets the
-/// registry reach the host, and watches the membership.
+/// Represents this host in the cluster. Relays requests to and from the registry, and monitors membership.
 /// </summary>
-/// <param name="supervisor">In the host system: hears who is a member.</param>
-/// <param name="host">Likewise: what the registry says, and what it asks, goes there.</param>
+/// <param name="supervisor">The actor in the host system that receives membership changes.</param>
+/// <param name="host">The actors in the host system that receive the registry's messages.</param>
 /// <param name="registry">A <see cref="RegistryProxyActor"/>.</param>
 internal sealed class ClusterNodeActor(
     NodeContext node,
@@ -27,15 +26,13 @@ internal sealed class ClusterNodeActor(
 {
     public const string Name = "node";
 
-    /// <summary>Whoever asks the registry has given up after this.</summary>
+    /// <summary>The timeout for registry requests.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan RegisterPatience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RegisterEvery = TimeSpan.FromSeconds(2);
 
-    /// <summary>
-    /// Also when it is known: a registry that was restored from a copy must hear of every host again.
-    /// </summary>
+    /// <summary>Registration repeats, because a registry restored from a backup must rediscover every host.</summary>
     private static readonly TimeSpan RegisterAgainEvery = TimeSpan.FromSeconds(5);
 
     private static readonly RegistryRefused NoMember = new(
@@ -62,8 +59,7 @@ internal sealed class ClusterNodeActor(
     private bool _admitted;
 
     /// <summary>
-    /// Who asks waits until the registry has answered this host's registration, or had its time: it grants nothing to
-    /// strangers.
+    /// Requests wait until registration completes or times out, because the registry refuses unknown hosts.
     /// </summary>
     private bool _keepsWaiting = true;
 
@@ -106,7 +102,7 @@ internal sealed class ClusterNodeActor(
             case ToRegistry request when _keepsWaiting:
                 _waiting.Add(request);
                 break;
-            // its proxy would keep it, and tell the first registry that it finds
+            // The proxy would buffer the request and send it to the first registry it finds.
             case ToRegistry request when !_admitted:
                 request.Asker.Tell(NoMember);
                 break;
@@ -198,8 +194,7 @@ internal sealed class ClusterNodeActor(
     }
 
     /// <summary>
-    /// The registry can run nowhere else while its lost host counts as a member, so an operator's word that it is gone
-    /// for good cannot wait for the registry.
+    /// Downs a lost host without waiting for the registry, which cannot move while its previous host is still a member.
     /// </summary>
     private void DownWithoutRegistry(HostId lost)
     {
@@ -213,7 +208,7 @@ internal sealed class ClusterNodeActor(
         }
     }
 
-    /// <summary>One at a time: the next when this one is answered.</summary>
+    /// <summary>Schedules the next registration. Only one is in flight at a time.</summary>
     private void RegisterIn(TimeSpan delay)
     {
         Timers.StartSingleTimer("register", Register.Instance, _registerAgain ? TimeSpan.Zero : delay);

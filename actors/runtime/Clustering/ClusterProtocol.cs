@@ -8,26 +8,22 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>What one host's node says to another's. All of it crosses the wire.</summary>
+/// <summary>A message that is serialized and sent between hosts.</summary>
 public interface IClusterMessage;
 
-/// <summary>
-/// Asked of the registry by a host. Answered by the reply named, or by <see cref="RegistryRefused"/>.
-/// </summary>
+/// <summary>A request to the registry. The reply is the documented type or <see cref="RegistryRefused"/>.</summary>
 public interface IRegistryRequest : IClusterMessage
 {
     Stamp Stamp { get; }
 }
 
 /// <summary>
-/// Answered by <see cref="HostKnown"/>. Said again and again, so that a registry that has forgotten hears of it.
+/// Registers a host. Repeated in case the registry loses state. The reply is <see cref="HostKnown"/>.
 /// </summary>
-/// <param name="Incarnation">Counts the host's starts.</param>
-/// <param name="Seen">The highest version of the catalogue that the host has seen; 0: none.</param>
+/// <param name="Incarnation">The host's start count.</param>
+/// <param name="Seen">The highest catalogue version that the host has seen, or 0.</param>
 /// <param name="MustConfirm">The host's journal was copied, moved or restored, and is not confirmed yet.</param>
-/// <param name="InstanceId">
-/// Of this start alone: a copy of the journal that counts to the same incarnation has another.
-/// </param>
+/// <param name="InstanceId">Unique per start. Distinguishes journal copies with the same incarnation.</param>
 public sealed record RegisterHostRequest(
     Stamp Stamp,
     string Name,
@@ -74,64 +70,55 @@ public sealed record ClaimBlockRequest(Stamp Stamp, NetworkId Network, Prefix Su
     : IRegistryRequest;
 
 /// <summary>
-/// The host has journaled that it gives out no address of these. Answered by <see cref="BlocksReleased"/>.
+/// Releases blocks that the host has durably stopped allocating from. The reply is <see cref="BlocksReleased"/>.
 /// </summary>
 public sealed record ReleaseBlocksRequest(Stamp Stamp, NetworkId Network, ImmutableArray<Claim> Claims)
     : IRegistryRequest
 {
-    /// <summary>
-    /// So many go into one message: some 30 KB. Much larger ones hold up heartbeats, or are dropped without a word.
-    /// </summary>
+    /// <summary>Limits a message to about 30 KB. Much larger ones delay heartbeats or are silently dropped.</summary>
     public const int MostClaims = 1_000;
 }
 
-/// <summary>An operator says that this host is dead. Answered by <see cref="HostGone"/>.</summary>
+/// <summary>Declares a host permanently lost. The reply is <see cref="HostGone"/>.</summary>
 public sealed record ForgetHostRequest(Stamp Stamp, HostId Host) : IRegistryRequest;
 
-/// <summary>The host that stamped it has given up everything and goes. Answered by <see cref="HostGone"/>.</summary>
+/// <summary>Removes the sender, which has released everything. The reply is <see cref="HostGone"/>.</summary>
 public sealed record LeaveClusterRequest(Stamp Stamp) : IRegistryRequest;
 
 /// <summary>
-/// No host is to let the holder of certificates or tokens in any more, or all are to do it again. Answered by
-/// <see cref="AccessChanged"/>.
+/// Revokes or restores a certificate or token holder's access on all hosts. The reply is <see cref="AccessChanged"/>.
 /// </summary>
 /// <param name="Holder">See <see cref="AccessRevoked.Holder"/>.</param>
 public sealed record ChangeAccessRequest(Stamp Stamp, string Holder, bool IsRevoked) : IRegistryRequest;
 
-/// <param name="Version">Of the first catalogue that says so.</param>
+/// <param name="Version">The first catalogue version that includes the change.</param>
 public sealed record AccessChanged(long Version) : IClusterMessage;
 
-/// <param name="Version">Of the catalogue when the registry said so.</param>
-/// <param name="Later">
-/// A start of this host that is on record, is not below the one told, and was another instance's; 0: none.
-/// </param>
-/// <param name="At">
-/// What the registry's clock showed; null: it does not say. For people to see, and nothing is decided by it.
-/// </param>
+/// <param name="Version">The catalogue version at the time of the reply.</param>
+/// <param name="Later">An equal or higher incarnation recorded for another instance of this host, or 0.</param>
+/// <param name="At">The registry's clock time, or null if not reported. Informational only.</param>
 public sealed record HostKnown(HostId Host, long Version = 0, long Later = 0, DateTimeOffset? At = null)
     : IClusterMessage
 {
-    /// <summary>Default: the registry is of a version that gives clusters no id.</summary>
+    /// <summary>The cluster ID, or default if the registry's version assigns none.</summary>
     public Guid Cluster { get; init; }
 
-    /// <summary>Of the registry: each host that takes it over counts on.</summary>
+    /// <summary>The registry term, incremented at each takeover.</summary>
     public long Term { get; init; }
 
     /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
     public string RegistryMachine { get; init; } = "";
 }
 
-/// <summary>
-/// To a host that is not among the members that the asker sees. Answered by <see cref="MembershipAnswer"/>.
-/// </summary>
-/// <param name="At">By the asker's own clock.</param>
+/// <summary>Queries a host outside the sender's membership view. The reply is <see cref="MembershipAnswer"/>.</summary>
+/// <param name="At">The send time on the sender's clock.</param>
 public sealed record MembershipQuestion(MembershipReport Report, TimeSpan At) : IClusterMessage;
 
-/// <param name="At">Of the question.</param>
+/// <param name="At">The time copied from the query.</param>
 public sealed record MembershipAnswer(MembershipReport Report, TimeSpan At) : IClusterMessage;
 
-/// <param name="Spec">As asked, and with a default subnet if it wanted one.</param>
-/// <param name="Version">Of the first catalogue that has it.</param>
+/// <param name="Spec">The requested specification, with a default subnet filled in if needed.</param>
+/// <param name="Version">The first catalogue version that includes the network.</param>
 public sealed record NetworkGranted(NetworkId Network, NetworkSpec Spec, DateTimeOffset Created, long Version)
     : IClusterMessage;
 
@@ -140,30 +127,29 @@ public sealed record NetworkGone(NetworkId Network) : IClusterMessage;
 public sealed record BlockGranted(NetworkId Network, Prefix Block, long Epoch) : IClusterMessage
 {
     /// <summary>
-    /// Whose it was: addresses of it may be in use there. Null: nobody's, or it is not told, as by older versions.
+    /// The previous owner, which may still use addresses in the block. Null if there was none, or an older registry
+    /// omits it.
     /// </summary>
     public HostId? Before { get; init; }
 }
 
 public sealed record BlocksReleased(NetworkId Network) : IClusterMessage;
 
-/// <summary>The registry knows the host no more, and nothing belongs to it.</summary>
+/// <summary>The host is no longer registered and owns nothing.</summary>
 public sealed record HostGone(HostId Host) : IClusterMessage;
 
 public sealed record RegistryRefused(Refusal Reason) : IClusterMessage;
 
 /// <summary>
-/// The registry asks a host for all its blocks of a network, for the network is to go. Answered by
+/// Asks a host to release all its blocks of a network that is being removed. The reply is
 /// <see cref="BlocksSurrendered"/>.
 /// </summary>
 public sealed record SurrenderRequest(NetworkId Network) : IClusterMessage;
 
-/// <param name="Refusal">
-/// Why the host keeps them; null if it has journaled that it gives out no address of them any more.
-/// </param>
+/// <param name="Refusal">Why the host keeps the blocks, or null if it has journaled their release.</param>
 public sealed record BlocksSurrendered(NetworkId Network, HostId Host, Refusal? Refusal) : IClusterMessage
 {
-    /// <summary>What it surrendered just now; it may have surrendered others before.</summary>
+    /// <summary>The claims released by this request. Others may have been released earlier.</summary>
     public ImmutableArray<Claim> Claims { get; init; } = [];
 }
 
@@ -173,7 +159,7 @@ public sealed record BlocksSurrendered(NetworkId Network, HostId Host, Refusal? 
 /// </summary>
 public sealed record LendRequest(NetworkId Network, Ip Address, HostId To, long Epoch) : IClusterMessage;
 
-/// <param name="Refusal">Why not; null if the owner has journaled that it does not give the address out.</param>
+/// <param name="Refusal">Why the loan was refused, or null if the owner has journaled it.</param>
 public sealed record AddressLoan(NetworkId Network, Ip Address, long Epoch, Refusal? Refusal) : IClusterMessage;
 
 /// <summary>
@@ -189,14 +175,12 @@ public sealed record HostReportRequest(int Part) : IClusterMessage
 }
 
 /// <param name="Part">
-/// Of what leads from nothing to the catalogue as the host saw it last, with what it holds itself by its own journal.
-/// Part 0 where what was asked for is not there: the host has begun anew.
+/// A part of the delta that encodes the host's full catalogue and its journaled holdings. If the requested part does
+/// not exist, the host starts over and returns part 0.
 /// </param>
 public sealed record HostReportPart(HostId Host, FeedPart Part) : IClusterMessage;
 
-/// <summary>
-/// The registry's whole catalogue. Between hosts it goes as a feed; so it is told inside one, and answered to who asks.
-/// </summary>
+/// <summary>The full catalogue, used within a host and as a reply. Hosts replicate it as a feed.</summary>
 public sealed record CatalogueUpdate(Catalogue Catalogue) : IClusterMessage;
 
 /// <summary>Answered by <see cref="CatalogueUpdate"/>.</summary>

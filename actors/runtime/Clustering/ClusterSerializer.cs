@@ -9,18 +9,17 @@ using IpvlanActors.Runtime.Clustering.Mapping;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Everything of ours that crosses the wire, as protobuf of package ipvlan.mesh.v1. Equal values are equal bytes, since
-/// the gossip compares digests. Whatever is wrong with bytes or a message is a <see cref="SerializationException"/>:
-/// that one costs a message and a line in the log, while any other would cost the connection to that host.
+/// Serializes cluster messages as protobuf (package ipvlan.mesh.v1). Encoding is deterministic, because gossip compares
+/// digests. All failures are thrown as <see cref="SerializationException"/>, for which Akka logs and drops the message.
+/// Any other exception would close the connection.
 /// </summary>
 public sealed class ClusterSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    /// <summary>No frame between hosts is longer, so nobody sends more in good faith.</summary>
+    /// <summary>The maximum frame size between hosts. No valid message is larger.</summary>
     public const int MaxBytes = 2 * 1024 * 1024;
 
     /// <summary>
-    /// For the actor system of the cluster: our types by this serializer, Akka's own by Akka's, and nothing else, in
-    /// neither direction.
+    /// Restricts the cluster actor system to this serializer's types and Akka's own, in both directions.
     /// </summary>
     public static Config Config { get; } =
         ConfigurationFactory.ParseString(

@@ -6,10 +6,10 @@ using Akka.Event;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// With which configuration the connection to the cluster is opened: at which seeds, naming which database, and whether
-/// the registry may run here. Lives inside <see cref="ClusterSupervisor"/>.
+/// Configures each cluster connection: its seeds, database identity and registry role. Runs inside
+/// <see cref="ClusterSupervisor"/>.
 /// </summary>
-/// <param name="database">None: the registry never runs here, or in this host's own file.</param>
+/// <param name="database">Null if the registry never runs here or uses this host's SQLite file.</param>
 internal sealed class ClusterStart(
     NodeContext node,
     Config config,
@@ -22,7 +22,7 @@ internal sealed class ClusterStart(
     ILoggingAdapter log
 )
 {
-    /// <summary>Where to join at the next start; null: at the seeds.</summary>
+    /// <summary>The member to join at the next start, or null to use the seeds.</summary>
     private JoinInstead? _other;
 
     /// <summary>The registry's database, if it answered too late for the last start.</summary>
@@ -49,7 +49,7 @@ internal sealed class ClusterStart(
         if (database is null)
             Open(config);
         else if (_lateDatabase is { } known)
-            // asked in haste again, a slow one would be late again, for ever
+            // Reuse the result: a slow database would miss the short timeout every time.
             Open(MemberRoles.WithStore(config, known));
         else
             database.Ask(isStart: true);

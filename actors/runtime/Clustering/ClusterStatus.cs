@@ -7,8 +7,8 @@ using IpvlanActors.Client.Security;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Writes the read model of the cluster: its members, or why this host is none of them. Lives inside <see
-/// cref="ClusterSupervisor"/>.
+/// Updates the cluster read model with the members, or the reason this host is not one. Runs inside
+/// <see cref="ClusterSupervisor"/>.
 /// </summary>
 internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
 {
@@ -16,10 +16,9 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
 
     private string? _search;
 
-    /// <summary>This host looks for its cluster.</summary>
     public bool IsSearching => _search is not null;
 
-    /// <summary>Why this host is in no cluster now; null: nothing is known to be wrong.</summary>
+    /// <summary>Why this host is not in a cluster, or null if no problem is known.</summary>
     public string? Trouble
     {
         get => node.ReadModels.Cluster.Current.Trouble;

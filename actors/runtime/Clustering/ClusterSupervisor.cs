@@ -8,15 +8,13 @@ using IpvlanActors.Runtime.Routes;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Keeps this host in its cluster. The connection is a second actor system (<see cref="ClusterSystem"/>), which may end
-/// at any time: by a failed TLS handshake, or because the others removed this host. The host goes on without it
-/// meanwhile. This actor opens it with the right configuration, closes it where this host does not belong, and carries
-/// questions for the registry to it.
+/// Keeps this host in its cluster. The connection is a second actor system (<see cref="ClusterSystem"/>) that can
+/// terminate at any time, for example after a failed TLS handshake or removal by peers, while the host keeps running.
+/// This actor opens it, closes it if the host must not be a member, and forwards registry requests.
 /// </summary>
-/// <param name="setup">Asked for at each start; what it throws keeps this start from happening.</param>
+/// <param name="setup">Called at each start. An exception aborts that start.</param>
 /// <param name="database">
-/// Says which database the registry would journal in here. None: the registry never runs here, or in this host's own
-/// file.
+/// Identifies the registry's database. Null if the registry never runs here or uses this host's SQLite file.
 /// </param>
 public sealed class ClusterSupervisor(
     NodeContext node,
@@ -51,7 +49,7 @@ public sealed class ClusterSupervisor(
         _requests = new(_connection, _status);
         node.ReadModels.HasSeeds = !MembershipSettings.Of(config).IsSingle;
         Context.System.EventStream.Subscribe(Self, typeof(CredentialsRenewed));
-        // the cluster's own view of its members may be behind the event that reports a change, so look again
+        // Poll, because Akka's cluster state can lag behind its membership events.
         Timers.StartPeriodicTimer(Look.Instance, Look.Instance, TimeSpan.FromSeconds(1));
     }
 
@@ -183,7 +181,7 @@ public sealed class ClusterSupervisor(
         Stash.UnstashAll();
     }
 
-    /// <summary>What the connection's own actors find out about where this host belongs.</summary>
+    /// <summary>Handles membership notifications from the connection's actors.</summary>
     private void Follow(object found)
     {
         switch (found)

@@ -11,21 +11,18 @@ using IpvlanActors.Runtime.Clients;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>
-/// This host's connection to the cluster: an actor system that is a member, and those of its actors that the host
-/// speaks to.
-/// </summary>
+/// <summary>This host's cluster connection: the member actor system and its entry-point actors.</summary>
 internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorRef Feeds, IActorRef Membership)
 {
     /// <summary>The same on every host: nodes of clusters with other names refuse each other.</summary>
     private const string Name = "ipvland";
     private const string RegistryManager = "registry";
 
-    /// <summary>Where the registry is on the host where it runs, and nothing is on the others.</summary>
+    /// <summary>The registry's actor path. It resolves only on the host that runs the registry.</summary>
     public const string RegistryPath = "/user/" + RegistryManager + "/singleton";
 
-    /// <param name="supervisor">In the host system: hears who is a member.</param>
-    /// <param name="host">Likewise: where everything else goes that comes in.</param>
+    /// <param name="supervisor">The actor in the host system that receives membership changes.</param>
+    /// <param name="host">The actors in the host system that receive all other messages.</param>
     public static ClusterSystem Start(
         Config config,
         ActorSystemSetup setup,
@@ -75,7 +72,7 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
         return new(system, clusterNode, feeds, membership);
     }
 
-    /// <summary>This host fits among the members: now it may take part. Said twice it is no matter.</summary>
+    /// <summary>Lets this host participate once it is known to be compatible. Idempotent.</summary>
     public void Admit()
     {
         Node.Tell(Admitted.Instance);
@@ -99,8 +96,7 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
 }
 
 /// <summary>
-/// To whatever takes part in the cluster: this host is a member, and fits among the others. Before it is known that it
-/// does, nothing that they tell is taken, nothing is told, and the registry hears nothing of it.
+/// Signals that this host is a compatible member. Until then it exchanges no feeds and does not contact the registry.
 /// </summary>
 internal sealed class Admitted : INoSerializationVerificationNeeded
 {

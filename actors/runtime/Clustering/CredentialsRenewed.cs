@@ -2,9 +2,7 @@ using Akka.Actor;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>
-/// Published when this host has another certificate, or trusts another CA, than its connection shows.
-/// </summary>
+/// <summary>Published when this host's certificate or CA differs from the one its connection uses.</summary>
 public sealed class CredentialsRenewed : INoSerializationVerificationNeeded
 {
     private CredentialsRenewed() { }

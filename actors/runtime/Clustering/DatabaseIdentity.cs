@@ -2,17 +2,16 @@ using Akka.Actor;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <param name="IsStart">This host waits for it before it joins.</param>
-/// <param name="Database">Empty: it could not be asked.</param>
+/// <param name="IsStart">This host is waiting for the result before it joins.</param>
+/// <param name="Database">The database's identity, or empty if the query failed.</param>
 internal sealed record DatabaseIdentified(bool IsStart, string Database, string Why)
     : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Asks the database in which the registry would journal here which one it is, since all members must use the same.
-/// While it does not answer this host joins without it, for routes need no database, and joins anew when it has
-/// answered.
+/// Queries the identity of the registry's database, which must match on all members. Routes need no database, so if it
+/// is unavailable the host joins anyway and rejoins once it responds.
 /// </summary>
-/// <param name="ask">For so long.</param>
+/// <param name="ask">Runs the query with the given timeout.</param>
 internal sealed class DatabaseIdentity(
     Func<TimeSpan, Task<string>> ask,
     NodeContext node,
@@ -24,12 +23,12 @@ internal sealed class DatabaseIdentity(
     private static readonly TimeSpan Every = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>None comes or goes meanwhile.</summary>
+    /// <summary>Shorter, because routes are not updated during the wait.</summary>
     private static readonly TimeSpan TimeoutWithRoutes = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// A host that has never been in a cluster has no route to wait for, and one that is to be in another must not hear
-    /// of this one's networks.
+    /// Starts the query. A host that was never in a cluster waits longer: it has no routes to update, and must not
+    /// learn the networks of the wrong cluster.
     /// </summary>
     public void Ask(bool isStart)
     {
@@ -51,7 +50,7 @@ internal sealed class DatabaseIdentity(
 
     public void AskLater() => timers.StartSingleTimer(Again.Instance, Again.Instance, Every);
 
-    /// <summary>To the supervisor: ask again.</summary>
+    /// <summary>Tells the supervisor to retry the query.</summary>
     internal sealed class Again : INoSerializationVerificationNeeded
     {
         public static readonly Again Instance = new();

@@ -2,7 +2,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>What is said to a question for the registry while this host is in no cluster.</summary>
+/// <summary>Replies to registry requests while this host is not in a cluster.</summary>
 internal static class Disconnected
 {
     public static RegistryRefused HasLeft { get; } =

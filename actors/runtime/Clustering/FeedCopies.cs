@@ -6,13 +6,13 @@ using IpvlanActors.Domain.Feeds;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>A copy has followed its feed.</summary>
-/// <param name="IsFirst">Nothing of the feed was here before.</param>
+/// <summary>An update applied to the local copy of a feed.</summary>
+/// <param name="IsFirst">This is the first data received for the feed.</param>
 internal sealed record FeedNews(Feed Held, bool IsFirst, ImmutableArray<FeedChange> Changes);
 
 /// <summary>
-/// This host's copies of the feeds that others write. What a copy lacks is asked for: of the writer, or, when that is
-/// out of reach, of any other host. Lives inside <see cref="FeedsActor"/>.
+/// Holds copies of other hosts' feeds. Requests missing data from the writer, or from any peer if the writer is
+/// unreachable. Runs inside <see cref="FeedsActor"/>.
 /// </summary>
 internal sealed class FeedCopies(
     IActorRef self,
@@ -26,20 +26,20 @@ internal sealed class FeedCopies(
     private readonly Dictionary<(FeedId Feed, Address From), FeedAssembly> _assemblies = [];
     private readonly Dictionary<FeedId, Request> _requests = [];
 
-    /// <summary>The look before which something of a feed came last.</summary>
+    /// <summary>The poll count when each feed last received data.</summary>
     private readonly Dictionary<FeedId, long> _moved = [];
     private long _looks;
 
     public Feed Held(FeedId feed) => _copies.GetValueOrDefault(feed)?.Held ?? Feed.Nothing;
 
-    /// <param name="limit">Of more items than these the feed is refused.</param>
+    /// <param name="limit">The maximum item count. A larger feed is rejected.</param>
     public void Follow(FeedId feed, int limit)
     {
         if (_copies.TryAdd(feed, FeedReader.New(limit)))
             replicator.Tell(Dsl.Subscribe(GossipedDigestKey.Of(feed), self));
     }
 
-    /// <summary>Others than these may have gone for good, and would stay here for ever.</summary>
+    /// <summary>Drops the feeds of all other hosts, so that departed hosts do not accumulate.</summary>
     public void FollowOnly(Func<HostId, bool> hosts)
     {
         foreach (var feed in _copies.Keys.Where(f => f.Host is { } host && !hosts(host)).ToList())
@@ -52,11 +52,11 @@ internal sealed class FeedCopies(
         }
     }
 
-    /// <summary>Begins anew, with what is held here already.</summary>
+    /// <summary>Resets the reader to a feed that this host already holds.</summary>
     public void Replace(FeedId feed, Feed held) =>
         _copies[feed] = FeedReader.New(_copies[feed].Limit) with { Held = held };
 
-    /// <summary>A digest has come by gossip.</summary>
+    /// <summary>Handles a gossiped digest.</summary>
     public void Learn(FeedId feed, FeedDigest digest)
     {
         if (!_copies.TryGetValue(feed, out var copy))
@@ -65,7 +65,7 @@ internal sealed class FeedCopies(
         AskIfIncomplete(feed);
     }
 
-    /// <returns>What became of the feed, when this was the last part of something; null: more is to come.</returns>
+    /// <returns>The outcome if this part completes a delta, otherwise null.</returns>
     public (FeedOutcome Outcome, FeedNews News)? Receive(FeedPart part, Address from)
     {
         if (!_copies.TryGetValue(part.Feed, out var copy))
@@ -89,7 +89,7 @@ internal sealed class FeedCopies(
 
     public void MemberRemoved(Address member) => ForgetParts(key => key.From == member);
 
-    /// <summary>Asks again for what has not come since the last look.</summary>
+    /// <summary>Retries requests for data that is still missing.</summary>
     public void LookAgain()
     {
         _looks++;
@@ -98,8 +98,8 @@ internal sealed class FeedCopies(
     }
 
     /// <summary>
-    /// At once when something is known to be missing, and for the same again less and less often: others may not have
-    /// it either. But what is known by its digest alone is mostly on its way, as long as anything comes.
+    /// Requests missing data immediately, then with backoff, since peers may lack it too. Data known only from a digest
+    /// is usually in flight, so that request waits while parts keep arriving.
     /// </summary>
     public void AskIfIncomplete(FeedId feed, bool isLook = false)
     {
@@ -127,7 +127,7 @@ internal sealed class FeedCopies(
             outbox.Send(member.Address, new FeedRequest(feed, have, copy.Seen));
     }
 
-    /// <summary>A part of much has come.</summary>
+    /// <summary>Returns whether a multi-part delta is being received.</summary>
     private bool IsComing(FeedId feed) => IsMoving(feed) && _assemblies.Keys.Any(a => a.Feed == feed);
 
     private bool IsMoving(FeedId feed) => _moved.TryGetValue(feed, out var look) && _looks - look <= 1;
@@ -146,7 +146,7 @@ internal sealed class FeedCopies(
 
         public required int Times { get; init; }
 
-        /// <summary>So many looks before it is asked for again.</summary>
+        /// <summary>The number of polls to skip before retrying.</summary>
         public required int Skip { get; set; }
     }
 }

@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Feeds;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>Who else has feeds, and who writes which.</summary>
+/// <summary>Finds the members that hold feeds, and each feed's writer.</summary>
 internal sealed class FeedMembers(Cluster cluster)
 {
     public void Subscribe(IActorRef subscriber) =>
@@ -24,14 +24,12 @@ internal sealed class FeedMembers(Cluster cluster)
     public bool Has(HostId host) => cluster.State.Members.Any(m => MemberRoles.HostOf(m) == host);
 
     /// <summary>
-    /// A host is spoken for by one member, should others bear its id as well; the oldest of those that can be reached
+    /// Checks whether the address writes the feed. If members share a host ID, the oldest reachable one does
     /// (<see cref="MemberRoles.Speakers"/>).
     /// </summary>
     public bool IsWriter(FeedId feed, Address address) => WriterOf(feed)?.Address == address;
 
-    /// <summary>
-    /// The writer first, and twice; then, or if it is out of reach, one of the others after the other.
-    /// </summary>
+    /// <summary>Picks the writer for two of every three attempts if it is reachable, otherwise peers in turn.</summary>
     public Member? WhomToAsk(FeedId feed, int times)
     {
         var others = Reachable().ToList();

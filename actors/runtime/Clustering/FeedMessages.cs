@@ -3,10 +3,10 @@ using IpvlanActors.Domain.Feeds;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>One message of a delta, from the feed's writer or from whoever passes it on.</summary>
+/// <summary>One part of a delta, sent by the feed's writer or a relay.</summary>
 public sealed record FeedTold(FeedPart Part) : IClusterMessage
 {
-    /// <summary>As it goes to the first member; to all others go the same bytes.</summary>
+    /// <summary>Caches the serialized message, so that it is encoded once for all recipients.</summary>
     internal byte[]? Encoded { get; set; }
 
     public bool Equals(FeedTold? other) => other is not null && Part.Equals(other.Part);
@@ -19,8 +19,8 @@ public sealed record FeedTold(FeedPart Part) : IClusterMessage
 public sealed record FeedRequest(FeedId Feed, FeedMark Have, FeedMark? Seen) : IClusterMessage;
 
 /// <summary>
-/// How new a feed is, and what proves it. This, and not the feed, goes round by gossip: whoever sees one newer than
-/// what it holds asks for the rest. Merging takes the larger, so neither order nor repetition nor any clock matters.
+/// A feed's version and hash, gossiped in place of the feed. A host that sees a newer digest requests the changes.
+/// Merging takes the maximum, so it is independent of order, duplicates and clocks.
 /// </summary>
 public sealed record GossipedDigest(FeedDigest Digest) : IReplicatedData<GossipedDigest>
 {

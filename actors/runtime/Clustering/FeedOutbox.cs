@@ -3,19 +3,19 @@ using Akka.Actor;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Messages to the same actor on other hosts, in order, and not so many at a time that heartbeats on the same
-/// connection come late: what is more than a burst waits for the next one. Lives inside that actor.
+/// Sends messages in order to the owning actor's counterparts on other hosts. Bursts are limited so that they do not
+/// delay heartbeats on the same connection. Runs inside the owning actor.
 /// </summary>
 internal sealed class FeedOutbox(IActorContext context, string name)
 {
     public static readonly TimeSpan Every = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Of at most 32 KB each.</summary>
+    /// <summary>Messages per burst, each at most 32 KB.</summary>
     private const int Burst = 32;
 
     private readonly Dictionary<Address, Line> _lines = [];
 
-    /// <summary>There is something to go on with.</summary>
+    /// <summary>The outbox needs another timer tick.</summary>
     public bool IsOpen => _lines.Count > 0;
 
     public void Send(Address to, object message)

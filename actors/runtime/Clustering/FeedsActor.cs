@@ -11,16 +11,15 @@ using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>From the registry on this host: let everybody know.</summary>
+/// <summary>Sent by the local registry to publish a catalogue to all hosts.</summary>
 internal sealed record PublishCatalogue(Catalogue Catalogue) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Sends every other host this host's next hops, and the catalogue if the registry runs here (<see cref="OwnFeeds"/>),
-/// and keeps copies of what others send (<see cref="FeedCopies"/>). A change goes at once and straight to all; the
-/// digest goes round by gossip, so that whoever missed the change (a late joiner, the other side of a partition)
-/// notices and asks for it.
+/// Publishes this host's next hops and, if the registry runs here, the catalogue (<see cref="OwnFeeds"/>), and
+/// replicates other hosts' feeds (<see cref="FeedCopies"/>). Changes go directly to all peers. Digests are gossiped, so
+/// that late joiners and partitioned hosts detect and request missed changes.
 /// </summary>
-/// <param name="host">In the host system: where what others send goes.</param>
+/// <param name="host">The actors in the host system that receive peer updates.</param>
 /// <param name="onCatalogue">Receives each new catalogue.</param>
 internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Catalogue> onCatalogue)
     : UntypedActor,
@@ -29,15 +28,11 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
 {
     public const string Name = "feeds";
 
-    /// <summary>
-    /// Two for each network: more than there can be, and far less than would fill the memory of all others.
-    /// </summary>
+    /// <summary>At two hops per network, this exceeds any real feed but still bounds memory use on peers.</summary>
     private const int MaxHops = 20_000;
     private const int MaxCatalogue = 1_000_000;
 
-    /// <summary>
-    /// Changes that follow each other closely need one digest: the changes themselves have gone already.
-    /// </summary>
+    /// <summary>Coalesces digests for changes in quick succession. The changes themselves are not delayed.</summary>
     private static readonly TimeSpan DigestAfter = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 
@@ -48,7 +43,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
     private FeedCopies _copies = null!;
     private Catalogue _catalogue = Catalogue.Empty;
 
-    /// <summary>Those of the catalogue that are followed; none: it is to be looked at again.</summary>
+    /// <summary>The catalogue hosts whose feeds are followed, or null if the set must be recomputed.</summary>
     private SortedMap<HostId, KnownHost>? _followed;
     private bool _admitted;
 
@@ -167,7 +162,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
         _copies.AskIfIncomplete(part.Feed);
     }
 
-    /// <summary>The registry runs elsewhere now, and knows more: this host is one of those who copy it.</summary>
+    /// <summary>Detects a newer catalogue from a registry that has moved to another host.</summary>
     private bool IsOfNewRegistry(FeedPart part, Feed own, Address from) =>
         part.Feed == FeedId.Catalogue && part.Digest.Mark.CompareTo(own.Mark) > 0 && _members.IsWriter(part.Feed, from);
 
@@ -203,7 +198,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
         FollowHosts(catalogue.Hosts);
     }
 
-    /// <summary>Members and hosts of the catalogue are followed, and no others.</summary>
+    /// <summary>Follows only the feeds of members and of hosts in the catalogue.</summary>
     private void FollowHosts(SortedMap<HostId, KnownHost> hosts)
     {
         if (ReferenceEquals(_followed, hosts))

@@ -7,9 +7,9 @@ using IpvlanActors.Runtime.Clustering.Mapping;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>A peer told by which addresses its blocks are reached, or took some back.</summary>
-/// <param name="Whole">What it does not tell of now, it does not tell of any more.</param>
-/// <param name="Unreadable">What is wrong with items that cannot be read, one by one.</param>
+/// <summary>A peer has advertised or withdrawn next hops for its blocks.</summary>
+/// <param name="Whole">This is a full update, so omitted hops are withdrawn.</param>
+/// <param name="Unreadable">One error for each item that could not be parsed.</param>
 public sealed record HopsHeard(
     HostId Host,
     bool Whole,
@@ -37,6 +37,6 @@ public sealed record HopsHeard(
     }
 }
 
-/// <summary>A message of a feed that changed nothing, since it is not what its writer says.</summary>
+/// <summary>A feed message was rejected because it does not match what the writer published.</summary>
 public sealed record FeedRefused(FeedId Feed, FeedMark Mark, FeedOutcome Why, string From)
     : INoSerializationVerificationNeeded;

@@ -5,7 +5,7 @@ using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>Puts the registry's questions to this host's networks.</summary>
+/// <summary>Forwards the registry's requests to this host's networks.</summary>
 internal sealed class HostQuestions(NodeContext node, IActorRef networks)
 {
     private Refusal Late => new(RefusalCodes.NotReady, $"host {node.HostName} did not answer in time; ask again.");

@@ -7,8 +7,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Each host registers when it meets the registry, and every few seconds from then on. Lives inside <see
-/// cref="RegistryActor"/>.
+/// Handles the registrations that hosts send on connecting and every few seconds afterwards. Runs inside
+/// <see cref="RegistryActor"/>.
 /// </summary>
 internal sealed class HostRegistration(
     IRegistry registry,
@@ -54,9 +54,7 @@ internal sealed class HostRegistration(
         );
     }
 
-    /// <summary>
-    /// Nothing is granted to a host that the registry does not know, since nobody could ever take it back by name.
-    /// </summary>
+    /// <summary>Refuses unregistered hosts, because their grants could never be reclaimed by host name.</summary>
     public Refusal? RefuseStranger(HostId host)
     {
         if (registry.Decided.Hosts.ContainsKey(host))
@@ -73,9 +71,7 @@ internal sealed class HostRegistration(
             );
     }
 
-    /// <param name="later">
-    /// The start of the host that is on record although its journal has not come so far; or 0.
-    /// </param>
+    /// <param name="later">A recorded incarnation that the host's journal has not reached, or 0.</param>
     private void Registered(HostId host, long later, bool needsMerge, IActorRef asker)
     {
         var isHeir = later == 0 && registry.State.EarlierIdentities(host).Any(h => hosts.Find(h) is null);

@@ -7,9 +7,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Hosts that leave by themselves, or that an operator has given up. That is journaled first, and then every network
-/// takes what the host has; cut short between the two, the registry goes on with it when it is back. Lives inside <see
-/// cref="RegistryActor"/>.
+/// Removes hosts that leave or that an operator forgets. The removal is journaled first, then each network reclaims the
+/// host's blocks. An interrupted removal resumes after a restart. Runs inside <see cref="RegistryActor"/>.
 /// </summary>
 internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDirectory hosts, RegistryRecovery recovery)
 {
@@ -62,7 +61,7 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
                 recovery.Reevaluate(() => TakeAll(stamp, host).PipeTo(asker, registry.Self));
             }));
 
-    /// <summary>What was cut short goes on.</summary>
+    /// <summary>Resumes interrupted removals.</summary>
     public void Finish()
     {
         foreach (var host in registry.State.Forgotten)
@@ -73,7 +72,7 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
     }
 
     /// <summary>
-    /// Containers of a host whose data directory was lost run on, and so does their machine, as another host.
+    /// Forgets a lost host. If only its data directory was lost, its containers still run under a new host ID.
     /// </summary>
     private void ForgetLost(Stamp stamp, HostId host, IActorRef asker)
     {
@@ -97,7 +96,7 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
                 $"host {host} is given up, but not every network has taken its blocks back yet: ask again."
             );
 
-    /// <returns>Whether all of them have done it.</returns>
+    /// <returns>Whether every network confirmed.</returns>
     private async Task<bool> AskAll(IEnumerable<NetworkId> networks, object message)
     {
         try

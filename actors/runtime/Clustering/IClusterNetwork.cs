@@ -5,12 +5,12 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary><see cref="NetworkActor"/>, as the classes see it that do its work inside the actor.</summary>
+/// <summary>The view of <see cref="NetworkActor"/> used by the helpers that run inside it.</summary>
 internal interface IClusterNetwork
 {
     NetworkId Id { get; }
 
-    /// <summary>What is on disk.</summary>
+    /// <summary>The persisted state.</summary>
     NetworkState State { get; }
 
     /// <summary>
@@ -18,15 +18,15 @@ internal interface IClusterNetwork
     /// </summary>
     void Decide(NetworkCommand command, Action<Refusal?> then);
 
-    /// <summary>Goes on in the actor when the task has ended, and does not block until then.</summary>
+    /// <summary>Runs a continuation inside the actor when the task completes, without blocking.</summary>
     void Then<T>(Task<T> task, Action<T> next);
 
-    /// <summary>Answers whoever claimed a block or an address with what was granted.</summary>
+    /// <summary>Replies to a block or address claim.</summary>
     void Answer(ClaimBlock claim, Refusal? refusal, IActorRef asker);
 
-    /// <summary>The registry, and through it every host, hears what the network is now.</summary>
+    /// <summary>Reports the network's state to the registry, which publishes it to all hosts.</summary>
     void TellRegistry();
 
-    /// <summary>The network exists no more: its name is freed, and the asker is answered.</summary>
+    /// <summary>Frees the removed network's name and replies to the caller.</summary>
     void End(IActorRef asker);
 }

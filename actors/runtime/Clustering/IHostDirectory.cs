@@ -4,28 +4,28 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>Where to reach a host's node.</summary>
+/// <summary>Locates the node actors of hosts.</summary>
 public interface IHostDirectory
 {
-    /// <returns>None: the host is not a member of the cluster now.</returns>
+    /// <returns>The host's node actor, or null if the host is not currently a member.</returns>
     ICanTell? Find(HostId host);
 
     /// <summary>The hosts that are reachable members, whether or not they have registered.</summary>
     IEnumerable<HostId> Members => [];
 
-    /// <param name="asker">Where somebody says that it is the host.</param>
-    /// <param name="mustConfirm">It says so on a journal that was copied, moved or restored.</param>
-    /// <returns>Where another member says the same, and is to be believed more; null: nowhere.</returns>
+    /// <param name="asker">The address that claims the host ID.</param>
+    /// <param name="mustConfirm">The claimant's journal was copied, moved or restored.</param>
+    /// <returns>The address of a member with a stronger claim to the ID, or null.</returns>
     Address? OtherOf(HostId host, Address asker, bool mustConfirm);
 
-    /// <returns>What whoever is there has shown; null: nothing, as in plain text, or nothing yet.</returns>
+    /// <returns>The peer's certificate, or null without TLS or before the handshake.</returns>
     PeerCertificate? CertificateOf(Address address) => null;
 
     /// <summary>
-    /// The host is dead, or lives on at another address: members out of reach that say they are it will not come back
-    /// as they were. Until the others know that, none of them can leave, and no newcomer is wholly one of them.
+    /// Downs the unreachable members of a host that is dead or has moved. Until they are down, no member can leave or
+    /// finish joining.
     /// </summary>
-    /// <param name="but">Where the host is now.</param>
-    /// <returns>Whether there was any.</returns>
+    /// <param name="but">The host's current address, which is excluded.</param>
+    /// <returns>Whether there was such a member.</returns>
     bool DownLost(HostId host, Address? but = null);
 }

@@ -8,21 +8,21 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// <see cref="RegistryActor"/>, as the classes see it that do its work. They run inside the actor, one message at a
-/// time: a call between them is no message, and none of them needs a lock.
+/// The view of <see cref="RegistryActor"/> used by its helpers. They run inside the actor, so they call each other
+/// directly and need no locks.
 /// </summary>
 internal interface IRegistry
 {
-    /// <summary>What is on disk.</summary>
+    /// <summary>The persisted state.</summary>
     RegistryState State { get; }
 
-    /// <summary>What is on disk, and what is on its way there: commands are decided against this.</summary>
+    /// <summary>The state including pending writes. Commands are validated against it.</summary>
     RegistryState Decided { get; }
 
-    /// <summary>Of the catalogue, as it is now.</summary>
+    /// <summary>The current catalogue version.</summary>
     long Version { get; }
 
-    /// <summary>What the networks' own actors have reported.</summary>
+    /// <summary>The state reported by the network actors.</summary>
     ReportedNetworks Networks { get; }
 
     RegistrySnapshot Snapshot { get; }
@@ -31,7 +31,7 @@ internal interface IRegistry
 
     ILoggingAdapter Log { get; }
 
-    /// <summary>The actor of a network, started if need be.</summary>
+    /// <summary>Returns a network's actor, starting it if necessary.</summary>
     IActorRef Network(NetworkId network);
 
     /// <summary>
@@ -39,7 +39,7 @@ internal interface IRegistry
     /// </summary>
     void Decide(RegistryCommand command, Action<Refusal?> then);
 
-    /// <summary>Sends the catalogue to every host, if there is something new.</summary>
+    /// <summary>Publishes the catalogue to all hosts if it has changed.</summary>
     void Publish();
 
     /// <summary>Publishes the catalogue and handles the requests that were deferred during a merge.</summary>

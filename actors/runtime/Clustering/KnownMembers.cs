@@ -5,27 +5,26 @@ using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>To the host itself: it is about to join this cluster.</summary>
+/// <summary>Tells the host actor which cluster it is about to join.</summary>
 internal sealed record ClusterMet(Guid Id, long Term, string RegistryMachine = "") : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// To the host itself: an operator says that this one is gone for good, and no registry is there to hear it.
-/// </summary>
+/// <summary>Tells the host actor that an operator forgot a host while no registry was available.</summary>
 internal sealed record MemberGone(HostId Host) : INoSerializationVerificationNeeded;
 
-/// <summary>To the host itself: whether the registry may run here.</summary>
+/// <summary>Tells the host actor whether the registry may run here.</summary>
 internal sealed record RegistryHere(bool IsAllowed) : INoSerializationVerificationNeeded;
 
-/// <summary>Whom this host takes for the hosts of its cluster, and where they are.</summary>
+/// <summary>Looks up the known hosts of the cluster and their addresses.</summary>
 internal static class KnownMembers
 {
     /// <summary>
-    /// A journal of a version that did not remember them has the registry's last word instead, without addresses.
+    /// Returns the journaled hosts. Older journals lack them, so it falls back to the catalogue, which stores no
+    /// addresses.
     /// </summary>
     public static ImmutableArray<KnownMember> Of(ReadModels models) =>
         models.View.Current.Host.Cluster is { Members.IsEmpty: false } known ? known.Members : Told(models);
 
-    /// <summary>Those that the registry knows, at the addresses where they are members now or were last.</summary>
+    /// <summary>Returns the registered hosts with their current or last known addresses.</summary>
     public static ImmutableArray<KnownMember> Told(ReadModels models)
     {
         var seen = new Dictionary<HostId, string>();
@@ -39,7 +38,7 @@ internal static class KnownMembers
     }
 
     /// <summary>
-    /// As the registry says, or as this host remembers: the copy of the catalogue may be older than that, or missing.
+    /// Returns the name from the catalogue, or from the journal if the catalogue is stale or missing.
     /// </summary>
     public static string NameOf(HostId host, ReadModels models) =>
         !models.Catalogue.Current.Hosts.ContainsKey(host) && Remembered(host, models) is { Name.Length: > 0 } known
@@ -56,7 +55,7 @@ internal static class KnownMembers
         ];
     }
 
-    /// <summary>Without the name of the actor system.</summary>
+    /// <summary>Strips the actor system name from an address.</summary>
     public static string HostPort(string address) => address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
 
     private static KnownMember? Remembered(HostId host, ReadModels models) =>

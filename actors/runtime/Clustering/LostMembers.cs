@@ -4,13 +4,13 @@ using Akka.Event;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Akka removes nobody while any other member is out of reach, and lets no host in whose last instance is not removed.
-/// So where nothing else says who is down, those that are out of reach are, as soon as they stand in somebody's way;
-/// they join again when they are back.
+/// Downs unreachable members that block a rejoin when there is no split brain resolver. Akka removes no member while
+/// another is unreachable, and does not admit a host until its previous instance is removed. Downed hosts rejoin when
+/// they return.
 /// </summary>
 internal sealed class LostMembers(Cluster cluster, bool hasResolver, ILoggingAdapter log)
 {
-    /// <summary>A member that is down but still there keeps its host from joining again.</summary>
+    /// <summary>How long a downed member may await removal, which blocks its host from rejoining.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     private TimeSpan? _downSince;

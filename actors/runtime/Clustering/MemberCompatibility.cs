@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>A member, as far as it matters to whether this host may be among them.</summary>
+/// <summary>The properties of a member that determine compatibility.</summary>
 internal sealed record MemberFacts(string Address, ImmutableHashSet<string> Roles)
 {
     public static MemberFacts Of(Member member) =>
@@ -12,12 +12,10 @@ internal sealed record MemberFacts(string Address, ImmutableHashSet<string> Role
 
     public Promotion? Promotion { get; init; }
 
-    /// <summary>What its roles say that it speaks; none: it says nothing.</summary>
+    /// <summary>The protocol advertised in the member's roles, or null.</summary>
     public string? ProtocolRole => Role(MemberRoles.ProtocolPrefix);
 
-    /// <summary>
-    /// Which database the registry would journal in there; none: it never runs there, or nobody knows.
-    /// </summary>
+    /// <summary>The member's registry database, or null if it is unknown or the registry never runs there.</summary>
     public string? Store => Role(MemberRoles.StorePrefix);
 
     private string? Role(string prefix) =>
@@ -25,18 +23,16 @@ internal sealed record MemberFacts(string Address, ImmutableHashSet<string> Role
 }
 
 /// <summary>
-/// Whether a host may be a member beside those that were there before it. It is the newcomer that goes, so that no
-/// mistake on one host can end what works on the others.
+/// Checks a host's compatibility with older members. The newcomer is the one to leave, so that a misconfigured host
+/// cannot break a working cluster.
 /// </summary>
 internal static class MemberCompatibility
 {
     public static string? Why(Member self, IEnumerable<Member> members) =>
         Why(MemberFacts.Of(self), members.Where(m => m.IsOlderThan(self)).Select(MemberFacts.Of));
 
-    /// <param name="elders">
-    /// Members that have been here longer, in reach or not; services among them fit anywhere.
-    /// </param>
-    /// <returns>What does not fit, and the way out; null if everything does.</returns>
+    /// <param name="elders">Older members, including unreachable ones. Services are always compatible.</param>
+    /// <returns>The mismatch and how to fix it, or null if compatible.</returns>
     public static string? Why(MemberFacts self, IEnumerable<MemberFacts> elders) =>
         elders
             .Where(e => !e.Roles.Contains(MemberRoles.Service))

@@ -10,7 +10,7 @@ using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>What a member's roles say of it: which host it is, and whether the registry may run there.</summary>
+/// <summary>Encodes a member's host ID and registry eligibility as Akka roles.</summary>
 public static class MemberRoles
 {
     public const string Registry = "registry";
@@ -27,23 +27,21 @@ public static class MemberRoles
     private const string PromotedPrefix = "promoted-";
 
     /// <summary>
-    /// Of what hosts say to each other. Raised when a host would misunderstand one with the number before, which then
-    /// refuse each other; what is only added does not raise it.
+    /// The cluster protocol version. Hosts with different versions refuse each other, so increment it only for breaking
+    /// changes, not for additions.
     /// </summary>
-    // 2: routes and catalogue as feeds; 3: what a host has seen goes in parts; 4: a claim does not say what its host
-    // holds; 5: hosts tell of next hops alone
+    // 2: routes and catalogue as feeds; 3: multi-part host reports; 4: claims omit the host's holdings; 5: hosts
+    // advertise only next hops
     private const int Protocol = 5;
 
-    /// <summary>Of members that are no hosts.</summary>
+    /// <summary>The role of members that are not hosts.</summary>
     internal const string Service = ClientProtocol.ServiceRole;
 
     private const string HostPrefix = ClientProtocol.HostRole;
 
     public static string Host(HostId host) => HostPrefix + host;
 
-    /// <summary>
-    /// What must be the same on all members: the protocol's number, and where the registry's journal is.
-    /// </summary>
+    /// <summary>Builds the role that must match on all members: protocol version and registry storage type.</summary>
     public static string Speaks(string registry) => ProtocolPrefix + ProtocolOf(registry);
 
     public static HostId? HostOf(Member member)
@@ -63,9 +61,8 @@ public static class MemberRoles
     }
 
     /// <summary>
-    /// Whoever speaks for each host: of several members that bear its id (one of them a copied data directory, or what
-    /// is left of the host at another address) the oldest of those that can be reached, and so the same one for
-    /// everybody.
+    /// Returns the member that represents each host. If several share an ID (a copied data directory, or a stale member
+    /// at a previous address), all hosts pick the oldest reachable one.
     /// </summary>
     public static IReadOnlyDictionary<HostId, Member> Speakers(ClusterEvent.CurrentClusterState state)
     {
@@ -85,9 +82,7 @@ public static class MemberRoles
         return speakers;
     }
 
-    /// <summary>
-    /// The member that speaks for the host that this one claims to be; null: this one does, or nobody.
-    /// </summary>
+    /// <summary>Returns the older member that represents the same host, or null.</summary>
     public static Member? ElderOf(Member member, IReadOnlyDictionary<HostId, Member> speakers) =>
         HostOf(member) is { } host
         && speakers.TryGetValue(host, out var speaker)
@@ -97,8 +92,8 @@ public static class MemberRoles
             : null;
 
     /// <summary>
-    /// The member that the registry runs on: the oldest of those that may have it, until it has left, and not the one
-    /// with the lowest address, which is Akka's role leader. Null: it cannot be reached, or there is none.
+    /// Returns the registry's member, or null if it is absent or unreachable. This is the oldest candidate that has not
+    /// left, not Akka's role leader, which has the lowest address.
     /// </summary>
     public static Member? RegistryOf(ClusterEvent.CurrentClusterState state)
     {
@@ -118,9 +113,7 @@ public static class MemberRoles
         return oldest is null || state.Unreachable.Contains(oldest) ? null : oldest;
     }
 
-    /// <summary>
-    /// Of a member on which the registry may run: which database its journal is in. Empty: nobody knows.
-    /// </summary>
+    /// <summary>Adds the role that identifies a registry candidate's database, if it is known.</summary>
     internal static Config WithStore(Config config, string store)
     {
         if (store.Length == 0)
@@ -149,7 +142,7 @@ public static class MemberRoles
     internal static string ProtocolOf(string registry) => $"{Protocol}-{registry}";
 }
 
-/// <summary>Finds hosts among the members that are not known to be out of reach.</summary>
+/// <summary>Finds hosts among the reachable members.</summary>
 internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
 {
     public IEnumerable<HostId> Members => MemberRoles.Speakers(Cluster.Get(system).State).Keys;
@@ -161,8 +154,8 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
     }
 
     /// <summary>
-    /// A host that must be confirmed waits for every other member of its id to be gone, since that one may be cut off
-    /// and give out addresses; any other host only for one that has been here longer and can be reached.
+    /// An unconfirmed host yields to any member with its ID, which may be partitioned and still allocating addresses.
+    /// Other hosts yield only to an older, reachable member.
     /// </summary>
     public Address? OtherOf(HostId host, Address asker, bool mustConfirm)
     {

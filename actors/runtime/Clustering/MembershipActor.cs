@@ -7,13 +7,12 @@ using IpvlanActors.Domain.Clustering;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Decides of which membership this host is, since Akka would found one whenever a seed does not answer in time. While
-/// it is no member it looks for its cluster by <see cref="ClusterSearch"/>, for as long as it takes. As a member it
-/// asks those of its hosts that it does not reach whether they are members elsewhere: Akka's memberships never merge by
-/// themselves.
+/// Controls joining, because Akka would found a new cluster whenever a seed times out. A non-member searches
+/// indefinitely with <see cref="ClusterSearch"/>. A member asks the known hosts that it cannot reach whether they have
+/// joined another membership, because Akka never merges memberships.
 /// </summary>
-/// <param name="supervisor">Hears what this host waits for, and when it should be a member elsewhere.</param>
-/// <param name="host">Remembers the cluster.</param>
+/// <param name="supervisor">Receives the search status and requests to join elsewhere.</param>
+/// <param name="host">Persists the cluster's identity.</param>
 internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IActorRef host)
     : UntypedActor,
         IWithTimers
@@ -22,10 +21,10 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
 
     private static readonly TimeSpan Every = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>For a member of an older version, which cannot be compared with others.</summary>
+    /// <summary>How long to try joining a member of an older version, which cannot be ranked.</summary>
     private static readonly TimeSpan FirstPatience = TimeSpan.FromSeconds(10);
 
-    /// <summary>Akka goes on with an address by itself, but not for ever.</summary>
+    /// <summary>Akka retries a join only for a limited time.</summary>
     private static readonly TimeSpan JoinAgainAfter = TimeSpan.FromSeconds(5);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
@@ -204,7 +203,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             host.Tell(new ClusterMet(member.Cluster, member.Term, member.RegistryMachine));
     }
 
-    /// <returns>Whether it was not under way already.</returns>
+    /// <returns>False if this join was already in progress.</returns>
     private bool Join(string address)
     {
         if (IsJoining(address))
@@ -221,7 +220,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         return false;
     }
 
-    /// <summary>A host of an older version is there.</summary>
+    /// <summary>Handles the discovery of a host that runs an older version.</summary>
     private void Follow(string? join, string? joinInstead)
     {
         if ((join ?? joinInstead) is { } older && Report(null) is { IsAlone: true, IsBare: false })

@@ -3,25 +3,23 @@ using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>Who in the host system hears what comes in from the cluster.</summary>
+/// <summary>The actors in the host system that receive cluster messages.</summary>
 public sealed record ClusterListeners(IActorRef Networks, IActorRef Routes, IActorRef Host)
 {
-    /// <summary>Answers services that are clients of the cluster; null: none may.</summary>
+    /// <summary>Handles requests from cluster client services. Null if they are not allowed.</summary>
     public IActorRef? Commands { get; init; }
 
     /// <summary>Stores the catalogue for the next start.</summary>
     public IActorRef Catalogue { get; init; } = ActorRefs.Nobody;
 }
 
-/// <summary>To the host itself: the read model of members has been written anew.</summary>
+/// <summary>Tells the host actor that the membership read model was updated.</summary>
 internal sealed class MembersShown : INoSerializationVerificationNeeded
 {
     public static readonly MembersShown Instance = new();
 }
 
-/// <summary>
-/// This host has given everything up: leave the cluster, and do not come back before the node is started again.
-/// </summary>
+/// <summary>Leaves the cluster until the next restart. Sent after the host has released everything.</summary>
 public sealed class EndMembership : INoSerializationVerificationNeeded
 {
     private EndMembership() { }
@@ -30,8 +28,8 @@ public sealed class EndMembership : INoSerializationVerificationNeeded
 }
 
 /// <summary>
-/// An operator wants this host to form the membership, whoever is missing. Answered by whether it does: a member does
-/// not.
+/// An operator's request to form the cluster regardless of missing hosts. The reply indicates whether the host does so.
+/// An existing member does not.
 /// </summary>
 public sealed class FormMembership : INoSerializationVerificationNeeded
 {
@@ -40,35 +38,25 @@ public sealed class FormMembership : INoSerializationVerificationNeeded
     public static FormMembership Instance { get; } = new();
 }
 
-/// <summary>To the supervisor: what this host waits for while it is no member.</summary>
-/// <param name="IsWaiting">
-/// Others answer, and none of them could let this host in: nothing is wrong with the connection.
-/// </param>
+/// <summary>Tells the supervisor why this host has not joined yet.</summary>
+/// <param name="IsWaiting">Peers respond but cannot admit this host, so the connection is healthy.</param>
 internal sealed record Searching(string Trouble, bool IsWaiting) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// To the supervisor: the others do not count this host as a member any more, and Akka lets nobody join twice with one
-/// actor system.
-/// </summary>
+/// <summary>Tells the supervisor that peers have removed this member. Rejoining needs a new actor system.</summary>
 internal sealed class Removed : INoSerializationVerificationNeeded
 {
     public static readonly Removed Instance = new();
 }
 
-/// <summary>
-/// To the supervisor: that member takes nothing from this one any more, whatever becomes of the connection.
-/// </summary>
+/// <summary>Tells the supervisor that a member has quarantined this actor system.</summary>
 internal sealed record CastOut(Address By) : INoSerializationVerificationNeeded;
 
-/// <summary>To the supervisor: there is a membership at this address that this host should be of.</summary>
-/// <param name="IsOlder">It is of a version that only answers Akka.</param>
+/// <summary>Tells the supervisor to join the membership at this address.</summary>
+/// <param name="IsOlder">The peer runs an older version that responds only to Akka's own messages.</param>
 internal sealed record JoinInstead(Address Address, bool IsOlder = false) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// To the supervisor: the registry runs elsewhere, or did since this host was last a member, so this host's own is
-/// over.
-/// </summary>
-/// <param name="Seen">Who said so.</param>
+/// <summary>Tells the supervisor that this host's registry has been superseded by one on another host.</summary>
+/// <param name="Seen">The source of this information.</param>
 /// <param name="Successor">Set if this is expected, because this host is joining from a cluster of its own.</param>
 internal sealed record RegistryReplaced(string Seen, Promotion? Successor) : INoSerializationVerificationNeeded;
 

@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>What this host says of its membership, and whom it looks for.</summary>
+/// <summary>Builds this host's membership reports and search inputs.</summary>
 internal sealed class MembershipReports(NodeContext node, Cluster cluster, MembershipSettings settings)
 {
     public bool IsMember => cluster.State.Members.Any(m => m.UniqueAddress == cluster.SelfUniqueAddress);
@@ -44,8 +44,8 @@ internal sealed class MembershipReports(NodeContext node, Cluster cluster, Membe
     }
 
     /// <param name="promise">See <see cref="MembershipReport.Promise"/>.</param>
-    /// <param name="to">Who is told.</param>
-    /// <param name="instance">Which instance of it; none: nobody knows.</param>
+    /// <param name="to">The recipient.</param>
+    /// <param name="instance">The recipient's instance ID, or null if unknown.</param>
     public MembershipReport Report(HostId promise, Address? to, int? instance = null)
     {
         var (state, models) = (cluster.State, node.ReadModels);

@@ -4,11 +4,11 @@ using Akka.Configuration;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>What the configuration says of membership.</summary>
-/// <param name="Seeds">Addresses of hosts; the first founds the cluster.</param>
-/// <param name="IsSingle">No seeds are named: this host is a cluster by itself.</param>
-/// <param name="OwnsRegistry">The registry is to run here, and nowhere else.</param>
-/// <param name="HasResolver">Akka's split brain resolver says who is down.</param>
+/// <summary>The membership configuration.</summary>
+/// <param name="Seeds">Host addresses. The first founds the cluster.</param>
+/// <param name="IsSingle">No seeds are configured, so this host is standalone.</param>
+/// <param name="OwnsRegistry">The registry is configured to run only on this host.</param>
+/// <param name="HasResolver">Akka's split brain resolver decides which members are down.</param>
 internal sealed record MembershipSettings(
     ImmutableArray<string> Seeds,
     bool IsSingle,
@@ -22,7 +22,7 @@ internal sealed record MembershipSettings(
     private const string RolesKey = "akka.cluster.roles";
     private const string AkkaSeedsKey = "akka.cluster.seed-nodes";
 
-    /// <summary>Who is asked before all others; none: nobody.</summary>
+    /// <summary>The address to try first, or null.</summary>
     public string? First { get; private init; }
 
     /// <summary>See <see cref="Domain.Clustering.SearchFacts.IgnoresQuorum"/>.</summary>
@@ -47,8 +47,8 @@ internal sealed record MembershipSettings(
         };
     }
 
-    /// <summary>Akka is told of no seeds, since it would found a cluster when they do not answer.</summary>
-    /// <param name="other">Where else a member is.</param>
+    /// <summary>Hides the seeds from Akka, which would found a cluster if they did not respond.</summary>
+    /// <param name="other">An additional member to use as a seed.</param>
     public static Config WithoutAkka(Config config, JoinInstead? other) =>
         ConfigurationFactory
             .ParseString(
@@ -81,7 +81,7 @@ internal sealed record MembershipSettings(
 
     public bool IsFounder(Address self) => Seeds.IsEmpty || Seeds[0] == self.ToString();
 
-    /// <param name="hostPort">As it is remembered.</param>
+    /// <param name="hostPort">The address in its stored form, host:port.</param>
     public static string AddressOf(string hostPort, Address self) => $"{self.Protocol}://{self.System}@{hostPort}";
 
     private static string Quoted(IEnumerable<string> texts) => string.Join(", ", texts.Select(t => $"\"{t}\""));

@@ -10,8 +10,7 @@ using static IpvlanActors.Runtime.Clustering.Mapping.ValuesMapping;
 namespace IpvlanActors.Runtime.Clustering.Mapping;
 
 /// <summary>
-/// The items of the catalogue's feed: each host, network and block one of its own, so that a claim costs its own bytes
-/// and not the catalogue's.
+/// Encodes each host, network and block as a separate feed item, so that a claim does not resend the catalogue.
 /// </summary>
 internal static class CatalogueItems
 {
@@ -24,7 +23,7 @@ internal static class CatalogueItems
     private const byte Header = (byte)'c';
     private const int IdBytes = 16;
 
-    /// <summary>What leads from one catalogue to the next. Costs as much as has changed.</summary>
+    /// <summary>Computes the delta between two catalogues, in time proportional to the changes.</summary>
     public static ImmutableArray<FeedChange> Changes(Catalogue from, Catalogue to)
     {
         var changes = ImmutableArray.CreateBuilder<FeedChange>();
@@ -54,12 +53,10 @@ internal static class CatalogueItems
     }
 
     /// <summary>
-    /// The catalogue after these changes; what they do not touch is the very same object. All or nothing: half a
-    /// catalogue would say that networks are gone which this version just cannot read.
+    /// Applies changes atomically and reuses unchanged objects. A partial result would make unreadable networks appear
+    /// removed.
     /// </summary>
-    /// <exception cref="SerializationException">
-    /// A value cannot be read, or a block is of a network that is not there.
-    /// </exception>
+    /// <exception cref="SerializationException">A value is unreadable, or a block's network is missing.</exception>
     public static Catalogue Apply(Catalogue catalogue, long version, IEnumerable<FeedChange> changes)
     {
         var (hosts, networks, revoked) = (catalogue.Hosts, catalogue.Networks, catalogue.Revoked);
@@ -215,7 +212,7 @@ internal static class CatalogueItems
                 : entry.Granted?.Remove(host),
         };
 
-    /// <returns>Null: it is gone.</returns>
+    /// <returns>The encoded item, or null if it was removed.</returns>
     private static Octets? Write<T>(T? value, Func<T, IMessage> write)
         where T : class => value is null ? null : write(value).ToOctets();
 

@@ -7,7 +7,7 @@ using static IpvlanActors.Runtime.Clustering.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Mapping;
 
-/// <summary>What writers and readers of feeds say to each other.</summary>
+/// <summary>Maps feed messages to and from protobuf.</summary>
 internal static class FeedMapping
 {
     private const int HashBytes = 32;
@@ -92,7 +92,7 @@ internal static class FeedMapping
 
     public static GossipedDigestKey ToDomain(Wire.FeedDigestKey p) => new(Name(p.Feed));
 
-    /// <summary>A message that was read has an array for each of its fields, which nobody else has.</summary>
+    /// <summary>Avoids a copy where possible: each field of a parsed message has its own array.</summary>
     public static Octets ToOctets(this ByteString bytes) =>
         MemoryMarshal.TryGetArray(bytes.Memory, out var owned)
         && owned.Array is { } array

@@ -22,10 +22,7 @@ internal static class HopItems
 
     public static FeedChange Drop(HopKey key) => new(Key(key), null);
 
-    /// <summary>
-    /// One item that cannot be read says nothing of the others: a newer version may write some that this one does not
-    /// know.
-    /// </summary>
+    /// <summary>Parses one item. A failure does not affect other items, since newer versions may add kinds.</summary>
     public static bool TryRead(
         FeedChange change,
         out HopKey key,

@@ -3,7 +3,7 @@ using static IpvlanActors.Runtime.Clustering.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Mapping;
 
-/// <summary>What hosts say to each other that do not see each other among their members.</summary>
+/// <summary>Maps membership queries and replies to and from protobuf.</summary>
 internal static class MembershipMapping
 {
     public static Wire.MembershipQuestion ToProto(MembershipQuestion m) =>

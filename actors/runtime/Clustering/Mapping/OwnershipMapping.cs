@@ -3,7 +3,7 @@ using static IpvlanActors.Runtime.Clustering.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Mapping;
 
-/// <summary>What goes back to the registry, what is lent, and which host goes.</summary>
+/// <summary>Maps block releases, address loans and host removals to and from protobuf.</summary>
 internal static class OwnershipMapping
 {
     public static Wire.Claim ToProto(Claim claim) =>

@@ -4,7 +4,7 @@ using static IpvlanActors.Runtime.Clustering.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Mapping;
 
-/// <summary>What a host and the registry say to each other.</summary>
+/// <summary>Maps registry requests and replies to and from protobuf.</summary>
 internal static class RegistryMapping
 {
     public static Wire.RegisterHostRequest ToProto(RegisterHostRequest m) =>

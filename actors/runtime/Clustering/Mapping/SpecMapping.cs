@@ -7,7 +7,7 @@ using static IpvlanActors.Runtime.Clustering.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Mapping;
 
-/// <summary>A network as it was asked for.</summary>
+/// <summary>Maps network specifications to and from protobuf.</summary>
 internal static class SpecMapping
 {
     public static Wire.NetworkSpec ToProto(this NetworkSpec spec)

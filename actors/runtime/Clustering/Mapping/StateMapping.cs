@@ -6,7 +6,7 @@ using static IpvlanActors.Runtime.Clustering.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Mapping;
 
-/// <summary>The registry's catalogue, and what a host has seen of it.</summary>
+/// <summary>Maps catalogues and host reports to and from protobuf.</summary>
 internal static class StateMapping
 {
     public static Wire.CatalogueRequest ToProto(CatalogueRequest _) => new();

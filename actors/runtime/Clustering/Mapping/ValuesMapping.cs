@@ -8,8 +8,8 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime.Clustering.Mapping;
 
 /// <summary>
-/// Ids, addresses, prefixes, times and numbers. Reading is strict, for the bytes are another host's: what no version of
-/// ours writes is refused, never mended. Writing refuses what reading would.
+/// Maps IDs, addresses, prefixes, times and numbers. Input comes from other hosts, so invalid values are rejected,
+/// never repaired. Writing applies the same checks.
 /// </summary>
 internal static class ValuesMapping
 {
@@ -46,7 +46,7 @@ internal static class ValuesMapping
 
     public static HostId ToHostId(this ByteString bytes) => new(new Guid(Id(bytes, "host"), bigEndian: true));
 
-    /// <summary>Which start of a node speaks; none of it is no bytes.</summary>
+    /// <summary>Encodes an instance ID. The default ID is encoded as empty.</summary>
     public static ByteString ToBytes(this Guid instance) =>
         instance == default ? ByteString.Empty : new HostId(instance).ToBytes();
 
@@ -79,7 +79,7 @@ internal static class ValuesMapping
         return ByteString.CopyFrom(bytes[..Write(prefix, bytes)]);
     }
 
-    /// <returns>How many bytes it took: 5 or 17.</returns>
+    /// <returns>The number of bytes written: 5 or 17.</returns>
     public static int Write(Prefix prefix, Span<byte> bytes)
     {
         var length = Write(prefix.First, bytes);
@@ -119,7 +119,7 @@ internal static class ValuesMapping
             : throw new SerializationException($"{milliseconds} ms is no time");
     }
 
-    /// <summary>Versions, epochs and incarnations.</summary>
+    /// <summary>Validates a version, epoch or incarnation.</summary>
     public static long Counter(long number, string what) =>
         number >= 0 ? number : throw new SerializationException($"{what} is {number}, which is below 0");
 
@@ -132,7 +132,7 @@ internal static class ValuesMapping
     public static RepeatedField<T> NotEmpty<T>(RepeatedField<T> items, string what) =>
         items.Count > 0 ? items : throw new SerializationException($"there are no {what}");
 
-    /// <summary>An enum's number, which is the domain's own; the domain's enums are bytes.</summary>
+    /// <summary>Converts a wire number to the byte-sized domain enum with the same value.</summary>
     public static T Known<T>(int number)
         where T : struct, Enum
     {
@@ -142,7 +142,7 @@ internal static class ValuesMapping
             : throw new SerializationException($"{number} is no {typeof(T).Name} that this version knows");
     }
 
-    /// <summary>Sorted, so that equal values are equal bytes and nothing comes twice.</summary>
+    /// <summary>Requires sorted, unique keys, which keep the encoding deterministic.</summary>
     public static ImmutableSortedDictionary<TKey, TValue> Sorted<TKey, TValue>(
         this IEnumerable<KeyValuePair<TKey, TValue>> pairs,
         IComparer<TKey> order,

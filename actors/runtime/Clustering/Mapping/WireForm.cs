@@ -3,10 +3,10 @@ using Google.Protobuf;
 
 namespace IpvlanActors.Runtime.Clustering.Mapping;
 
-/// <summary>How one type crosses the wire, and under which name.</summary>
+/// <summary>The encoding and manifest of one message type.</summary>
 /// <param name="Manifest">
-/// Permanent: a form that older nodes could not read gets a new one. Taken for ever by protocols 1 and 2: RQ1, RU1,
-/// VM1, VK1, WI1.
+/// Never changes. An incompatible encoding needs a new manifest. Reserved by protocols 1 and 2: RQ1, RU1, VM1, VK1,
+/// WI1.
 /// </param>
 internal sealed record WireForm(string Manifest, Type Type, Func<object, IMessage> Write, Func<byte[], object> Read)
 {
