@@ -20,7 +20,7 @@ internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IH
             }
 
             node.CrashPoint("loan.offered");
-            network.TellRegistry(); // before the owner is asked: it tells by the catalogue when the loan is over
+            network.TellRegistry(); // publish first: the owner uses the catalogue to detect the loan's end
             var loan = network.State.Loans[claim.Wanted!.Value];
             network.Then(AskOwner(loan), answer => Lend(claim, loan, answer, asker));
         });

@@ -95,7 +95,7 @@ public sealed class ClusterSupervisor(
             or Removed
             or SilentMember
             or SilentHost:
-                if (_connection.IsOpen && Sender.Equals(_connection.Cluster!.Membership)) // not of an earlier one
+                if (_connection.IsOpen && Sender.Equals(_connection.Cluster!.Membership)) // ignore old connections
                     Follow(message);
                 break;
             case Knocked { Seed: { } seed } knocked when _connection.IsOpen && IsStillOutside(knocked):

@@ -30,7 +30,7 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
         {
             ForgetLost(request.Stamp, host, asker);
         }
-        else if (hosts.DownLost(host)) // it lives on at another address, and keeps what it has
+        else if (hosts.DownLost(host)) // the host moved to another address and keeps its blocks
         {
             asker.Tell(new HostGone(host));
         }

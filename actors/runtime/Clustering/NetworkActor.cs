@@ -8,14 +8,12 @@ using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>
-/// One network, cluster-wide. It alone says which host owns which block, one claim after the other.
-/// </summary>
+/// <summary>Owns a network's cluster-wide block assignments, and processes claims one at a time.</summary>
 internal sealed class NetworkActor
     : DeciderActor<NetworkDecider, NetworkCommand, NetworkEvent, NetworkState>,
         IClusterNetwork
 {
-    /// <summary>How long a host may take to answer.</summary>
+    /// <summary>The timeout for requests to hosts.</summary>
     internal static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(10);
 
     private readonly NodeContext _node;
@@ -92,7 +90,7 @@ internal sealed class NetworkActor
         }
     }
 
-    /// <summary>Answers the registry, which knows the version that the asker is to hear.</summary>
+    /// <summary>Creates the network. The reply goes through the registry, which adds the catalogue version.</summary>
     private void Create(CreateNetworkRequest request, IActorRef asker) =>
         Decide(new CreateNetwork(request.Stamp, _network, request.Spec), Written.Then(asker, () =>
             {
@@ -144,7 +142,7 @@ internal sealed class NetworkActor
         );
     }
 
-    /// <summary>A change that no rule refuses.</summary>
+    /// <summary>Applies a command that validation never rejects.</summary>
     private void Change(NetworkCommand command, string crashPoint, object answer)
     {
         var asker = Sender;
@@ -156,7 +154,7 @@ internal sealed class NetworkActor
             }));
     }
 
-    /// <summary>How long blocks cool down is told by the registry's clock, and no asker's.</summary>
+    /// <summary>Restamps a request, because block cooldowns use the registry's clock and not the caller's.</summary>
     private Stamp Timed(Stamp stamp) => new(_node.Now().At, stamp.Host) { Asker = stamp.Asker };
 
     private void Write(ApplyNetworkMerge merge) => Decide(merge, refusal =>

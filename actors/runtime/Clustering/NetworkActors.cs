@@ -3,17 +3,16 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>To the registry: the actor of a network has stopped by itself.</summary>
+/// <summary>Tells the registry that a network actor stopped unexpectedly.</summary>
 internal sealed record NetworkStopped(NetworkId Network) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// The actors of the networks, children of the registry. One that stops by itself has a journal that failed, and takes
-/// the registry with it: whatever waits for that network, be it a recovery, a name or a report, would wait for ever.
-/// The registry is started again, and recovers them all.
+/// Manages the registry's child network actors. If one stops because its journal failed, the registry restarts and
+/// recovers all of them. Otherwise anything waiting for that network would hang.
 /// </summary>
 internal sealed class NetworkActors(IActorContext context, NodeContext node, IHostDirectory hosts)
 {
-    /// <summary>Started if need be.</summary>
+    /// <summary>Returns a network's actor, starting it if necessary.</summary>
     public IActorRef Get(NetworkId network)
     {
         var child = context.Child(network.Value);

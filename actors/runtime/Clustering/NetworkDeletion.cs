@@ -6,12 +6,12 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Deletes a network when every host that owns a block has journaled that it gives out no address of it any more. Lives
-/// inside <see cref="NetworkActor"/>.
+/// Deletes a network once every block owner has journaled the release of its blocks. Runs inside
+/// <see cref="NetworkActor"/>.
 /// </summary>
 internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node, IHostDirectory hosts)
 {
-    /// <summary>No block is granted any more.</summary>
+    /// <summary>Deletion is in progress, so no more blocks are granted.</summary>
     public bool HasBegun { get; private set; }
 
     public void Begin(RemoveNetworkRequest request, IActorRef asker)
@@ -50,8 +50,8 @@ internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node,
         var refused = replies.FirstOrDefault(r => r.Refusal is not null);
         foreach (var reply in replies.Where(r => r.Refusal is null))
         {
-            // the network goes: what is a host's without its knowledge goes as well; it stays: only what the host gave
-            // up
+            // If deletion proceeds, also release blocks the host is unaware of. Otherwise release only those it
+            // surrendered.
             var claims = refused is null ? [.. network.State.OwnedBy(reply.Host)] : reply.Claims;
             var released = new ReleaseBlocks(new(node.Now().At, reply.Host), claims);
             network.Decide(released, _ => network.TellRegistry());
@@ -60,7 +60,7 @@ internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node,
         if (refused is not null)
         {
             HasBegun = false;
-            // after what was released
+            // The empty command delays the reply until the releases are persisted.
             network.Decide(new ReleaseBlocks(stamp, []), _ => asker.Tell(new RegistryRefused(refused.Refusal!)));
             return;
         }

@@ -6,21 +6,19 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>From a network to the registry: what it is now, and how many events that took.</summary>
+/// <summary>Reports a network's state and event count to the registry.</summary>
 internal sealed record NetworkChanged(NetworkId Network, NetworkState State, long Events)
     : INoSerializationVerificationNeeded;
 
-/// <summary>From a network to the registry: it exists; let the asker know.</summary>
+/// <summary>Tells the registry that the network exists, so that it replies to the caller.</summary>
 internal sealed record NetworkReady(NetworkId Network, IActorRef Asker) : INoSerializationVerificationNeeded;
 
-/// <summary>From a network to the registry: it exists no more; free its name, and let the asker know.</summary>
+/// <summary>Tells the registry to free a deleted network's name and reply to the caller.</summary>
 internal sealed record NetworkDeleted(NetworkId Network, long Events, IActorRef Asker)
     : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// From the registry to a network: whatever the host has is its own no more. Answered by <see cref="Done"/>.
-/// </summary>
-/// <param name="Stamp">By the host itself, if it gave everything up.</param>
+/// <summary>Tells a network to reclaim everything that a host owns. The reply is <see cref="Done"/>.</summary>
+/// <param name="Stamp">Identifies the host itself if it released everything voluntarily.</param>
 internal sealed record TakeFrom(Stamp Stamp, HostId Host) : INoSerializationVerificationNeeded;
 
 /// <summary>A host's claim, with the conflicts that the registry currently has.</summary>

@@ -4,21 +4,24 @@ using Akka.Cluster;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Hosts of older versions have no <see cref="MembershipActor"/>, and answer Akka alone. One of them may have founded a
-/// cluster of its own, as those versions did; where the registry is, that one counts. Lives inside that actor.
+/// Discovers hosts of older versions, which have no <see cref="MembershipActor"/> and respond only to Akka's messages.
+/// Such a host may have founded its own cluster, in which case the cluster with the registry wins. Runs inside the
+/// membership actor.
 /// </summary>
 internal sealed class OlderMembers(Cluster cluster, IActorContext context)
 {
     private const string Registry = "registry ";
     private const string Member = "cluster ";
 
-    /// <summary>An actor of Akka's that every host has, whatever its version.</summary>
+    /// <summary>An Akka system actor that exists in every version.</summary>
     private const string AkkaCluster = "/system/cluster";
 
-    /// <summary>Since when each address has a host of an older version.</summary>
+    /// <summary>When each address was first found to run an older version.</summary>
     private readonly Dictionary<string, TimeSpan> _mute = [];
 
-    /// <summary>There is no such actor at the address. Akka itself says so of a host that is down, too.</summary>
+    /// <summary>
+    /// Probes an address that has no membership actor, since Akka reports the same for a host that is down.
+    /// </summary>
     public void Ask(string address) =>
         context.ActorSelection(address + AkkaCluster).Tell(new Identify(Member + address), context.Self);
 
@@ -26,9 +29,7 @@ internal sealed class OlderMembers(Cluster cluster, IActorContext context)
 
     public void IsNewer(string address) => _mute.Remove(address);
 
-    /// <returns>
-    /// Whether it is an answer to a question that was asked here, and where this host should be, if anywhere.
-    /// </returns>
+    /// <returns>Whether the reply belongs to one of this class's probes, and the address to join, if any.</returns>
     public (bool IsOurs, string? Join, string? JoinInstead) Hear(ActorIdentity answer, bool isMember, TimeSpan now)
     {
         if (answer.MessageId is not string id)

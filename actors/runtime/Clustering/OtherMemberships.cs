@@ -5,17 +5,14 @@ using IpvlanActors.Domain.Clustering;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Hosts that are members of another membership than this one, and which of the two gives way. Lives inside
-/// <see cref="MembershipActor"/>.
+/// Tracks hosts in other memberships and decides which membership yields. Runs inside <see cref="MembershipActor"/>.
 /// </summary>
 internal sealed class OtherMemberships(Cluster cluster, IActorRef supervisor)
 {
-    /// <summary>
-    /// Gossip takes a moment: a host that is just joining is told apart from one that is a member elsewhere.
-    /// </summary>
+    /// <summary>Allows for gossip delay, so that a joining host is not mistaken for a member elsewhere.</summary>
     public static readonly TimeSpan Settle = TimeSpan.FromSeconds(2);
 
-    /// <summary>Since when each address has a host that is a member elsewhere.</summary>
+    /// <summary>When each address was first seen in another membership.</summary>
     private readonly Dictionary<string, TimeSpan> _since = [];
 
     public bool IsSettled(string address, TimeSpan now, TimeSpan time) =>
@@ -29,10 +26,10 @@ internal sealed class OtherMemberships(Cluster cluster, IActorRef supervisor)
     }
 
     /// <summary>
-    /// Of two memberships one gives way, and both sides come to the same end about which. Where one side counts the
-    /// other and not the other way round, the one that is not counted has been removed, and joins again.
+    /// Decides which of two memberships yields. Both sides reach the same result. If only one host lists the other as a
+    /// member, the unlisted host has been removed and rejoins.
     /// </summary>
-    /// <param name="isAnswer">Only who was asked knows which instance of this host it speaks to.</param>
+    /// <param name="isAnswer">The report is a reply. Only then does its sender know this host's instance.</param>
     public void Compare(Address address, MembershipReport own, MembershipReport other, bool isAnswer, TimeSpan now)
     {
         var isWithUs = cluster.State.Members.Any(m => m.UniqueAddress == new UniqueAddress(address, other.InstanceId));

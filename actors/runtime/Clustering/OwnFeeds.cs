@@ -17,7 +17,7 @@ internal sealed class OwnFeeds(HostId self, FeedMembers members, FeedOutbox outb
 {
     private readonly Dictionary<FeedId, Feed> _feeds = [];
 
-    /// <summary>What each member was sent last of each feed.</summary>
+    /// <summary>The last update sent to each member, per feed.</summary>
     private readonly Dictionary<(FeedId Feed, Address To), FeedTelling> _sent = [];
     private readonly HashSet<FeedId> _changed = [];
 
@@ -63,14 +63,14 @@ internal sealed class OwnFeeds(HostId self, FeedMembers members, FeedOutbox outb
         return true;
     }
 
-    /// <summary>A newcomer hears now how new these feeds are, and not only with the next gossip.</summary>
+    /// <summary>Sends the current digests to a new member without waiting for gossip.</summary>
     public void AnnounceTo(Address member)
     {
         foreach (var (id, feed) in _feeds)
             Send(member, new FeedTold(FeedPart.Announcement(id, feed.Digest)));
     }
 
-    /// <param name="copy">What this host has of the feed, if it is another's.</param>
+    /// <param name="copy">The local copy, used if another host writes the feed.</param>
     public void Answer(FeedRequest request, Address asker, Feed copy)
     {
         var isOwn = _feeds.TryGetValue(request.Feed, out var own);

@@ -6,8 +6,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// The networks that the registry knows. It reserves their names and subnets; which host owns which block, each
-/// network's own actor says. Lives inside <see cref="RegistryActor"/>.
+/// Reserves the names and subnets of networks. Block ownership is left to each network's actor. Runs inside
+/// <see cref="RegistryActor"/>.
 /// </summary>
 /// <param name="recovered">Called when the journals of all networks have been read.</param>
 internal sealed class RegisteredNetworks(
@@ -25,7 +25,7 @@ internal sealed class RegisteredNetworks(
     );
 
     /// <summary>
-    /// Networks whose journals are being read; and none, while it is not known whether there are more.
+    /// Networks still being recovered. The default ID is a placeholder until all have been discovered.
     /// </summary>
     private readonly HashSet<NetworkId> _recovering = [default];
 
@@ -37,7 +37,7 @@ internal sealed class RegisteredNetworks(
             actors.Get(network);
     }
 
-    /// <summary>Reads those of the networks that exist without a name. There are no more.</summary>
+    /// <summary>Recovers the networks that have no reserved name, which completes discovery.</summary>
     public void RecoverUnnamed(IReadOnlyCollection<NetworkId> found)
     {
         _recovering.UnionWith(found);
@@ -52,7 +52,7 @@ internal sealed class RegisteredNetworks(
             recovered();
     }
 
-    /// <summary>A network reports what it is now.</summary>
+    /// <summary>Handles a network's state report.</summary>
     public void Changed(NetworkChanged changed)
     {
         var (network, state) = (changed.Network, changed.State);
@@ -62,7 +62,7 @@ internal sealed class RegisteredNetworks(
         if (isNamed)
             registry.Networks.List(network);
 
-        // a crash fell between the registry's journal and the network's: nobody was told yet, so the name is freed
+        // A crash occurred between the two journal writes. No caller has had a reply, so free the name.
         if (isNamed && _recovering.Contains(network) && !state.Exists && !IsBeingRecovered(changed))
             Free(new(network, changed.Events, ActorRefs.Nobody));
         HasRecovered(network);
@@ -97,7 +97,7 @@ internal sealed class RegisteredNetworks(
         }
     }
 
-    /// <summary>The network has journaled that it exists.</summary>
+    /// <summary>Replies to the caller once the network has journaled its creation.</summary>
     public void Created(NetworkReady ready)
     {
         node.CrashPoint("network-create.stands");
@@ -112,7 +112,7 @@ internal sealed class RegisteredNetworks(
         );
     }
 
-    /// <summary>The network has journaled that it exists no more.</summary>
+    /// <summary>Frees the name once the network has journaled its removal.</summary>
     public void Free(NetworkDeleted deleted)
     {
         var (network, events, asker) = deleted;

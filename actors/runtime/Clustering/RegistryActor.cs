@@ -12,10 +12,9 @@ using IpvlanActors.Runtime.EventSourcing;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// The cluster's one registry: names, subnets and hosts; parent of the networks. A singleton; a twin would be stopped
-/// by the journal's unique key at its first write. Nothing is granted before every network has been recovered, nor
-/// while the journal is in doubt. The actor keeps the journal and hands each message to the class that does the work;
-/// all of these work inside the actor (<see cref="IRegistry"/>).
+/// The cluster singleton that owns names, subnets and hosts, and supervises the networks. A duplicate would fail on the
+/// journal's unique key at its first write. It grants nothing until all networks are recovered, or while its journal
+/// may be incomplete. Messages are handled by helpers that run inside the actor (<see cref="IRegistry"/>).
 /// </summary>
 internal sealed class RegistryActor
     : DeciderActor<RegistryDecider, RegistryCommand, RegistryEvent, RegistryState>,
@@ -45,9 +44,9 @@ internal sealed class RegistryActor
     }
 
     /// <summary>
-    /// It stops when its journal fails, be it a full disk or a database out of reach, and a singleton's manager would
-    /// leave it at that. An instance that recovers its networks must hear of no other one's: what those say would free
-    /// the name of a network that exists.
+    /// Restarts the registry after a journal failure, which the singleton manager would not do. Messages from a
+    /// previous instance's networks are dropped, because during recovery they could free the name of an existing
+    /// network.
     /// </summary>
     public static Supervised Supervised(NodeContext node, IHostDirectory hosts, IActorRef publisher) =>
         new(Props.Create<RegistryActor>(node, hosts, publisher))
@@ -159,7 +158,7 @@ internal sealed class RegistryActor
                 _recovery.Writer.OnNetworkWritten(written);
                 break;
             case CatalogueRequest when Decided.IsDoubted:
-                break; // one that lacks something is worse than none
+                break; // an incomplete catalogue is worse than none
             case IRegistryRequest when Decided.IsDoubted:
                 Sender.Tell(_recovery.Refuse());
                 break;
@@ -194,7 +193,7 @@ internal sealed class RegistryActor
             })
         );
 
-    /// <summary>All networks have been recovered.</summary>
+    /// <summary>Called once all networks have been recovered.</summary>
     private void Ready()
     {
         Log.Info(
@@ -247,7 +246,7 @@ internal sealed class RegistryActor
     private sealed record Found(ImmutableArray<NetworkId> Networks, Exception? Failure)
         : INoSerializationVerificationNeeded;
 
-    /// <summary>The singleton is to move. Not a PoisonPill, which would overtake a write that is under way.</summary>
+    /// <summary>Stops the singleton for a handover. A PoisonPill would overtake a pending write.</summary>
     internal sealed class Stop : INoSerializationVerificationNeeded
     {
         public static readonly Stop Instance = new();

@@ -16,15 +16,15 @@ internal sealed class RegistryClaim(
 )
 {
     /// <summary>
-    /// Members name the registry's host until they notice that it is gone, some ten seconds later. Until then only that
-    /// host itself is believed: one that takes over from it may be started at once.
+    /// Members keep reporting a lost registry host for about ten seconds, and its replacement may start sooner. During
+    /// this grace period, only a report from that host itself is trusted.
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private TimeSpan? _since;
     private Promotion? _reclaimed;
 
-    /// <summary>The host that is said to have it while that is in doubt; null: it is not.</summary>
+    /// <summary>The reported registry host while it is unconfirmed, otherwise null.</summary>
     public HostId? Doubted { get; private set; }
 
     /// <summary>Returns an identity that survives the loss of the data directory, or an empty string.</summary>
@@ -39,8 +39,8 @@ internal sealed class RegistryClaim(
             ? new(member.Registry, member.Term)
             : null;
 
-    /// <param name="member">Who lets this host in.</param>
-    /// <returns>Null: it is not known yet.</returns>
+    /// <param name="member">The report of the member to join through.</param>
+    /// <returns>Whether this host may join with the registry role, or null if undecided.</returns>
     public bool? MayJoin(MembershipReport member, ClusterSearch search, TimeSpan now)
     {
         Doubted = null;

@@ -4,14 +4,12 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Before the registry, whose journal may be in a database: while that is away, whoever asks hears which one it is and
-/// since when, instead of waiting. Hosts register all the time, so all of them know, and their operators.
+/// Fails registry requests fast during a database outage, naming the database and when the outage began. Hosts register
+/// periodically, so all of them learn of the outage.
 /// </summary>
 internal sealed class RegistryGateActor(NodeContext node, Props registry) : UntypedActor, IWithTimers
 {
-    /// <summary>
-    /// That a database is back is found a moment later, and whoever asks in that moment is to be served.
-    /// </summary>
+    /// <summary>Requests wait this long, because a database's recovery is detected with a short delay.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1.5);
 
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(100);

@@ -10,11 +10,10 @@ internal sealed class RegistryStopped : INoSerializationVerificationNeeded
 }
 
 /// <summary>
-/// The way to the registry, wherever it runs; what comes while it starts or moves waits. In the place of Akka's own
-/// proxy, which keeps messages without an end: what an operator was refused because nobody answered would be done when
-/// the registry is back, hours later.
+/// Routes requests to the registry, and buffers them while it starts or moves. Akka's singleton proxy buffers
+/// indefinitely, so a request that had timed out could be executed hours later.
 /// </summary>
-/// <param name="patience">Whoever asked has given up after this, so that what he asked for is dropped.</param>
+/// <param name="patience">The caller's timeout, after which a buffered request is dropped.</param>
 internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan patience) : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(250);
@@ -66,7 +65,7 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan patience) 
         }
     }
 
-    /// <summary>Its host has left or is gone for good, or it moves: somebody has it soon, or nobody for long.</summary>
+    /// <summary>Starts looking for the registry after it has moved or its host has gone.</summary>
     private void Lose()
     {
         _registry = null;

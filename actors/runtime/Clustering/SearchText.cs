@@ -3,10 +3,10 @@ using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>What an operator reads while a host looks for its cluster.</summary>
+/// <summary>Status messages shown while a host searches for its cluster.</summary>
 internal static class SearchText
 {
-    /// <param name="refused">Why this host does not speak to the one at an address; null: it does.</param>
+    /// <param name="refused">Returns why this host rejects the peer at an address, or null.</param>
     public static string Of(
         SearchFacts facts,
         ClusterSearch search,
@@ -65,8 +65,8 @@ internal static class SearchText
             + "come back: ipvlanctl cluster forget them here, or ipvlanctl cluster form here to begin without them.";
     }
 
-    /// <summary>This host is configured to run the registry.</summary>
-    /// <param name="other">Where members say that it runs.</param>
+    /// <summary>Explains why a host that is configured to run the registry is waiting to join.</summary>
+    /// <param name="other">The registry host that the members report.</param>
     public static string OfRegistry(HostId other, NodeContext node) =>
         "this host is to run the registry, and joins as soon as the members have noticed that "
         + $"{KnownMembers.NameOf(other, node.ReadModels)}, which had it, is gone. If that host is still there, this "

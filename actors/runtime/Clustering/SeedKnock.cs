@@ -4,13 +4,13 @@ using Akka.Cluster;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <param name="Seed">Who takes connections; null: nobody.</param>
+/// <param name="Seed">A seed that accepts TCP connections, or null.</param>
 internal sealed record Knocked(ClusterSystem System, Address? Seed) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// A host that came back while the others were just removing its last instance may be heard by all and hear nobody:
-/// what they send goes to that instance, since remoting has quarantined its address. Only a new actor system ends that.
-/// So where nobody has let this host in for long, it is asked whether any seed takes connections.
+/// Probes the seeds over TCP when a join takes too long. A host that restarts while peers are removing its previous
+/// instance may send but never receive, because remoting has quarantined its address and directs replies to that
+/// instance. Only a new actor system fixes this.
 /// </summary>
 internal sealed class SeedKnock(TimeSpan patience, IActorRef supervisor)
 {
@@ -18,7 +18,7 @@ internal sealed class SeedKnock(TimeSpan patience, IActorRef supervisor)
 
     public TimeSpan Patience => patience;
 
-    /// <summary>Somebody has answered, or this host is a member.</summary>
+    /// <summary>Restarts the timeout. Called when a peer responds or this host is a member.</summary>
     public void Reset() => _since = Stopwatch.GetTimestamp();
 
     public void KnockIfLate(ClusterSystem cluster)

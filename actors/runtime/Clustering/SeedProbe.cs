@@ -16,9 +16,7 @@ internal static class SeedProbe
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <returns>
-    /// The first of the seeds that takes a connection, which says nothing of who it is; null: none does.
-    /// </returns>
+    /// <returns>The first seed that accepts a connection, or null. Its identity is not verified.</returns>
     public static async Task<Address?> At(IEnumerable<Address> seeds)
     {
         var answers = await Task.WhenAll(

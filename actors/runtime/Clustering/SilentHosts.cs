@@ -4,16 +4,16 @@ using Akka.Actor;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// To the supervisor: this host looks for its cluster, and nothing comes back from that one, though it takes
-/// connections. Back from the supervisor: a new connection has not helped before, so go on without it.
+/// Tells the supervisor that a peer accepts TCP connections but does not respond to the search. The supervisor sends it
+/// back if reconnecting has already failed to help, so that the search continues without that peer.
 /// </summary>
 internal sealed record SilentHost(Address Host) : INoSerializationVerificationNeeded;
 
 internal sealed record HostProbed(Address Host, ProbeResult Result) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Asks hosts that do not answer in another way than by remoting, which may still speak to a former instance on one
-/// side: whether they take a connection. Lives inside <see cref="MembershipActor"/> while it looks for its cluster.
+/// Probes unresponsive hosts over TCP during a search, because remoting may still be addressing a previous instance.
+/// Runs inside <see cref="MembershipActor"/>.
 /// </summary>
 internal sealed class SilentHosts(IActorRef membership)
 {
@@ -39,14 +39,14 @@ internal sealed class SilentHosts(IActorRef membership)
         );
     }
 
-    /// <summary>It counts as down: it stands still, or is of an older version, which Akka alone asks.</summary>
+    /// <summary>Treats a host as down. It is frozen, or runs an older version that responds only to Akka.</summary>
     public void GiveUp(string address)
     {
         _givenUp.Add(address);
         TakesConnections = TakesConnections.SetItem(address, value: null);
     }
 
-    /// <param name="now">Since this host's connection was opened. At first nobody can have answered.</param>
+    /// <param name="now">Time since the connection opened. The first probe waits to allow for replies.</param>
     public void Probe(IEnumerable<string> silent, TimeSpan now)
     {
         if (now - _probed < Every)

@@ -4,15 +4,14 @@ using Akka.Cluster;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>To the supervisor: nothing comes back from this member, which was there before this host.</summary>
-/// <param name="IsThere">It takes connections all the same.</param>
+/// <summary>Tells the supervisor that an older member does not respond.</summary>
+/// <param name="IsThere">The member still accepts TCP connections.</param>
 internal sealed record SilentMember(UniqueAddress Member, bool IsThere) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// After a restart at the wrong moment a host and a member may never hear each other, though both reach all others:
-/// remoting on one side still speaks to the host's former instance, and goes on so for good. Only a new actor system
-/// ends that. So a host that has just joined asks the members that were there before whether they answer. Later it does
-/// not: a member that stands still for a while must not send all others away. Lives inside
+/// Checks that older members respond after this host joins. After a restart, remoting on one side can keep addressing
+/// the previous instance indefinitely, which disconnects just that pair. Only a new actor system fixes this. The checks
+/// end soon after the join, so that a paused member cannot make all others reconnect. Runs inside
 /// <see cref="MembershipActor"/>.
 /// </summary>
 internal sealed class SilentMembers(Cluster cluster, IActorContext context, IActorRef supervisor)
@@ -21,15 +20,15 @@ internal sealed class SilentMembers(Cluster cluster, IActorContext context, IAct
 
     private static readonly TimeSpan Every = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Longer than remoting refuses to try an address again (retry-gate-closed-for).</summary>
+    /// <summary>Must exceed Akka's retry-gate-closed-for.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Until = TimeSpan.FromMinutes(1);
 
-    /// <summary>When each has answered last, or was first asked.</summary>
+    /// <summary>When each member last replied, or was first probed.</summary>
     private readonly Dictionary<UniqueAddress, TimeSpan> _heard = [];
     private TimeSpan _asked = -Every;
 
-    /// <returns>Whether it is an answer to a question that was asked here.</returns>
+    /// <returns>Whether the reply belongs to one of this class's probes.</returns>
     public bool Hear(ActorIdentity answer, TimeSpan now)
     {
         if (answer.MessageId is not string id || !id.StartsWith(Question, StringComparison.Ordinal))
@@ -39,7 +38,7 @@ internal sealed class SilentMembers(Cluster cluster, IActorContext context, IAct
         return true;
     }
 
-    /// <param name="now">Since this host's connection was opened.</param>
+    /// <param name="now">Time since the connection opened.</param>
     public void Look(TimeSpan now)
     {
         if (now > Until || now - _asked < Every)
@@ -56,7 +55,7 @@ internal sealed class SilentMembers(Cluster cluster, IActorContext context, IAct
         {
             if (!_heard.TryAdd(member, now) && now - _heard[member] >= Patience)
             {
-                _heard[member] = now; // it is asked again, whatever comes of this
+                _heard[member] = now; // keep probing, regardless of the result
                 Knock(member);
             }
 

@@ -4,8 +4,8 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// What follows from a decision that no rule refuses. Its only refusal is that of a journal that failed: then nothing
-/// follows here, and whoever asked hears whether the decision may be on disk.
+/// Continuations for commands that only a journal failure can reject. On failure the continuation is skipped, and the
+/// refusal tells the caller whether the command may have been persisted.
 /// </summary>
 internal static class Written
 {
