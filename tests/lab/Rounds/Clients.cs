@@ -6,16 +6,16 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Rounds;
 
-/// <param name="Address">As it was acknowledged.</param>
-/// <param name="Boot">Of the machine: it is gone when that has lost its power.</param>
+/// <param name="Address">The address that the daemon acknowledged.</param>
+/// <param name="Boot">The machine's boot count. The container does not survive a power loss.</param>
 internal sealed record Tenant(string Name, string Network, string Address, int Boot)
 {
     public override string ToString() => $"{Name} ({Network}, {Address})";
 }
 
 /// <summary>
-/// Containers of one machine that come and go all the time, and a list of those that the node has acknowledged. Of what
-/// it refused, or never answered, nothing is expected but that the container can go.
+/// Continuously adds and removes containers on one machine, and tracks the acknowledged joins. After a refused or
+/// unanswered join, the only expectation is that the container can be removed.
 /// </summary>
 internal sealed class Clients(LabMachine machine, IReadOnlyList<(string Name, string Subnet)> networks)
     : IAsyncDisposable
@@ -27,7 +27,7 @@ internal sealed class Clients(LabMachine machine, IReadOnlyList<(string Name, st
     private Task _work = Task.CompletedTask;
     private int _named;
 
-    /// <summary>Acknowledged, and not asked to leave since.</summary>
+    /// <summary>Containers whose join was acknowledged and that have not been asked to leave.</summary>
     public IReadOnlyList<Tenant> Tenants => [.. _tenants.Values.Where(t => machine.IsOn && t.Boot == machine.Boots)];
 
     public bool IsOn => machine.IsOn;
@@ -44,10 +44,10 @@ internal sealed class Clients(LabMachine machine, IReadOnlyList<(string Name, st
 
     public void Pause() => _paused = true;
 
-    /// <summary>Ends after <see cref="Pause"/> with what was on its way.</summary>
+    /// <summary>Completes after <see cref="Pause"/> once in-flight operations have finished.</summary>
     public Task Idle() => Task.WhenAll(_work);
 
-    /// <returns>Why not; null: it has joined.</returns>
+    /// <returns>The error, or null if the join succeeded.</returns>
     public async Task<string?> Join(string network, string? address = null)
     {
         var (name, boot) = ($"{machine.Name}c{Interlocked.Increment(ref _named)}", machine.Boots);
@@ -70,7 +70,7 @@ internal sealed class Clients(LabMachine machine, IReadOnlyList<(string Name, st
         };
     }
 
-    /// <summary>As a container runtime does it: the container goes, whatever the node says.</summary>
+    /// <summary>Removes the container regardless of the daemon's reply, as a container runtime does.</summary>
     public async Task Leave(Tenant tenant)
     {
         _tenants.TryRemove(tenant.Name, out _);
@@ -105,7 +105,7 @@ internal sealed class Clients(LabMachine machine, IReadOnlyList<(string Name, st
             }
             catch (LabException)
             {
-                // the machine lost its power meanwhile
+                // The machine lost power during the operation.
             }
 
             await Task.Delay(Random.Shared.Next(50, 400));

@@ -3,40 +3,40 @@ using System.Globalization;
 
 namespace IpvlanActors.Tests.Lab.Rounds;
 
-/// <summary>What machines and operators do to a cluster.</summary>
+/// <summary>The faults and operator actions that can be applied to a cluster.</summary>
 public enum Act
 {
-    /// <summary>ipvland is stopped, on all the hosts at once, and started after the seconds.</summary>
+    /// <summary>Stops ipvland on the given hosts concurrently, and starts it after the delay.</summary>
     Restart,
 
-    /// <summary>The same by kill -9.</summary>
+    /// <summary>Kills ipvland with SIGKILL, and starts it after the delay.</summary>
     Kill,
 
-    /// <summary>The machine loses its power, and its containers with it; it boots after the seconds.</summary>
+    /// <summary>Cuts the machine's power, which ends its containers, and boots it after the delay.</summary>
     Reboot,
 
-    /// <summary>The hosts' cables are pulled for the seconds.</summary>
+    /// <summary>Disconnects the hosts for the given duration.</summary>
     Cut,
 
-    /// <summary>The hosts and the database are on one side of the network, all others on the other.</summary>
+    /// <summary>Partitions the given hosts and the database from all other hosts.</summary>
     Part,
 
-    /// <summary>A backup is made, and restored after the seconds.</summary>
+    /// <summary>Takes a backup and restores it after the delay.</summary>
     Restore,
 
-    /// <summary>ipvland is killed and starts with an empty data directory; containers run on.</summary>
+    /// <summary>Kills ipvland and starts it with an empty data directory. Containers keep running.</summary>
     Lose,
 
-    /// <summary>As the README says: another machine takes the name and the address, with an empty disk.</summary>
+    /// <summary>Follows the documented procedure to replace a machine: same name and address, empty disk.</summary>
     Replace,
 
-    /// <summary>As the README says: the host is off for good, and another takes its registry over.</summary>
+    /// <summary>Follows the documented procedure to retire a host and move its registry to another.</summary>
     Retire,
 
     /// <summary>A machine that was retired is switched on again, with its old disk and configuration.</summary>
     Return,
 
-    /// <summary>The database's server is lost; a replica that lacks the last seconds takes its place.</summary>
+    /// <summary>Fails the database over to a replica that lacks the last seconds of commits.</summary>
     FailOver,
 
     /// <summary>Saves a backup for a later <see cref="Revert"/>.</summary>
@@ -55,8 +55,8 @@ public enum Act
     Promote,
 }
 
-/// <param name="Hosts">Counted from 0; none: of the database.</param>
-/// <param name="Seconds">How long it lasts, or how old what comes back is.</param>
+/// <param name="Hosts">Zero-based host indexes. Empty for an action on the database.</param>
+/// <param name="Seconds">The duration, or the age of the restored data.</param>
 public sealed record Deed(Act Act, ImmutableArray<int> Hosts, int Seconds)
 {
     public override string ToString()
@@ -65,7 +65,7 @@ public sealed record Deed(Act Act, ImmutableArray<int> Hosts, int Seconds)
         return Act + hosts + (Seconds == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $" {Seconds}"));
     }
 
-    /// <exception cref="FormatException">What is wrong with the words, and what is missing.</exception>
+    /// <exception cref="FormatException">The text is invalid or incomplete.</exception>
     public static Deed Parse(string text, int cluster)
     {
         var words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
@@ -93,7 +93,7 @@ public sealed record Deed(Act Act, ImmutableArray<int> Hosts, int Seconds)
     }
 }
 
-/// <summary>What is done to a cluster before it must be whole again. Deeds begin a second after one another.</summary>
+/// <summary>A set of actions, started one second apart, from which the cluster must recover.</summary>
 public sealed record Round(ImmutableArray<Deed> Deeds)
 {
     public override string ToString() => string.Join("; ", Deeds);

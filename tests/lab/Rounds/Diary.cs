@@ -2,7 +2,7 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Rounds;
 
-/// <summary>What was done and what came of it: told at once, since a run may take hours, and kept.</summary>
+/// <summary>Records rounds and their outcomes. Prints each immediately, because a run may take hours.</summary>
 internal sealed class Diary(string profile)
 {
     private readonly List<string> _failures = [];
@@ -20,7 +20,7 @@ internal sealed class Diary(string profile)
         Tell($"-- {title}");
     }
 
-    /// <returns>Whether all was well: if not, the next round would find the same.</returns>
+    /// <returns>Whether the round passed. After a failure, the next round would report the same fault.</returns>
     public bool Note(Outcome outcome, RoundsLab lab)
     {
         _rounds++;

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Tests.Lab.Rounds;
 
-/// <summary>Rounds by chance: the same seed gives the same ones.</summary>
+/// <summary>Generates random rounds, reproducibly for a given seed.</summary>
 /// <param name="hasDatabase">The registry is in PostgreSQL.</param>
-/// <param name="without">What is never done.</param>
+/// <param name="without">The actions to exclude.</param>
 internal sealed class Dice(int seed, int hosts, bool hasDatabase, IReadOnlyCollection<Act> without)
 {
     private static readonly ImmutableArray<(Act Act, int Weight)> Usual =
@@ -34,7 +34,7 @@ internal sealed class Dice(int seed, int hosts, bool hasDatabase, IReadOnlyColle
     private readonly Random _random = new(seed);
     private int? _away;
 
-    /// <summary>Whose data is the registry's as well: it takes more than an empty disk to replace that one.</summary>
+    /// <summary>The host that stores the registry's data, which cannot simply be replaced with an empty disk.</summary>
     private int? _registry = hasDatabase ? null : 0;
 
     public Round Next()
@@ -107,7 +107,7 @@ internal sealed class Dice(int seed, int hosts, bool hasDatabase, IReadOnlyColle
     private int WithoutRegistry() =>
         _registry is { } registry ? (registry + _random.Next(1, hosts)) % hosts : _random.Next(hosts);
 
-    /// <summary>Mostly one; sometimes all.</summary>
+    /// <summary>Picks random hosts: usually one, sometimes two or all.</summary>
     private ImmutableArray<int> Several()
     {
         var all = Enumerable.Range(0, hosts).ToArray();

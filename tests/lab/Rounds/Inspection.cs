@@ -8,8 +8,8 @@ using IpvlanActors.Tests.Lab.Support;
 namespace IpvlanActors.Tests.Lab.Rounds;
 
 /// <summary>
-/// What must hold after a round: within ten seconds there is one cluster with one registry that serves every host, and
-/// nothing that was acknowledged is missing; and no address is on two hosts, by the kernels' word.
+/// Checks the invariants after a round. Within ten seconds there must be one cluster whose registry serves every host,
+/// with no acknowledged state lost. The kernels must show no address on two hosts.
 /// </summary>
 internal sealed class Inspection(
     ImmutableArray<(LabMachine Machine, Clients Clients)> hosts,
@@ -17,7 +17,7 @@ internal sealed class Inspection(
     int round
 )
 {
-    /// <summary>Longer only where processes queue for the processors.</summary>
+    /// <summary>The recovery deadline, extended when the CPUs are overloaded.</summary>
     private readonly TimeSpan _allowed =
         10 * TimeSpan.FromSeconds(Math.Clamp(Load() / Environment.ProcessorCount, 1, 6));
 
@@ -26,7 +26,7 @@ internal sealed class Inspection(
 
     private IEnumerable<LabMachine> Machines => hosts.Select(h => h.Machine);
 
-    /// <returns>After how long all was well.</returns>
+    /// <returns>The recovery time, or null if the cluster did not recover, and the faults found.</returns>
     public async Task<(TimeSpan? Whole, ImmutableArray<string> Faults)> Run()
     {
         var serves =
@@ -41,7 +41,7 @@ internal sealed class Inspection(
         return (whole ? lasted : null, [.. _faults]);
     }
 
-    /// <summary>Waits until there is nothing to say, and keeps what there was to say when the time was up.</summary>
+    /// <summary>Polls until a check passes, and records its error if the deadline is exceeded.</summary>
     private async Task<bool> Becomes(string meaning, Func<Task<string?>> look)
     {
         string? late = null;
@@ -57,7 +57,7 @@ internal sealed class Inspection(
 
             if (_since.Elapsed > _allowed)
                 late ??= why;
-            if (_since.Elapsed > 4 * _allowed) // then it is so for good
+            if (_since.Elapsed > 4 * _allowed) // treat the failure as permanent
             {
                 _faults.Add($"{meaning} after {_since.Elapsed.TotalSeconds:0} s: {why}");
                 return false;
@@ -88,7 +88,7 @@ internal sealed class Inspection(
     private static string Words(MemberDetail member) =>
         $"{member.Host} {Lookout.AddressOf(member.Address)} {member.Status}{(member.Reachable ? "" : " out of reach")}";
 
-    /// <summary>A new network is made on one host and joined on each, which takes blocks from the registry.</summary>
+    /// <summary>Creates a network on one host and joins it on all, which claims blocks from the registry.</summary>
     private async Task<string?> Service()
     {
         var name = $"r{round}";
@@ -133,7 +133,7 @@ internal sealed class Inspection(
     private static async Task<bool> Knows(LabMachine machine, string network) =>
         await machine.Ask(HttpMethod.Get, $"v1/networks/{network}") is not Declined;
 
-    /// <summary>By the kernel and by the node's own word.</summary>
+    /// <summary>Checks both the kernel and the daemon for lost networks and endpoints.</summary>
     private async Task<string?> Missing()
     {
         foreach (var (machine, clients) in hosts)
@@ -157,7 +157,7 @@ internal sealed class Inspection(
         return null;
     }
 
-    /// <summary>It may have another id than it had: a node without its journal takes up what it finds.</summary>
+    /// <summary>Matches by sandbox, because a daemon that lost its journal may adopt endpoints under new IDs.</summary>
     private static string? Missing(Tenant tenant, IEnumerable<string> kernel, IEnumerable<EndpointSummary> listed)
     {
         if (!kernel.Contains(tenant.Address))
@@ -169,7 +169,7 @@ internal sealed class Inspection(
             null => $"{tenant} runs, and the node does not list it",
             _ when endpoint.Addresses.All(a => a.Split('/')[0] != tenant.Address) =>
                 $"{tenant} has another address by the node's word: {string.Join(" ", endpoint.Addresses)}",
-            { State: "joined" or "degraded" } => null, // degraded is what it calls a macvlan link
+            { State: "joined" or "degraded" } => null, // macvlan links are reported as degraded
             _ => $"{tenant} runs, and the node says that it is {endpoint.State} {endpoint.Reason}",
         };
     }
@@ -185,7 +185,7 @@ internal sealed class Inspection(
             select $"{places.Key} is given twice: {string.Join(" and ", places)}";
     }
 
-    /// <summary>How many processes ran or waited for a processor in the last minute.</summary>
+    /// <summary>Returns the one-minute load average.</summary>
     private static double Load() =>
         double.Parse(File.ReadAllText("/proc/loadavg").Split(' ')[0], CultureInfo.InvariantCulture);
 

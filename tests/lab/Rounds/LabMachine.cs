@@ -8,12 +8,12 @@ using IpvlanActors.Tests.Lab.Support;
 namespace IpvlanActors.Tests.Lab.Rounds;
 
 /// <summary>
-/// A machine with mounts, containers and a network of its own, which can lose its power: then nothing is left but its
-/// disk. Its containers are namespaces under its own /run/netns, so that no other machine can take them for its own.
+/// A simulated machine with its own mount and network namespaces. Only its disk survives a power loss. Its containers
+/// are namespaces in a private /run/netns, so that other machines cannot adopt them.
 /// </summary>
 internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : IAsyncDisposable
 {
-    /// <summary>When nobody holds its stdin any more (the tests may have been killed), all there ends.</summary>
+    /// <summary>The init script. It shuts the machine down when stdin closes, even if the tests were killed.</summary>
     private const string Init = """
         umount -l /run/netns 2> /dev/null # at once with all that is under it, of which there may be hundreds
         mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns
@@ -37,19 +37,18 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
 
     public int Number => number;
 
-    /// <summary>By which the others know it.</summary>
+    /// <summary>The address that other machines connect to.</summary>
     public string Address => Rack.AddressOf(number);
 
     public DaemonProcess Daemon { get; } = new(rack.Switch, config);
 
     public Support.Ctl Ctl => field ??= new(Daemon);
 
-    /// <summary>Of a process that lives as long as it is on.</summary>
+    /// <summary>The PID of the machine's init process.</summary>
     public int Root => _init!.Id;
 
     public bool IsOn => _init is not null;
 
-    /// <summary>How often it has been switched on.</summary>
     public int Boots { get; private set; }
 
     public async Task Boot()
@@ -70,7 +69,7 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
         await Run("ip", "addr", "add", $"{Address}/24", "dev", "eth0");
     }
 
-    /// <summary>Everything that ran there ends, its containers too.</summary>
+    /// <summary>Terminates everything on the machine, including its containers.</summary>
     public async Task PowerOff()
     {
         await Daemon.Kill();
@@ -84,17 +83,17 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
 
     public async Task AddContainer(string name) => (await Run("ip", "netns", "add", name)).Must();
 
-    /// <summary>It may be gone already, with the machine.</summary>
+    /// <summary>Removes a container, unless a power loss has already done so.</summary>
     public Task RemoveContainer(string name) => IsOn ? Run("ip", "netns", "del", name) : Task.CompletedTask;
 
-    /// <summary>What the kernel has: the containers, and each one's addresses.</summary>
+    /// <summary>Reads each container's addresses from the kernel.</summary>
     public async Task<ILookup<string, string>> Kernel()
     {
         var lines = (await Run("sh", "-c", Addresses)).Must().Out.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         return lines.Select(l => l.Split(' ')).ToLookup(l => l[0], l => l[1].Split('/')[0]);
     }
 
-    /// <summary>One request, by a connection of its own, since the node may be another one each time.</summary>
+    /// <summary>Sends a request on a new connection, because the daemon may have restarted.</summary>
     public async Task<Answer> Ask(HttpMethod method, string path, object? body = null, double seconds = 8)
     {
         using var client = new NodeClient(Daemon.Socket, TimeSpan.FromSeconds(seconds));
@@ -116,10 +115,10 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
     private static byte[] Json(object body) =>
         JsonSerializer.SerializeToUtf8Bytes(body, body.GetType(), ContractJson.Default);
 
-    /// <summary>Runs a program there.</summary>
+    /// <summary>Runs a program on the machine.</summary>
     public Task<Said> Run(params string[] command) => Shell.Run("nsenter", [.. Inside, .. command]);
 
-    /// <summary>Runs commands there as they are typed, each of which must succeed.</summary>
+    /// <summary>Runs shell commands on the machine, stopping at the first failure.</summary>
     public Task<Said> Type(string commands, double seconds) =>
         Shell.Run("nsenter", [.. Inside, "bash", "-eu", "-o", "pipefail"], commands, seconds);
 }

@@ -7,8 +7,8 @@ using IpvlanActors.Tests.Lab.Support;
 namespace IpvlanActors.Tests.Lab.Rounds;
 
 /// <summary>
-/// Asks all hosts again and again who is in their cluster, and notes when there were two: a host is up in a cluster
-/// that lacks another, which is up as well. That is so for a moment whenever somebody joins: only what lasts is told.
+/// Polls all hosts to detect a split brain: a host is up in a cluster that lacks another host that is also up. This
+/// happens briefly during every join, so only lasting splits are reported.
 /// </summary>
 internal sealed class Lookout(IReadOnlyList<LabMachine> machines) : IAsyncDisposable
 {
@@ -25,7 +25,7 @@ internal sealed class Lookout(IReadOnlyList<LabMachine> machines) : IAsyncDispos
 
     public void Begin() => _work = Work();
 
-    /// <summary>What has been seen since this was asked last.</summary>
+    /// <summary>Returns the splits observed since the last call.</summary>
     public IReadOnlyList<string> Take()
     {
         lock (_seen)
@@ -37,11 +37,11 @@ internal sealed class Lookout(IReadOnlyList<LabMachine> machines) : IAsyncDispos
         }
     }
 
-    /// <summary>Each host's cluster, in its own words; null: it does not answer.</summary>
+    /// <summary>Returns each host's cluster status, which is null if the host does not respond.</summary>
     public static Task<(LabMachine Machine, ClusterStatus? Status)[]> Ask(IEnumerable<LabMachine> machines) =>
         Task.WhenAll(machines.Select(async m => (m, await StatusOf(m))));
 
-    /// <summary>The members that count: what is seen of each other, and neither gone nor leaving.</summary>
+    /// <summary>Returns the addresses of the members that are up and reachable.</summary>
     public static ImmutableSortedSet<string> Members(ClusterStatus status) =>
         [.. status.Members.Where(m => m is { Status: "Up", Reachable: true }).Select(m => AddressOf(m.Address))];
 

@@ -2,12 +2,12 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Rounds;
 
-/// <summary>One network with machines and a database on it, which can fall into two.</summary>
+/// <summary>A network that connects the machines and a database, and can be partitioned.</summary>
 internal sealed class Rack : IAsyncDisposable
 {
     public const string DatabaseAddress = "10.0.0.99";
 
-    /// <summary>Of a machine that has been booted: where its cable is plugged in.</summary>
+    /// <summary>The switch port of each machine that has booted.</summary>
     private readonly Dictionary<int, string> _ports = [];
     private readonly Netns _database;
 
@@ -15,7 +15,7 @@ internal sealed class Rack : IAsyncDisposable
 
     public Netns Switch { get; }
 
-    /// <summary>Where the database's server runs.</summary>
+    /// <summary>The database server's network namespace.</summary>
     public string DatabaseSpace => _database.Path;
 
     public static string AddressOf(int machine) => $"10.0.0.{machine + 1}";
@@ -35,8 +35,8 @@ internal sealed class Rack : IAsyncDisposable
     }
 
     /// <summary>
-    /// A machine without power has no cable. Its kernel may take half a minute to clear away what was there, and would
-    /// go on answering at the address until then.
+    /// Deletes a powered-off machine's link. The kernel can take half a minute to clean up the namespace, and would
+    /// keep responding at its address until then.
     /// </summary>
     public Task Disconnect(int machine) => Change($"link del {_ports[machine]}");
 
@@ -49,7 +49,7 @@ internal sealed class Rack : IAsyncDisposable
     /// <summary>Pulls a machine's cable, or plugs it in again.</summary>
     public Task Plug(int machine, bool inOrOut) => Change($"link set {_ports[machine]} {(inOrOut ? "up" : "down")}");
 
-    /// <summary>The network falls into two: the database and these machines, and all others.</summary>
+    /// <summary>Partitions the database and the given machines from all others.</summary>
     public async Task Part(IReadOnlyCollection<int> withDatabase)
     {
         foreach (var (machine, port) in _ports)
@@ -64,7 +64,9 @@ internal sealed class Rack : IAsyncDisposable
         await _database.DisposeAsync();
     }
 
-    /// <summary>A machine without power has no port, and gets a new one when it boots.</summary>
+    /// <summary>
+    /// Runs an ip command on the switch. Ignores missing ports, since powered-off machines have none.
+    /// </summary>
     private async Task Change(string line)
     {
         var said = await Shell.Run("ip", ["-n", Switch.Name, .. line.Split(' ')]);

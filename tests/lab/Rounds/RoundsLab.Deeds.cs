@@ -1,14 +1,14 @@
 namespace IpvlanActors.Tests.Lab.Rounds;
 
-/// <summary>How each deed is done. Afterwards all is as it should be but for machines that are gone.</summary>
+/// <summary>Implements the actions. Each one ends its own fault, except that retired machines stay off.</summary>
 internal sealed partial class RoundsLab
 {
     private static readonly TimeSpan NoticedWithin = TimeSpan.FromSeconds(60);
 
-    /// <summary>Whose journal is the registry's as well; null: that is in the database.</summary>
+    /// <summary>The machine that stores the registry's journal, or null if it is in the database.</summary>
     private LabMachine? _registry;
 
-    /// <summary>What is done to the daemon of a machine is done by one deed after the other.</summary>
+    /// <summary>Serializes the actions on each machine's daemon.</summary>
     private readonly SemaphoreSlim[] _oneAtATime = [.. Enumerable.Range(0, Hosts).Select(_ => new SemaphoreSlim(1))];
 
     private async Task Do(Deed deed)
@@ -130,7 +130,7 @@ internal sealed partial class RoundsLab
         await machine.Daemon.Start();
     }
 
-    /// <summary>The cluster takes a while to notice that a machine is off, and refuses until then.</summary>
+    /// <summary>Retries the forget command, which is refused until the cluster detects that the host is off.</summary>
     private static async Task Forget(LabMachine asked, string host)
     {
         var until = DateTimeOffset.UtcNow + NoticedWithin;

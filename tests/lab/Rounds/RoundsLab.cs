@@ -6,8 +6,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Rounds;
 
 /// <summary>
-/// Three machines with real daemons, to which rounds of faults are done while clients join and leave. After each round
-/// everything is switched on and connected, and <see cref="Inspection"/> says what is not as it must be.
+/// Runs rounds of faults against three machines with real daemons while containers join and leave. After each round,
+/// power and connectivity are restored and <see cref="Inspection"/> checks the invariants.
 /// </summary>
 internal sealed partial class RoundsLab : IAsyncDisposable
 {
@@ -28,7 +28,7 @@ internal sealed partial class RoundsLab : IAsyncDisposable
         _registry = database is null ? machines[0] : null;
     }
 
-    /// <param name="withDatabase">The registry is in PostgreSQL, and on any host; else it is on the first.</param>
+    /// <param name="withDatabase">Uses a PostgreSQL registry on any host instead of SQLite on the first.</param>
     public static async Task<RoundsLab> Make(bool withDatabase)
     {
         var rack = await Rack.Make();
@@ -62,7 +62,7 @@ internal sealed partial class RoundsLab : IAsyncDisposable
         }
     }
 
-    /// <summary>Does the round, and says what is wrong after it.</summary>
+    /// <summary>Runs a round and returns the faults found.</summary>
     public async Task<Outcome> Run(Round round)
     {
         var removesFlat = round.Deeds.Any(d => d.Act == Act.Recreate);
@@ -123,7 +123,7 @@ internal sealed partial class RoundsLab : IAsyncDisposable
         await _rack.DisposeAsync();
     }
 
-    /// <summary>No more than a few seconds: a host whose addresses are all in use has enough to lose.</summary>
+    /// <summary>Waits for a few containers per host, but only briefly, since a host may be out of addresses.</summary>
     private async Task SomethingToLose()
     {
         const int Few = 3;
@@ -162,8 +162,8 @@ internal sealed partial class RoundsLab : IAsyncDisposable
     }
 }
 
-/// <param name="Lasted">Until all was switched on and connected again.</param>
-/// <param name="Whole">How long it then took until the cluster was one and served; null: it never was.</param>
+/// <param name="Lasted">The time until power and connectivity were restored.</param>
+/// <param name="Whole">The time the cluster then took to recover, or null if it never did.</param>
 internal sealed record Outcome(Round Round, TimeSpan Lasted, TimeSpan? Whole, ImmutableArray<string> Faults)
 {
     public override string ToString()

@@ -7,8 +7,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Rounds;
 
 /// <summary>
-/// Rounds of what machines and operators do to a cluster, after each of which it must be whole again. What to run is
-/// said by the environment: IPVLAND_ROUNDS_MINUTES, IPVLAND_SEED, IPVLAND_SCHEDULE (in words), IPVLAND_WITHOUT (words).
+/// Checks that a cluster recovers from rounds of faults and operator actions. Configured by IPVLAND_ROUNDS_MINUTES,
+/// IPVLAND_SEED, IPVLAND_SCHEDULE (explicit rounds) and IPVLAND_WITHOUT (actions to exclude).
 /// </summary>
 [Trait("run", "by name")]
 public class RoundsTests

@@ -43,13 +43,15 @@ internal sealed class ClusterHost(string name, string address, int port, params 
 
     public FakeKernel Kernel { get; } = new();
 
-    /// <summary>What the mesh takes if it speaks TLS; null: plain text.</summary>
+    /// <summary>The TLS setup for cluster connections, or null for plaintext.</summary>
     public Func<ActorSystemSetup>? Credentials { get; init; }
 
-    /// <summary>Another one from the next start on: the machine was off meanwhile.</summary>
+    /// <summary>The boot ID for the next start. Change it to simulate a reboot.</summary>
     public string BootId { get; set; } = FakeKernel.BootId;
 
-    /// <summary>Where the registry journals; null: in a file of the first host. It runs there in any case.</summary>
+    /// <summary>
+    /// The registry's database, or null for SQLite. Either way, the registry starts on the first host.
+    /// </summary>
     public string? Database { get; init; }
 
     /// <summary>The registry may run here although this host is not the first seed. Needs a database.</summary>
@@ -68,24 +70,24 @@ internal sealed class ClusterHost(string name, string address, int port, params 
 
     public long Incarnation { get; private set; }
 
-    /// <summary>Another one from the next start on: it moves.</summary>
+    /// <summary>The port for the next start. Change it to simulate an address change.</summary>
     public int Port { get; set; } = port;
 
-    /// <summary>Others from the next start on.</summary>
+    /// <summary>The seed ports for the next start.</summary>
     public int[] Seeds { get; set; } = seeds;
 
-    /// <summary>What it tells the registry of its machine; empty: nothing, as older versions.</summary>
+    /// <summary>The machine ID reported to the registry. Empty simulates an older version.</summary>
     public string Machine { get; set; } = "";
 
     /// <summary>
-    /// Hosts at these ports and this one do not hear each other in the next start's first connection, though both take
-    /// connections. Null: this cannot happen to it.
+    /// Ports of hosts that accept TCP connections but exchange no messages with this one during its first connection
+    /// after the next start. Null disables this fault injection.
     /// </summary>
     public int[]? Silent { get; set; }
 
     public string Folder => _folder;
 
-    /// <summary>As the daemon sees it.</summary>
+    /// <summary>The node object that the daemon would use.</summary>
     public Node Node => new(_system!, _context!, _commands, Incarnation);
 
     private string Journal => Path.Combine(_folder, "journal.db");
@@ -129,7 +131,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         (_commands, Incarnation) = (ready.Commands, ready.Incarnation);
     }
 
-    /// <summary>Puts a copy of another host's journal in the place of this one's, before the first start.</summary>
+    /// <summary>Copies another host's journal to this host. Call before the first start.</summary>
     public void TakeJournalOf(ClusterHost other) => SqliteJournalFile.Backup(other.Journal, Journal);
 
     public string Backup()
@@ -139,9 +141,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         return file;
     }
 
-    /// <summary>
-    /// As a person does it: the file of the stopped host is overwritten, and is the same one to the file system.
-    /// </summary>
+    /// <summary>Overwrites the stopped host's journal in place, keeping its inode, as a manual restore would.</summary>
     public void Restore(string backup)
     {
         File.Delete(Journal + "-wal");
@@ -149,8 +149,8 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         File.Copy(backup, Journal, overwrite: true);
     }
 
-    /// <summary>The data directory of the stopped host is lost: it is born anew at the next start.</summary>
-    /// <returns>Finds it again, just as it was.</returns>
+    /// <summary>Simulates the loss of the stopped host's data, so that it starts with a new identity.</summary>
+    /// <returns>An action that restores the original data.</returns>
     public Action LoseJournal()
     {
         var aside = Directory.CreateDirectory(Path.Combine(_folder, Guid.NewGuid().ToString("N"))).FullName;
@@ -169,7 +169,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         }
     }
 
-    /// <summary>As kill -9 of its process: the others never hear that it goes.</summary>
+    /// <summary>Simulates kill -9: the host stops without notifying its peers.</summary>
     public async Task Kill()
     {
         KillSwitch.Systems[Port].Abort();
