@@ -170,8 +170,10 @@ internal sealed class HostActor(NodeContext node)
         var isTold = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
         var members = isTold ? KnownMembers.Told(node.ReadModels) : State.Cluster?.Members ?? [];
         if (isTold || cluster != default)
+        {
             Decide(new RememberCluster(node.Now(), cluster, term, members) { RegistryMachine = machine }, static _ =>
             { });
+        }
     }
 
     /// <summary>Writes one batch, so that a crash cannot leave a second registry in the new cluster.</summary>

@@ -130,7 +130,7 @@ internal sealed class EndpointActor
                 _removal.Fence();
                 break;
             case SandboxGone gone when State.IsJoined && State.Sandbox == gone.Sandbox:
-                Warn($"its namespace {gone.Sandbox.Path} is gone, so it is removed");
+                Warn($"its link or its namespace {gone.Sandbox.Path} is gone, so it is removed");
                 _removal.End(LeaveReason.SandboxGone, ActorRefs.Nobody, null);
                 break;
             case FenceEndpoint or SandboxGone:

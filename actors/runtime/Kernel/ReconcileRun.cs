@@ -34,9 +34,15 @@ internal sealed class ReconcileRun(
 
     private async Task<KernelReport> Reconcile(bool withSandboxes)
     {
-        var ended = node.ReadModels.Kernel.Current.Ended;
+        var (ended, stale, before) = (
+            node.ReadModels.Kernel.Current.Ended,
+            node.ReadModels.Kernel.Current.Stale,
+            node.View.Current
+        );
         var observed = await lanes.Observe(withSandboxes ? [.. Sandboxes(node.View.Current, ended)] : []);
 
+        if (withSandboxes)
+            stale ??= before.Host.MustConfirm ? StaleEndpoints.Find(before, observed.Sandboxes) : [];
         var found = await StraySearch.Look(lanes, node, observed.Sandboxes, withSandboxes);
 
         // Read the view after the kernel. Every observed slave then has its event in the view, so none is mistaken for
@@ -48,7 +54,10 @@ internal sealed class ReconcileRun(
         desired = desired with
         {
             Tunnels = DesiredKernel.TunnelsOf(node.Fabric, peerRoutes.All ?? standing, view),
-            Slaves = [.. desired.Slaves.Where(s => !leaving.Contains(s.Endpoint))],
+            Slaves =
+            [
+                .. desired.Slaves.Where(s => !leaving.Contains(s.Endpoint) && stale?.Contains(s.Endpoint) != true),
+            ],
             Routes = node.Announcements.Of(desired.Routes),
         };
         desired = desired with { Strays = await StraySearch.Among(observed.Sandboxes, node, view, withSandboxes) };
@@ -68,6 +77,7 @@ internal sealed class ReconcileRun(
             Gone = delta.Gone,
             Strays = desired.Strays,
             IsSurveyed = true,
+            Stale = stale,
             Ended = withSandboxes ? Ended(view, ended, observed, delta) : ended,
             Overruled = withSandboxes ? await Overruled(desired.Routes) : node.ReadModels.Kernel.Current.Overruled,
         };

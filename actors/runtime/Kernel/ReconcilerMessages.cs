@@ -110,6 +110,9 @@ public sealed record KernelReport(
     /// <summary>Whether all namespaces on the machine have been scanned since the node started.</summary>
     public bool IsSurveyed { get; init; }
 
+    /// <summary>See <see cref="StaleEndpoints"/>. Null until the first scan of the containers.</summary>
+    public ImmutableHashSet<EndpointId>? Stale { get; init; }
+
     /// <summary>Why the last run was aborted, or null if it completed.</summary>
     public string? Failure { get; init; }
 

@@ -2,7 +2,7 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>Finds the endpoints whose network namespace no longer exists.</summary>
+/// <summary>Finds the endpoints whose namespace is gone, or that exist only in a restored journal.</summary>
 internal static class VanishedSandboxes
 {
     public static IEnumerable<SandboxGone> In(KernelReport report, NodeContext node)
@@ -19,6 +19,9 @@ internal static class VanishedSandboxes
         var gone = report.Gone.Where(e =>
             endpoints.GetValueOrDefault(e)?.Sandbox is { } sandbox && missing.Contains(sandbox)
         );
-        return gone.Concat(rebooted).Select(e => new SandboxGone(endpoints[e].Network, e, endpoints[e].Sandbox!));
+        var stale = (report.Stale ?? []).Where(e => endpoints.GetValueOrDefault(e) is { IsJoined: true });
+        return gone.Concat(rebooted)
+            .Concat(stale)
+            .Select(e => new SandboxGone(endpoints[e].Network, e, endpoints[e].Sandbox!));
     }
 }

@@ -189,6 +189,30 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
         await _one.Join("other", "c1");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Restore_does_not_revive_a_removed_endpoint_whose_address_was_reused(bool onSameHost)
+    {
+        await StartBoth();
+        await _two.Join("web", "bystander");
+        await _two.Join("web", "old", "10.1.0.9");
+        var backup = _two.Backup();
+        Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("old")));
+        await (onSameHost ? _two : _one).Join("web", "new", "10.1.0.9");
+        await _two.Stop();
+
+        _two.Restore(backup);
+        await _two.Start();
+
+        Assert.Empty(_two.Kernel.Observe([_two.Kernel.Identify("/run/netns/old").Sandbox!]).Sandboxes.Single().Slaves);
+        await Eventually.True(
+            () => !_two.ReadModels.IsFenced && _two.View.Endpoints.Values.All(e => e.Name != "old"),
+            "the stale endpoint is removed"
+        );
+        await AllContainersAreRouted(2);
+    }
+
     private async Task<NetworkId> StartBoth()
     {
         await _two.Start();
