@@ -17,7 +17,7 @@ internal static class NetworkMerge
             .Where(e => e.Spec is not null)
             .GroupBy(e => draft.Resolve(e.Network))
             .Where(n => !draft.State.Networks.ContainsKey(n.Key) || !Exists(draft, n.Key))
-            .Where(n => Exists(draft, n.Key) || !draft.State.RemovedNetworks.ContainsKey(n.Key))
+            .Where(n => Exists(draft, n.Key) || !draft.State.RemovedNetworks.Contains(n.Key))
             .OrderByDescending(n => n.Any(e => e.InUse.Any()))
             .ThenBy(n => n.Key)
             .ToList();
@@ -42,14 +42,14 @@ internal static class NetworkMerge
             draft.Record(replaced);
 
         var removals = tombstones.OfType<RemovedNetwork>().OrderBy(t => (t.At, t.Network)).ToList();
-        var removed = removals.Select(t => t.Network).ToHashSet();
+        var removed = removals.ToLookup(t => t.Network);
         foreach (var (id, journal) in draft.Registry.Networks.Where(n => n.Value.State.Spec is not null))
         {
             if (removed.Contains(id) || journal.State.Removed || draft.Resolve(id) != id)
-                Retire(draft, id);
+                Retire(draft, id, removed[id].FirstOrDefault()?.At ?? draft.Now.At);
         }
 
-        foreach (var removal in removals.Where(t => !draft.State.RemovedNetworks.ContainsKey(t.Network)))
+        foreach (var removal in removals.Where(t => !draft.State.RemovedNetworks.Contains(t.Network)))
         {
             if (draft.State.Networks.ContainsKey(removal.Network))
                 draft.Emit(new NetworkNameFreed(draft.Now, removal.Network, 0));
@@ -57,7 +57,7 @@ internal static class NetworkMerge
         }
     }
 
-    private static void Retire(MergeDraft draft, NetworkId id)
+    private static void Retire(MergeDraft draft, NetworkId id, DateTimeOffset removedAt)
     {
         var state = draft.Registry.Journal(id).State;
         foreach (var loan in state.Loans.Values)
@@ -70,12 +70,12 @@ internal static class NetworkMerge
         var events = draft.Registry.Journal(id).Events;
         if (draft.State.Networks.ContainsKey(id))
         {
-            draft.Emit(new NetworkNameFreed(draft.Now, id, events));
+            draft.Emit(new NetworkNameFreed(new(removedAt, draft.Now.Host) { Asker = draft.Now.Asker }, id, events));
             return;
         }
 
         draft.Emit(new VersionsSkipped(draft.Now, events));
-        draft.Emit(new TombstoneRecorded(draft.Now, new RemovedNetwork(id, state.Spec!.Name, draft.Now.At)));
+        draft.Emit(new TombstoneRecorded(draft.Now, RemovedNetwork.Of(id, state.Spec!, removedAt)));
     }
 
     /// <summary>Starts the journal of each network whose name <see cref="RecoverNetwork"/> has reserved.</summary>
@@ -95,7 +95,7 @@ internal static class NetworkMerge
         {
             draft.Record(new ReplacedNetwork(id, twin));
             if (Exists(draft, id))
-                Retire(draft, id);
+                Retire(draft, id, draft.Now.At);
             return;
         }
 
@@ -156,7 +156,7 @@ internal static class NetworkMerge
         {
             var (id, host) = (draft.Resolve(source.Network), source.Report!.Host);
             if (source.Spec is { } spec) // publishes the removal again if it has aged out of the catalogue
-                draft.Record(new RemovedNetwork(id, spec.Name, draft.Now.At));
+                draft.Record(RemovedNetwork.Of(id, spec, draft.Now.At));
             if (source.InUse.Any() && !draft.Heirs.ContainsKey(host))
                 orphans.Add(ConflictTexts.Orphan(draft, source.Network, host, [.. source.InUse.Order()]));
         }

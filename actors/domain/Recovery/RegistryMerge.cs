@@ -72,7 +72,7 @@ public static class RegistryMerge
         bool IsUnknown(NetworkId network, HostId host, long epoch) =>
             draft.Registry.Networks.TryGetValue(draft.Resolve(network), out var journal)
                 ? epoch > journal.State.Granted.GetValueOrDefault(host)
-                : !state.RemovedNetworks.ContainsKey(draft.Resolve(network));
+                : !state.RemovedNetworks.Contains(draft.Resolve(network));
     }
 
     private static void MergeRevocations(MergeDraft draft)

@@ -33,9 +33,8 @@ public sealed record ApplyRegistryMerge(Stamp Stamp, RegistryState Basis, Immuta
 /// Restores a removed network under a new ID, with the old ID as an alias. The registry then collects reports, because
 /// only the hosts know which of its addresses are still in use.
 /// </summary>
-/// <param name="Spec">The calling host's copy of the definition, or null if it has none.</param>
 /// <param name="Version">The current catalogue version.</param>
-public sealed record RecoverNetwork(Stamp Stamp, NetworkId Removed, NetworkId Network, NetworkSpec? Spec, long Version)
+public sealed record RecoverNetwork(Stamp Stamp, NetworkId Removed, NetworkId Network, long Version)
     : RegistryCommand(Stamp);
 
 /// <summary>Establishes the cluster ID and term at registry startup, based on those stored by its host.</summary>

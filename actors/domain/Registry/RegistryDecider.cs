@@ -47,7 +47,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             AllowAccess => Accept(),
 
             ReserveNetwork c when state.Networks.ContainsKey(c.Network) => Accept(),
-            ReserveNetwork c when state.RemovedNetworks.ContainsKey(c.Network) => Refuse(
+            ReserveNetwork c when state.RemovedNetworks.Contains(c.Network) => Refuse(
                 RefusalCodes.NetworkUnknown,
                 $"network {c.Network} has been removed. Create it with a new ID."
             ),
@@ -107,19 +107,19 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
     private static RegistryState Freed(RegistryState state, NetworkNameFreed e)
     {
         if (e.Events > 0 && state.Networks.TryGetValue(e.Network, out var spec))
-            state = state.With(new RemovedNetwork(e.Network, spec.Name, e.Stamp.At));
+            state = state.With(RemovedNetwork.Of(e.Network, spec, e.Stamp.At));
         return state.Without(e.Network) with { RetiredEvents = state.RetiredEvents + e.Events };
     }
 
     private static Decision<RegistryEvent> Recover(RecoverNetwork c, RegistryState state)
     {
         var removed = state.Tombstones.Resolve(c.Removed);
-        if (!state.RemovedNetworks.TryGetValue(removed, out var recorded) || (recorded ?? c.Spec) is not { } spec)
+        if (state.Tombstones.Networks.GetValueOrDefault(removed)?.Spec is not { } spec)
         {
             return Refuse(
                 RefusalCodes.NetworkUnknown,
                 $"the registry's journal has no definition of a removed network {c.Removed.Short}. "
-                    + "Run the command on a host that still has endpoints in it, or create the network again."
+                    + "Create it again with 'ipvlanctl network create'."
             );
         }
 

@@ -14,7 +14,7 @@ namespace IpvlanActors.Domain.Registry;
 public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long RetiredEvents, long? Adopted = null)
 {
     /// <summary>Bounds the catalogue's size. An older removal is published again if a host needs it.</summary>
-    public const int MaxPublishedRemovals = 4_096;
+    public const int MaxPublishedRemovals = 1_024;
 
     public SortedMap<NetworkId, NetworkSpec> Networks { get; private init; } = SortedMap<NetworkId, NetworkSpec>.Empty;
 
@@ -47,9 +47,9 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     [JsonIgnore]
     public Tombstones Tombstones { get; private init; } = Tombstones.Empty;
 
-    /// <summary>Every network ever removed, with its definition if the removal is recent and was made here.</summary>
+    /// <summary>Every network ever removed, including those whose tombstones have aged out.</summary>
     [JsonIgnore]
-    public ImmutableDictionary<NetworkId, NetworkSpec?> RemovedNetworks { get; private init; } = [];
+    public ImmutableHashSet<NetworkId> RemovedNetworks { get; private init; } = [];
 
     public ImmutableArray<Conflict> Conflicts { get; init; } = [];
 
@@ -115,7 +115,7 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
             return next;
         next = next with
         {
-            RemovedNetworks = RemovedNetworks.SetItem(removed.Network, Networks.GetValueOrDefault(removed.Network)),
+            RemovedNetworks = RemovedNetworks.Add(removed.Network),
             RemovalOrder = RemovalOrder.Enqueue(removed),
         };
         if (next.Tombstones.Networks.Count <= MaxPublishedRemovals)
@@ -124,7 +124,6 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
         {
             RemovalOrder = next.RemovalOrder.Dequeue(out var oldest),
             Tombstones = next.Tombstones.Without(oldest),
-            RemovedNetworks = next.RemovedNetworks.SetItem(oldest.Network, null),
         };
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
@@ -13,7 +14,14 @@ namespace IpvlanActors.Domain.Registry;
 [JsonDerivedType(typeof(MergedCluster), "merged-cluster")]
 public abstract record Tombstone;
 
-public sealed record RemovedNetwork(NetworkId Network, string Name, DateTimeOffset At) : Tombstone;
+public sealed record RemovedNetwork(NetworkId Network, string Name, DateTimeOffset At) : Tombstone
+{
+    /// <summary>The definition, from which any later registry can recover the network, or null if unknown.</summary>
+    public NetworkSpec? Spec { get; init; }
+
+    public static RemovedNetwork Of(NetworkId network, NetworkSpec spec, DateTimeOffset at) =>
+        new(network, spec.Name, at) { Spec = spec };
+}
 
 /// <summary>The network was unified with another one, or recovered under a new ID. Its old ID is an alias.</summary>
 public sealed record ReplacedNetwork(NetworkId Network, NetworkId By) : Tombstone;

@@ -46,8 +46,7 @@ public sealed record RegisterHostRequest(
 /// <summary>
 /// Restores a removed network: see <see cref="RecoverNetwork"/>. Answered by <see cref="NetworkGranted"/>.
 /// </summary>
-public sealed record RecoverNetworkRequest(Stamp Stamp, NetworkId Removed, NetworkId Network, NetworkSpec? Spec)
-    : IRegistryRequest;
+public sealed record RecoverNetworkRequest(Stamp Stamp, NetworkId Removed, NetworkId Network) : IRegistryRequest;
 
 /// <summary>Answered by <see cref="NetworkGranted"/>.</summary>
 public sealed record CreateNetworkRequest(

@@ -55,7 +55,10 @@ internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
     public async Task<IClusterMessage> Remove(RemoveNetworkRequest request)
     {
         var id = request.Network;
-        var tombstone = new RemovedNetwork(id, node.ReadModels.SpecOf(id)?.Name ?? id.Short, request.Stamp.At);
+        var tombstone = new RemovedNetwork(id, node.ReadModels.SpecOf(id)?.Name ?? id.Short, request.Stamp.At)
+        {
+            Spec = node.ReadModels.SpecOf(id),
+        };
         var (_, _, refusal) = await new HostQuestions(node, listeners.Networks).Ask(new SurrenderRequest(id));
 
         // If this host's own registry runs again, the higher version makes it recover and apply the tombstone.

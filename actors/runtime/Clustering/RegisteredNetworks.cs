@@ -57,7 +57,7 @@ internal sealed class RegisteredNetworks(
     {
         var (network, state) = (changed.Network, changed.State);
         var isNamed = registry.State.Networks.ContainsKey(network);
-        if (isNamed || state.Exists || (state.Removed && !registry.State.RemovedNetworks.ContainsKey(network)))
+        if (isNamed || state.Exists || (state.Removed && !registry.State.RemovedNetworks.Contains(network)))
             registry.Networks.Put(changed);
         if (isNamed)
             registry.Networks.List(network);
@@ -145,7 +145,7 @@ internal sealed class RegisteredNetworks(
 
     private void Recover(RecoverNetworkRequest request, IActorRef asker) =>
         registry.Decide(
-            new RecoverNetwork(request.Stamp, request.Removed, request.Network, request.Spec, registry.Version),
+            new RecoverNetwork(request.Stamp, request.Removed, request.Network, registry.Version),
             Written.Then(asker, () =>
             {
                 var network = registry.State.Tombstones.Resolve(request.Removed);

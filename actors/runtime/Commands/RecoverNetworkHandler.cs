@@ -18,17 +18,8 @@ internal sealed class RecoverNetworkHandler(NodeContext node, CommandBackend bac
         if (WhyNotNow() is { } absent)
             return new Refused(absent);
 
-        var spec = models
-            .Catalogue.Current.IdsOf(removed.Network)
-            .Select(models.SpecOf)
-            .FirstOrDefault(s => s is not null);
         var (granted, refusal) = await backend.AskRegistry<NetworkGranted>(
-            new RecoverNetworkRequest(
-                node.Now(Asker.Current.Name),
-                removed.Network,
-                NetworkId.From(Guid.NewGuid()),
-                spec
-            )
+            new RecoverNetworkRequest(node.Now(Asker.Current.Name), removed.Network, NetworkId.From(Guid.NewGuid()))
         );
         if (granted is null)
             return new Refused(refusal!);

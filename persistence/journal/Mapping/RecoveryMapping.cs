@@ -71,6 +71,7 @@ internal static class RecoveryMapping
                 {
                     Network = t.Network.ToBytes(),
                     Name = t.Name,
+                    Spec = t.Spec?.ToProto(),
                     AtUnixMs = t.At.ToUnixTimeMilliseconds(),
                 },
             },
@@ -97,7 +98,10 @@ internal static class RecoveryMapping
                 t.Network.ToNetworkId(),
                 t.Name,
                 DateTimeOffset.FromUnixTimeMilliseconds(t.AtUnixMs)
-            ),
+            )
+            {
+                Spec = t.Spec?.ToDomain(),
+            },
             { ReplacedNetwork: { } t } => new ReplacedNetwork(t.Network.ToNetworkId(), t.By.ToNetworkId()),
             { RemovedHost: { } t } => new RemovedHost(t.Host.ToHostId(), t.Count),
             { LiftedRevocation: { } t } => new LiftedRevocation(

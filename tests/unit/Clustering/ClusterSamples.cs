@@ -214,7 +214,7 @@ internal static partial class ClusterSamples
         {
             Pools = new([new(Prefix.Parse("10.9.0.0/16"), 24), new(Prefix.Parse("fd00::/48"), 64)]),
         },
-        new RecoverNetworkRequest(At, Network, NetworkId.From(Host.Value), null),
+        new RecoverNetworkRequest(At, Network, NetworkId.From(Host.Value)),
         new HostReportRequest(1) { IsDetailed = true },
         new RegisterHostRequest(At, "h1") { Cluster = Host.Value, NeedsMerge = true },
         new CatalogueUpdate(

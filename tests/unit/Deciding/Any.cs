@@ -84,8 +84,8 @@ internal static class Any
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryCommand (s, h) => new AllowAccess(s, h)),
         Gen.Select(Stamp, Epoch, RegistryCommand (s, v) => new DoubtRegistry(s, "restored", v)),
         Stamp.Select(RegistryCommand (s) => new ApplyRegistryMerge(s, RegistryDecider.Initial, [])),
-        Gen.Select(Stamp, Network, Spec, RegistryCommand (s, n, spec) =>
-            new RecoverNetwork(s, n, NetworkId.From(Guid.NewGuid()), spec, 1)
+        Gen.Select(Stamp, Network, RegistryCommand (s, n) =>
+            new RecoverNetwork(s, n, NetworkId.From(Guid.NewGuid()), 1)
         ),
         Gen.Select(Stamp, Network, Spec, Block.Array[0, 2], RegistryCommand (s, n, spec, avoid) =>
             new ReserveNetwork(s, n, spec, [.. avoid])

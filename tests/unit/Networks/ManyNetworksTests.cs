@@ -67,7 +67,7 @@ public class ManyNetworksTests
                     var isFree =
                         state.Networks.ContainsKey(network)
                         || (
-                            !state.RemovedNetworks.ContainsKey(network)
+                            !state.RemovedNetworks.Contains(network)
                             && !state.Networks.Values.Any(n => Excludes(n, spec))
                         );
                     var decision = RegistryDecider.Decide(new ReserveNetwork(At(), network, spec, []), state);

@@ -213,6 +213,20 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
         await AllContainersAreRouted(2);
     }
 
+    [Fact]
+    public async Task Removed_network_can_be_recovered_by_a_registry_that_never_had_it()
+    {
+        var web = await StartBoth();
+        Assert.IsType<NetworkReply>(await _one.Ask(new RemoveNetworkCommand("web")));
+        await Eventually.True(() => !_two.View.Networks.ContainsKey(web), "h2 has detached the network");
+        await PromotionTests.Promote(_two);
+
+        var recovered = Assert.IsType<NetworkReply>(await _two.Ask(new RecoverNetworkCommand("web")));
+
+        await Attached(_one, recovered.Network);
+        Assert.Equal(Prefix.Parse(Subnet), _one.View.Networks[recovered.Network].Spec!.Subnets[0].Prefix);
+    }
+
     private async Task<NetworkId> StartBoth()
     {
         await _two.Start();

@@ -144,9 +144,8 @@ internal sealed class RecoveryWorld
                 cluster.Try(
                     new RecoverNetwork(
                         host.Now,
-                        Pick(cluster.State.RemovedNetworks.Keys.Order(), choice),
+                        Pick(cluster.State.RemovedNetworks.Order(), choice),
                         id,
-                        null,
                         cluster.Registry.Version
                     )
                 );

@@ -14,11 +14,10 @@ internal static class RecoveryMapping
             Stamp = m.Stamp.ToProto(),
             Removed = m.Removed.ToBytes(),
             Network = m.Network.ToBytes(),
-            Spec = m.Spec?.ToProto(),
         };
 
     public static RecoverNetworkRequest Read(Wire.RecoverNetworkRequest p) =>
-        new(p.Stamp.ToDomain(), p.Removed.ToNetworkId(), p.Network.ToNetworkId(), p.Spec?.ToDomain());
+        new(p.Stamp.ToDomain(), p.Removed.ToNetworkId(), p.Network.ToNetworkId());
 
     public static Wire.Holdings ToProto(this HostReport report) =>
         new()
@@ -50,6 +49,7 @@ internal static class RecoveryMapping
                 {
                     Network = t.Network.ToBytes(),
                     Name = t.Name,
+                    Spec = t.Spec?.ToProto(),
                     AtUnixMs = t.At.ToUnixTimeMilliseconds(),
                 },
             },
@@ -76,7 +76,10 @@ internal static class RecoveryMapping
                 t.Network.ToNetworkId(),
                 t.Name,
                 ValuesMapping.ToTime(t.AtUnixMs)
-            ),
+            )
+            {
+                Spec = t.Spec?.ToDomain(),
+            },
             { ReplacedNetwork: { } t } => new ReplacedNetwork(t.Network.ToNetworkId(), t.By.ToNetworkId()),
             { RemovedHost: { } t } => new RemovedHost(t.Host.ToHostId(), t.Count),
             { LiftedRevocation: { } t } => new LiftedRevocation(t.Holder, ValuesMapping.ToTime(t.RevokedUnixMs)),
