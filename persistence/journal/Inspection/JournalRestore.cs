@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Sqlite;
 using Microsoft.Data.Sqlite;
 
@@ -23,6 +24,10 @@ public sealed record JournalRestore(string Journal, string HostId, long Events, 
         // A node detects a restore by comparing the file's identity with the one recorded at its previous start.
         if (HostJournal.LoadView(backup).Host is not { Id: { } host, Journal.Length: > 0 })
             throw Unusable(backup, "it records no start of a host");
+        var isUndo = Path.GetFullPath(backup)
+            .StartsWith(Path.GetFullPath(path) + ".before-restore-", StringComparison.Ordinal);
+        if (!isUndo && PeerName(path, host) is { } peer)
+            throw Unusable(backup, $"it belongs to {peer}, another host of this cluster");
         var events = SqliteJournalFile.PersistenceIds(backup).Sum(i => i.Count);
         progress?.Report(new("restoring"));
         try
@@ -36,6 +41,22 @@ public sealed record JournalRestore(string Journal, string HostId, long Events, 
         catch (SqliteException e)
         {
             throw new IOException($"{path} was not replaced ({e.Message}). Check its disk and retry.", e);
+        }
+    }
+
+    /// <summary>Returns the host's name if the current journal knows it as another machine, or null.</summary>
+    private static string? PeerName(string path, HostId host)
+    {
+        try
+        {
+            var current = HostJournal.LoadView(path).Host;
+            var members = current.Cluster?.Members ?? [];
+            var self = members.FirstOrDefault(m => m.Host == current.Id);
+            return members.FirstOrDefault(m => self is not null && m.Host == host && m.Name != self.Name)?.Name;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null; // a journal that is damaged in any way must still be replaceable
         }
     }
 

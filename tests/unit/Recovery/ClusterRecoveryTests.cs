@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Journal;
@@ -225,6 +226,20 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
 
         await Attached(_one, recovered.Network);
         Assert.Equal(Prefix.Parse(Subnet), _one.View.Networks[recovered.Network].Spec!.Subnets[0].Prefix);
+    }
+
+    [Fact]
+    public async Task Backup_of_another_member_is_refused()
+    {
+        await StartBoth();
+        await Eventually.True(() => _two.View.Host.Cluster?.Members.Length == 2, "h2 remembers both hosts");
+        await _two.Stop();
+
+        var error = Assert.Throws<IOException>(() =>
+            JournalRestore.Run(Path.Combine(_two.Folder, "journal.db"), _one.Backup(), DateTimeOffset.UnixEpoch)
+        );
+
+        Assert.Contains("belongs to h1", error.Message, StringComparison.Ordinal);
     }
 
     private async Task<NetworkId> StartBoth()
