@@ -50,7 +50,7 @@ public sealed record MergePreview(
             [.. networks[false].Order(StringComparer.Ordinal)],
             [.. networks[true].Order(StringComparer.Ordinal)],
             [.. own.State.Hosts.Values.Select(h => h.Name).Order(StringComparer.Ordinal)],
-            [.. conflicts.Select(c => c with { Kind = ConflictKind.Cluster }), .. HostConflicts(after.State, all)],
+            [.. conflicts.Select(c => BetweenClusters(c, own.State)), .. HostConflicts(after.State, all)],
             [.. shared]
         );
     }
@@ -82,6 +82,17 @@ public sealed record MergePreview(
             && parties.Count == conflict.Hosts.Length
             && used.Distinct().Count() == used.Count;
     }
+
+    private static Conflict BetweenClusters(Conflict conflict, RegistryState joining) =>
+        conflict with
+        {
+            Kind = ConflictKind.Cluster,
+            Advice =
+                conflict.Kind == ConflictKind.Network && joining.Hosts.Values.FirstOrDefault() is { } host
+                    ? $"{conflict.Advice} Run the first on {host.Name}, or the second in the other cluster, "
+                        + "after removing that network's endpoints."
+                    : conflict.Advice,
+        };
 
     private static IEnumerable<Conflict> HostConflicts(RegistryState state, List<HostReport> reports)
     {

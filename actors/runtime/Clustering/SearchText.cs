@@ -15,6 +15,8 @@ internal static class SearchText
         Func<string, string?> refused
     )
     {
+        if (facts.Others.IsEmpty)
+            return "this host is standalone and is starting its registry.";
         var since = (node.Clock.GetUtcNow() - (now - search.Since)).UtcDateTime;
         if (search.Member(now) is { } member)
         {
