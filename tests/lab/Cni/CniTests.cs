@@ -29,8 +29,16 @@ public class CniTests(OneHost fixture) : OnOneHost(fixture)
         Assert.Equal((0, ""), await _runtime.Check(conf, result, c1));
         Assert.Equal((0, ""), await _runtime.Silent("STATUS", conf));
 
-        await c1.Space.Ip("addr del 192.168.20.2/24 dev eth0");
-        Assert.NotEqual(0, (await _runtime.Check(conf, result, c1)).Code);
+        // The reconciler run that follows the new VLAN can restore the address before CHECK runs, so retry both.
+        await Eventually.Holds(
+            async () =>
+            {
+                await c1.Space.Ip("addr del 192.168.20.2/24 dev eth0");
+                Assert.NotEqual(0, (await _runtime.Check(conf, result, c1)).Code);
+            },
+            10,
+            Host
+        );
 
         conf["cni.dev/valid-attachments"] = JsonNode.Parse(
             $$"""[{"containerID":"{{c2.Space.Name}}","ifname":"eth0"}]"""
