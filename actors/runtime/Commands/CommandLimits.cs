@@ -21,6 +21,7 @@ internal static class CommandLimits
             RemoveEndpointCommand c => Long(("endpoint", c.Endpoint), ("network", c.Network)),
             CheckEndpointCommand c => Long(("endpoint", c.Endpoint), ("network", c.Network)) ?? Check(c.Wish),
             CheckNetworkCommand c => Long(("network", c.Network)) ?? Addresses(c.Addresses) ?? Check(c.Wish),
+            MergeClusterCommand c => Long(("address", c.Address)),
             ForgetHostCommand c => Long(("host", c.Host)),
             ChangeAccessCommand c => Long(("holder", c.Holder)),
             BindNetworkCommand c => Long(("network", c.Network), ("the runtime's name of the network", c.Key)),
