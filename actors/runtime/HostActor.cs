@@ -169,6 +169,10 @@ internal sealed class HostActor(NodeContext node)
         var isCurrent = listed == default || listed == (cluster == default ? State.Cluster?.Id : cluster);
         var isTold = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
         var members = isTold ? KnownMembers.Told(node.ReadModels) : State.Cluster?.Members ?? [];
+
+        // A founder can be accepted before its first catalogue. With an empty list it could never re-form its cluster.
+        if (members.IsEmpty && _accepted && node.ReadModels.Cluster.Current.Members is [{ IsSelf: true } self])
+            members = [new(node.Host, node.HostName, KnownMembers.HostPort(self.Address))];
         if (isTold || cluster != default)
         {
             Decide(new RememberCluster(node.Now(), cluster, term, members) { RegistryMachine = machine }, static _ =>

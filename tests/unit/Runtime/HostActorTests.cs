@@ -47,4 +47,21 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
             Assert.Null(node.ReadModels.Fence);
         }
     }
+
+    [Fact]
+    public async Task Founder_remembers_itself_as_a_member_before_its_first_catalogue_arrives()
+    {
+        var self = HostId.Parse(new string('1', 32));
+        var models = new ReadModels(new HostViewStore(HostView.Empty));
+        models.Cluster.Current = new([new(self, "ipvland@127.0.0.1:4053", "Up", true, true, IsSelf: true)], null);
+        var host = Sys.ActorOf(
+            HostActor.Supervised(new(self, "h1", "boot", TimeProvider.System, models, TimeSpan.Zero, static _ => { }))
+        );
+        await host.Ask<HostState>(HostActor.Start.Instance, Patience);
+
+        host.Tell(new HostKnown(self, Version: 2) { Cluster = Guid.NewGuid(), Term = 1 });
+
+        await Eventually.True(() => models.View.Current.Host.Cluster is not null, "the cluster is journaled");
+        Assert.Equal(new(self, "h1", "127.0.0.1:4053"), Assert.Single(models.View.Current.Host.Cluster!.Members));
+    }
 }
