@@ -65,6 +65,13 @@ public sealed record MergePreview(
         var identified = reports.Select(r =>
             r.Catalogue.Cluster != default ? r : r with { Catalogue = r.Catalogue with { Cluster = r.Host.Value } }
         );
+
+        // A host that stopped before it stored its first catalogue is named only in its member list.
+        var unlisted = reports
+            .Where(r => r.Catalogue.Hosts.IsEmpty)
+            .SelectMany(r => r.Members.Where(m => m.Host == r.Host));
+        foreach (var member in unlisted)
+            registry = registry.Apply(new HostRegistered(now, member.Host, member.Name));
         return RegistryMerge.Run(now, registry, identified, new([.. reports.Select(r => r.Host)])).After;
     }
 

@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Recovery;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
@@ -61,6 +62,7 @@ public abstract class MergeScenario : IAsyncLifetime
                 hosts.All(h =>
                     h.View.Host.Cluster?.Members.Length == hosts.Length
                     && h.ReadModels.Compared.Current.Cluster == hosts[0].View.Host.Cluster?.Id
+                    && StoredJournal.CatalogueIn(Path.Combine(h.Folder, "journal.db")).Version > 0
                 ),
             "all hosts have the cluster's catalogue"
         );
