@@ -156,7 +156,7 @@ public sealed class LinuxKernel : IKernel
         _lane.Dispose();
     }
 
-    /// <summary>A burst of 100,000 route messages fits.</summary>
+    /// <summary>The monitor's receive buffer size, enough for a burst of 100,000 route messages.</summary>
     private const int MonitorBuffer = 32 * 1024 * 1024;
 
     internal IDisposable Watch(Action<KernelChanges> changed, int receiveBuffer) =>
@@ -174,7 +174,7 @@ public sealed class LinuxKernel : IKernel
             UnplugSlave => Run.Unplug,
             AddRoute or DeleteRoute => Run.Routes,
             SetTunnels => Run.Tunnels,
-            _ => throw new ArgumentException($"No request for {op}.", nameof(op)),
+            _ => throw new ArgumentException($"Unsupported kernel operation: {op}.", nameof(op)),
         };
 
     private void Apply(Run run, ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
@@ -236,6 +236,6 @@ public sealed class LinuxKernel : IKernel
             SetLinkMtu o => _links.SetMtu(o),
             RepairSlave o => _slaves.Repair(o.Slave),
             SetTunnels o => _tunnels.Set(o),
-            _ => throw new ArgumentException($"No request for {op}.", nameof(op)),
+            _ => throw new ArgumentException($"Unsupported kernel operation: {op}.", nameof(op)),
         };
 }

@@ -89,7 +89,7 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
             throw new ArgumentOutOfRangeException(
                 nameof(version),
                 version,
-                $"A feed at version {Mark.Version} does not go back."
+                $"The new feed version must be greater than {Mark.Version}."
             );
         }
 

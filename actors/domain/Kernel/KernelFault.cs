@@ -24,7 +24,7 @@ public enum FaultClass : byte
     /// <summary>EPERM, EACCES.</summary>
     NotPermitted,
 
-    /// <summary>EOPNOTSUPP, EAFNOSUPPORT: a module is missing, or this kind of link cannot do it.</summary>
+    /// <summary>EOPNOTSUPP, EAFNOSUPPORT: a module is missing, or the link type does not support it.</summary>
     Unsupported,
 
     /// <summary>

@@ -44,8 +44,8 @@ public static class KernelText
 
     public static string NoParent(Slave slave) =>
         slave.IsParentInSandbox
-            ? $"{slave.Sandbox.Path} has no link {slave.Parent}"
-            : $"there is no link {slave.Parent}";
+            ? $"link {slave.Parent} not found in {slave.Sandbox.Path}"
+            : $"link {slave.Parent} not found";
 
     public static string AddRuntimeLink(RuntimeLink slave) =>
         $"ip link add link {slave.Parent} name {slave.Name} type ipvlan mode {Of(slave.Mode)} {Of(slave.Flag)}";
@@ -77,8 +77,8 @@ public static class KernelText
         Errno.Fault(Errno.EOPNOTSUPP, words, detail) with
         {
             WayOut =
-                "limits need the kernel modules sch_tbf, sch_ingress, cls_matchall and act_police: install them "
-                + "(modprobe NAME shows whether it is there), or join without limits.",
+                "bandwidth limits require the kernel modules sch_tbf, sch_ingress, cls_matchall and act_police. "
+                + "Install them (check each with 'modprobe NAME'), or join without limits.",
         };
 
     public static string AddRoute(Route route, Sandbox? sandbox = null) =>
@@ -90,12 +90,12 @@ public static class KernelText
         Errno.Fault(
             Errno.EEXIST,
             AddRoute(route, sandbox),
-            there is null ? null : $"{sandbox.Path} has {there} already"
+            there is null ? null : $"route '{there}' already exists in {sandbox.Path}"
         ) with
         {
             WayOut =
-                "delete that route "
-                + $"first{(route.Destination.IsDefault ? ", or create the network with -o default_route=no" : "")}.",
+                "delete the conflicting route "
+                + $"first{(route.Destination.IsDefault ? ", or create the network with '-o default_route=no'" : "")}.",
         };
 
     public static string DeleteRoute(Route route, Sandbox? sandbox = null) =>

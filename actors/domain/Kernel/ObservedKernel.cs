@@ -87,7 +87,7 @@ public sealed record ObservedAddress(int LinkIndex, InterfaceAddress Address)
 /// </param>
 public sealed record ObservedSandbox(Sandbox Sandbox, bool Exists, ImmutableArray<ObservedSlave> Slaves)
 {
-    /// <summary>The path by which it was found.</summary>
+    /// <summary>The path through which the namespace was opened.</summary>
     public string Path { get; init; } = Sandbox.Path;
 
     /// <summary>Links that ipvland does not manage, excluding loopback. Usually empty.</summary>
@@ -102,7 +102,7 @@ public sealed record ObservedSandbox(Sandbox Sandbox, bool Exists, ImmutableArra
 
 /// <summary>An ipvland slave in a sandbox, identified by alias or temporary name, with its configuration.</summary>
 /// <param name="Routes">The link's routes in all tables, excluding kernel-generated routes.</param>
-/// <param name="Ipv6">False: net.ipv6.conf.LINK.disable_ipv6 is 1.</param>
+/// <param name="Ipv6">False if net.ipv6.conf.LINK.disable_ipv6 is 1.</param>
 public sealed record ObservedSlave(
     ObservedLink Link,
     ImmutableArray<InterfaceAddress> Addresses,

@@ -106,15 +106,15 @@ public sealed record RouteOverruled(Route Ours, Route By)
     public string Maker =>
         By.Protocol switch
         {
-            3 => "somebody (protocol boot)",
-            4 => "somebody (protocol static)",
+            3 => "another program (protocol boot)",
+            4 => "another program (protocol static)",
             11 or 186 => "FRR",
             12 => "BIRD",
             16 => "DHCP",
-            _ => $"somebody (protocol {By.Protocol})",
+            _ => $"another program (protocol {By.Protocol})",
         };
 
-    public override string ToString() => $"a route by {Maker} leads elsewhere: {By}";
+    public override string ToString() => $"a route added by {Maker} takes precedence: {By}";
 }
 
 /// <summary>The values match RTN_UNICAST, RTN_BLACKHOLE and RTN_UNREACHABLE in linux/rtnetlink.h.</summary>

@@ -6,10 +6,10 @@ namespace IpvlanActors.Domain.Kernel;
 /// alias.
 /// </summary>
 /// <param name="Path">
-/// Where it was found: <c>/run/netns/x</c>, <c>/proc/PID/ns/net</c>, <c>/run/docker/netns/x</c>.
+/// The namespace's path, such as <c>/run/netns/x</c>, <c>/proc/PID/ns/net</c>, <c>/run/docker/netns/x</c>.
 /// </param>
 /// <param name="Inode">st_ino of the namespace (nsfs).</param>
-/// <param name="BootId">/proc/sys/kernel/random/boot_id of the kernel that made it.</param>
+/// <param name="BootId">/proc/sys/kernel/random/boot_id when the namespace was created.</param>
 public sealed record Sandbox(string Path, ulong Inode, string BootId)
 {
     /// <summary>The namespace that ipvland is in.</summary>

@@ -51,7 +51,7 @@ public sealed record KernelDelta(
                     problems.Add(
                         new(
                             parent.Networks,
-                            $"link {name} exists but is not ours, so it is used as it is and will not be deleted."
+                            $"link {name} was not created by ipvland. It is used as is and will not be deleted."
                         )
                     );
                 }
@@ -68,9 +68,9 @@ public sealed record KernelDelta(
                 problems.Add(
                     new(
                         parent.Networks,
-                        $"link {name} was renamed to {renamed.Name}: endpoints keep their links, and new ones "
-                            + $"wait; ip link set {renamed.Name} name {name} (before Linux 6.2 it must be "
-                            + "down for that)."
+                        $"link {name} was renamed to {renamed.Name}. Existing endpoints keep their links, but new "
+                            + $"ones cannot join. Run 'ip link set {renamed.Name} name {name}' (before Linux 6.2, "
+                            + "bring the link down first)."
                     )
                 );
             }
@@ -80,8 +80,8 @@ public sealed record KernelDelta(
                 problems.Add(
                     new(
                         parent.Networks,
-                        $"link {on} {state}, so its VLAN {name} cannot be made: bring {on} back; it will be made "
-                            + "by itself then."
+                        $"cannot create VLAN {name}: link {on} {state}. The VLAN will be created automatically "
+                            + $"once {on} is up."
                     )
                 );
             }
@@ -94,9 +94,9 @@ public sealed record KernelDelta(
         foreach (var (name, networks) in desired.Required)
         {
             if (observed.Link(name) is not { } link)
-                problems.Add(new(networks, $"parent link {name} is missing: bring it back; endpoints wait for it."));
+                problems.Add(new(networks, $"parent link {name} is missing. Restore it so that endpoints can join."));
             else if (!link.Up)
-                problems.Add(new(networks, $"parent link {name} is down: ip link set {name} up."));
+                problems.Add(new(networks, $"parent link {name} is down. Run 'ip link set {name} up'."));
         }
 
         return ops;
@@ -205,9 +205,10 @@ public sealed record KernelDelta(
         {
             var text = link is null
                 ? $"parent link {slave.Parent} is missing in {slave.Sandbox.Path}, so endpoint "
-                    + $"{slave.Endpoint.Short} has no link there: bring it back; its own follows within a minute."
-                : $"parent link {slave.Parent} is down in {slave.Sandbox.Path}: ip -n "
-                    + $"{KernelText.NameOf(slave.Sandbox)} link set {slave.Parent} up.";
+                    + $"{slave.Endpoint.Short} has no link. Restore the parent, and the endpoint's link will be "
+                    + "re-created within a minute."
+                : $"parent link {slave.Parent} is down in {slave.Sandbox.Path}. Run 'ip -n "
+                    + $"{KernelText.NameOf(slave.Sandbox)} link set {slave.Parent} up'.";
             problems.Add(new([slave.Network], text) { Endpoint = slave.Endpoint });
         }
 
@@ -252,8 +253,9 @@ public sealed record KernelDelta(
             problems.Add(
                 new(
                     [slave.Network],
-                    $"parent {slave.Parent} was switched to mode {there.Link.Mode} {there.Link.Flag} by somebody "
-                        + $"else's link, and endpoint {slave.Endpoint.Short} with it: remove that link."
+                    $"parent {slave.Parent} was switched to mode {there.Link.Mode} {there.Link.Flag} by another "
+                        + $"program's ipvlan link, which also affects endpoint {slave.Endpoint.Short}. "
+                        + "Remove that link."
                 )
             );
         }

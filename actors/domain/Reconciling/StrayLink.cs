@@ -123,7 +123,7 @@ public sealed class StrayLinks
             .DistinctBy(a => a.Address)
             .ToImmutableDictionary(
                 a => a.Address,
-                a => $"link {a.Link.Slave.Link.Name} in {a.Link.Sandbox.Path}, whose endpoint the journal does not know"
+                a => $"link {a.Link.Slave.Link.Name} in {a.Link.Sandbox.Path}, whose endpoint is not in the journal"
             );
     }
 

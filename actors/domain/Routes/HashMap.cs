@@ -14,7 +14,7 @@ namespace IpvlanActors.Domain.Routes;
 [SuppressMessage(
     "Naming",
     "CA1710:Identifiers should have correct suffix",
-    Justification = "it is more than a dictionary"
+    Justification = "Named after the data structure."
 )]
 public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     where TKey : struct, IEquatable<TKey>
@@ -37,7 +37,7 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     public IEnumerable<T> Values => this.Select(e => e.Value);
 
     public T this[TKey key] =>
-        TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"{key} is not there");
+        TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"Key '{key}' was not found.");
 
     public bool ContainsKey(TKey key) => TryGetValue(key, out _);
 

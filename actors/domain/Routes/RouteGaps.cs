@@ -31,7 +31,7 @@ public static class RouteGaps
     }
 
     private static string Text(string network, LinkName parent, IpFamily family) =>
-        $"other hosts get no {family.Name()} route to network {network} here: its parent {parent} has neither an "
-        + $"{family.Name()} address nor an IPv6 link-local one that could stand in; "
-        + $"turn IPv6 on there (net.ipv6.conf.{parent}.disable_ipv6 = 0), or give it an address.";
+        $"cannot advertise {family.Name()} routes for network {network} to other hosts: parent {parent} has no "
+        + $"{family.Name()} address or IPv6 link-local address to use as the next hop. "
+        + $"Enable IPv6 on the link (net.ipv6.conf.{parent}.disable_ipv6 = 0), or assign it an address.";
 }

@@ -28,7 +28,7 @@ public readonly record struct RouteVerdict(NetworkId Network, Route? Route, Rout
 public sealed record RouteRejection(string Code, string Reason, Ip? NextHop)
 {
     /// <summary>Not an error: the host has no endpoint on the network or has not sent an update yet.</summary>
-    public static RouteRejection Untold { get; } = new("untold", "its host says of no way to it", null);
+    public static RouteRejection Untold { get; } = new("untold", "the owner has not advertised a next hop", null);
 }
 
 /// <summary>Codes by which rejected routes and route messages are counted.</summary>
@@ -76,7 +76,7 @@ public static class RouteVerifier
             || network is not { Spec: { IsRouted: true } spec, Parent: { } parent }
         )
         {
-            return Rejected(ad, RejectCodes.NotAttached, "the network is not attached here");
+            return Rejected(ad, RejectCodes.NotAttached, "the network is not attached on this host");
         }
 
         if (basis.Kernel.Link(parent.Name) is not { Up: true } link)
@@ -89,7 +89,7 @@ public static class RouteVerifier
         )
         {
             return !isElsewhere ? Rejected(ad, RejectCodes.NextHop, reason)
-                : how == BetweenRacks.Routed ? Rejected(ad, RejectCodes.Routed, "the router leads there")
+                : how == BetweenRacks.Routed ? Rejected(ad, RejectCodes.Routed, "traffic is sent via the router")
                 : Rejected(ad, RejectCodes.NextHop, $"{reason}, and {WhyNoTunnel(ad, how, basis.Fabric)}");
         }
 
@@ -122,7 +122,7 @@ public static class RouteVerifier
                 return new(
                     ad.Network,
                     null,
-                    new(RejectCodes.Connected, $"it overlaps {connected}, which is connected here", ad.NextHop)
+                    new(RejectCodes.Connected, $"the block overlaps directly connected subnet {connected}", ad.NextHop)
                 );
             }
         }
@@ -131,7 +131,7 @@ public static class RouteVerifier
             ? new(
                 ad.Network,
                 null,
-                new(RejectCodes.OwnBlock, $"it overlaps {own}, which is this host's own", ad.NextHop)
+                new(RejectCodes.OwnBlock, $"the block overlaps this host's block {own}", ad.NextHop)
             )
             : new(
                 ad.Network,
@@ -172,7 +172,7 @@ public static class RouteVerifier
     {
         var scoped = ad.NextHop is { IsV6: true, IsLinkLocal: true };
         if (ad.NextHop.Family != ad.Family && !scoped)
-            return (false, $"the next hop {ad.NextHop} is not {ad.Family.Name()}, nor link-local");
+            return (false, $"the next hop {ad.NextHop} must be an {ad.Family.Name()} or link-local address");
         var onLink = false;
         foreach (var address in kernel.Addresses)
         {
@@ -181,8 +181,8 @@ public static class RouteVerifier
             {
                 return (
                     false,
-                    $"the next hop {ad.NextHop} is this host's own address: two hosts have it, so take it from "
-                        + "one of them"
+                    $"the next hop {ad.NextHop} is also assigned to this host. Remove the duplicate address from "
+                        + "one of the two hosts"
                 );
             }
 
@@ -194,8 +194,8 @@ public static class RouteVerifier
         return scoped
             ? (
                 false,
-                $"the next hop {ad.NextHop} is link-local, and {link.Name} has no link-local address here: turn IPv6 "
-                    + $"on there (net.ipv6.conf.{link.Name}.disable_ipv6 = 0)"
+                $"the next hop {ad.NextHop} is link-local, but {link.Name} has no link-local address on this host. "
+                    + $"Enable IPv6 on the link (net.ipv6.conf.{link.Name}.disable_ipv6 = 0)"
             )
             : (true, $"the next hop {ad.NextHop} is not on-link on {link.Name}");
     }
@@ -203,11 +203,11 @@ public static class RouteVerifier
     private static string WhyNoTunnel(HopAd ad, BetweenRacks how, Fabric fabric) =>
         (fabric.End, ad.Tunnel) switch
         {
-            _ when how == BetweenRacks.Off => "nothing goes to other segments (between_racks=off of the network, or "
+            _ when how == BetweenRacks.Off => "routing between segments is disabled (-o between_racks=off or "
                 + "ipvland.fabric.between-racks)",
-            (null, _) => "no tunnel can lead here, since ipvland.cluster.bind is a loopback address",
-            (_, null) => "its host takes no tunnels: it runs an older version, or has them turned off "
+            (null, _) => "tunnels are unavailable because ipvland.cluster.bind is a loopback address",
+            (_, null) => "the remote host does not accept tunnels: it runs an older version or has them disabled "
                 + "(ipvland.fabric.between-racks)",
-            ({ Address: var self }, { } host) => $"no tunnel can lead from {self} to {host}",
+            ({ Address: var self }, { } host) => $"a tunnel cannot be created from {self} to {host}",
         };
 }

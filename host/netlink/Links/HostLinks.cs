@@ -27,7 +27,7 @@ internal sealed class HostLinks(KernelLane lane)
     {
         var baseIndex = lane.IndexOf(op.Base);
         if (baseIndex == 0)
-            return Errno.Fault(Errno.ENODEV, KernelText.Of(op), $"there is no link {op.Base}");
+            return Errno.Fault(Errno.ENODEV, KernelText.Of(op), $"link {op.Base} not found");
         var index = NewIndex();
         return Create(index, op.Name, op.Alias, KernelText.Of(op), (ref writer, sequence) =>
             LinkRequests.CreateVlan(ref writer, sequence, index, baseIndex, (op.Name, op.Id))
@@ -43,7 +43,7 @@ internal sealed class HostLinks(KernelLane lane)
         var (slave, words) = (op.Slave, KernelText.Of(op));
         var parent = lane.IndexOf(slave.Parent);
         if (parent == 0)
-            return Errno.Fault(Errno.ENODEV, words, $"there is no link {slave.Parent}");
+            return Errno.Fault(Errno.ENODEV, words, $"link {slave.Parent} not found");
         var failures = lane.Host.Batch(
             (ref writer, sequence) => LinkRequests.CreateRuntimeLink(ref writer, sequence, parent, slave),
             (ref writer, sequence) => LinkRequests.Mark(ref writer, sequence, slave.Name, slave.Alias)
@@ -104,7 +104,7 @@ internal sealed class HostLinks(KernelLane lane)
             _ when link.Alias != op.Alias => Errno.Fault(
                 Errno.EEXIST,
                 KernelText.Of(op),
-                $"it is not ours: its alias is '{link.Alias}', not '{op.Alias}'"
+                $"the link has another owner: its alias is '{link.Alias}', expected '{op.Alias}'"
             ),
             _ => null,
         };

@@ -199,7 +199,7 @@ internal static class LinkRequests
             IpvlanMode.L2 => 0,
             IpvlanMode.L3 => 1,
             IpvlanMode.L3S => 2,
-            _ => throw new ArgumentOutOfRangeException(nameof(mode), mode, "Not a mode."),
+            _ => throw new ArgumentOutOfRangeException(nameof(mode), mode, "Invalid ipvlan mode."),
         };
 
     private static ushort FlagOf(IpvlanFlag flag) =>
@@ -208,7 +208,7 @@ internal static class LinkRequests
             IpvlanFlag.Bridge => 0,
             IpvlanFlag.Private => IfLink.IPVLAN_F_PRIVATE,
             IpvlanFlag.Vepa => IfLink.IPVLAN_F_VEPA,
-            _ => throw new ArgumentOutOfRangeException(nameof(flag), flag, "Not a flag."),
+            _ => throw new ArgumentOutOfRangeException(nameof(flag), flag, "Invalid ipvlan flag."),
         };
 
     private static void BeginIn(ref NetlinkWriter writer, uint sequence, int parentIndex, int namespaceFd, Slave slave)

@@ -45,7 +45,7 @@ internal sealed class SlaveCreator(KernelLane lane)
         }
     }
 
-    /// <param name="at">A socket in the namespace of their parents.</param>
+    /// <param name="at">A socket in the namespace of the parent links.</param>
     private void FinishAll(NetlinkSocket at, Creation[] creations, Span<KernelFault?> results)
     {
         var failures = new NetlinkFailure?[creations.Length];
@@ -105,7 +105,7 @@ internal sealed class SlaveCreator(KernelLane lane)
             return Errno.Fault(
                 Errno.EEXIST,
                 KernelText.AddSlave(slave),
-                $"the host or {slave.Sandbox.Path} has a link {slave.TemporaryName} already"
+                $"link {slave.TemporaryName} already exists on the host or in {slave.Sandbox.Path}"
             );
         }
 
@@ -124,7 +124,7 @@ internal sealed class SlaveCreator(KernelLane lane)
         {
             var slave = creation.Slave;
             if (Tables.Find(creation.Socket, slave.TemporaryName) is not { } made)
-                return Errno.Fault(Errno.ENODEV, KernelText.MarkSlave(slave), "it was deleted as soon as it was made");
+                return Errno.Fault(Errno.ENODEV, KernelText.MarkSlave(slave), "the link was deleted during setup");
             creation.Index = made.Link.Index;
             // Use the temporary name, because the final name might belong to an existing link.
             lane.SetIpv6(creation.Sandbox, slave.TemporaryName, slave, made.Ipv6);

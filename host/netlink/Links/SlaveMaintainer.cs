@@ -62,7 +62,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
                 return Errno.Fault(
                     Errno.ENODEV,
                     KernelText.SlaveUp(slave),
-                    $"{slave.Sandbox.Path} has no link {slave.Alias}"
+                    $"link {slave.Alias} not found in {slave.Sandbox.Path}"
                 );
             }
 
@@ -71,7 +71,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
                 return Errno.Fault(
                     Errno.EEXIST,
                     KernelText.MarkSlave(slave),
-                    $"{slave.Sandbox.Path} has a link {slave.Name} already"
+                    $"link {slave.Name} already exists in {slave.Sandbox.Path}"
                 );
             }
 
@@ -125,7 +125,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
                     results[slot] = Errno.Fault(
                         Errno.ENODEV,
                         KernelText.Of(op),
-                        $"{sandbox.Path} has no link {op.Alias}"
+                        $"link {op.Alias} not found in {sandbox.Path}"
                     );
                 }
             }
@@ -151,7 +151,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
         if (change == default)
             return null;
         var steps = new SlaveSteps(slave, link.Index, socket);
-        // before 6.2 a link that is up cannot be renamed (EBUSY); its routes come back below
+        // Before Linux 6.2, a link that is up cannot be renamed (EBUSY). Its routes are restored afterwards.
         if (change.Name is not null && link.Up)
             steps.Change(new(Up: false), $"ip -n {KernelText.NameOf(slave.Sandbox)} link set {link.Name} down");
         steps.Change(change, KernelText.MarkSlave(slave));
@@ -202,7 +202,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
         return null;
     }
 
-    /// <returns>Null if it has gone since the links were read.</returns>
+    /// <returns>Null if the link was deleted after it was listed.</returns>
     private static ObservedSlave? Observe(NetlinkSocket socket, LinkReply link, LinkLimits limits)
     {
         var index = link.Link.Index;

@@ -130,7 +130,7 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
 
         // The rename is the only step that can fail with EEXIST without the kernel giving details.
         if (failure is { Errno: Errno.EEXIST, Detail: null } && _steps[first].Words == KernelText.MarkSlave(slave))
-            failure = failure with { Detail = $"{slave.Sandbox.Path} has a link {slave.Name} already" };
+            failure = failure with { Detail = $"link {slave.Name} already exists in {slave.Sandbox.Path}" };
         return failure.ToFault(_steps[first].Words);
     }
 
@@ -149,7 +149,7 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
             { } name when name == slave.Name => index,
             { } other => Tables.Find(socket, other)?.Link.Index
                 ?? throw new NetlinkException(
-                    Errno.Fault(Errno.ENODEV, KernelText.AddRoute(route, slave.Sandbox), $"there is no link {other}")
+                    Errno.Fault(Errno.ENODEV, KernelText.AddRoute(route, slave.Sandbox), $"link {other} not found")
                 ),
         };
 }

@@ -16,7 +16,7 @@ namespace IpvlanActors.Netlink.Namespaces;
 internal static class KernelProbe
 {
     private const string Cloud =
-        "kernels made for clouds leave it out (on Debian install linux-image-amd64 in place of "
+        "Cloud kernels may omit this module (on Debian, install linux-image-amd64 instead of "
         + "linux-image-cloud-amd64)";
 
     private static readonly LinkName Dummy = LinkName.Parse("probe0");
@@ -48,7 +48,7 @@ internal static class KernelProbe
                 e.Fault.Class == FaultClass.NotPermitted
                     ? " Run as root, or with CAP_NET_ADMIN and CAP_SYS_ADMIN."
                     : "";
-            return new(false, false, false, [$"Cannot try what this kernel can do: {e.Fault.Text}.{way}"]);
+            return new(false, false, false, [$"Failed to detect kernel features: {e.Fault.Text}.{way}"]);
         }
     }
 
@@ -69,9 +69,9 @@ internal static class KernelProbe
             (ref writer, sequence) => LinkRequests.CreateSlave(ref writer, sequence, parent, here.Fd, slave)
         );
         return new(
-            Can(ipvlan, parent, "ipvlan", "ipvlan", "no network can be made", problems),
-            Can(vlan, parent, "802.1q", "8021q", "no parent like eth0.10 can be made", problems),
-            Can(dummy, 1, "dummy", "dummy", "no internal network and none without a parent can be made", problems),
+            Can(ipvlan, parent, "ipvlan", "ipvlan", "networks cannot be created", problems),
+            Can(vlan, parent, "802.1q", "8021q", "VLAN parents such as eth0.10 cannot be created", problems),
+            Can(dummy, 1, "dummy", "dummy", "internal and parentless networks cannot be created", problems),
             problems.ToImmutable()
         );
     }
@@ -94,8 +94,8 @@ internal static class KernelProbe
         }
 
         problems.Add(
-            $"This kernel has no {kind} links ({why.ToFault(module).Text}): {without}. Try `modprobe "
-                + $"{module}`; {Cloud}."
+            $"This kernel has no {kind} support ({why.ToFault(module).Text}), so {without}. Run 'modprobe "
+                + $"{module}'. {Cloud}."
         );
         return false;
     }

@@ -21,7 +21,7 @@ internal sealed class NamespaceThread(NetworkNamespace home) : IDisposable
     private bool _ended;
 
     /// <summary>
-    /// Runs work in a namespace, and returns when the thread is back. One caller at a time; the others wait.
+    /// Runs work in a namespace and waits for the thread to switch back. Concurrent calls are serialized.
     /// </summary>
     /// <exception cref="NetlinkException">The namespace could not be entered (EPERM without CAP_SYS_ADMIN).</exception>
     public T Run<T>(NetworkNamespace there, Func<T> work)
@@ -85,7 +85,7 @@ internal sealed class NamespaceThread(NetworkNamespace home) : IDisposable
     }
 
     private NetlinkException? GoHome() =>
-        setns(home.Fd, CLONE_NEWNET) == 0 ? null : NetlinkException.Last("setns to the host's own namespace");
+        setns(home.Fd, CLONE_NEWNET) == 0 ? null : NetlinkException.Last("setns to the host namespace");
 
     /// <returns>The error from switching back to the host namespace, or null on success.</returns>
     private NetlinkException? Visit(Work work)

@@ -51,7 +51,7 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
         if (ioctl(fd, NS_GET_NSTYPE) == CLONE_NEWNET)
             return opened;
         opened.Dispose();
-        throw new NetlinkException(Errno.Fault(Errno.EINVAL, $"open {path}", "it is not a network namespace"));
+        throw new NetlinkException(Errno.Fault(Errno.EINVAL, $"open {path}", "not a network namespace"));
     }
 
     /// <summary>
@@ -81,7 +81,7 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
     public static NetworkNamespace Open(Sandbox sandbox, string asked)
     {
         if (sandbox.BootId != BootId)
-            throw Gone(sandbox, asked, "was of an earlier boot");
+            throw Gone(sandbox, asked, "belongs to a previous boot");
         NetworkNamespace opened;
         try
         {
@@ -91,14 +91,14 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
         {
             // EINVAL means that ip-netns left the file behind without its mount. Treat it like ENOENT.
             throw e.Fault is { Class: FaultClass.NotFound } or { Errno: Errno.EINVAL }
-                ? Gone(sandbox, asked, "is gone")
+                ? Gone(sandbox, asked, "no longer exists")
                 : new NetlinkException(Errno.Fault(e.Fault.Errno, asked, e.Fault.Text));
         }
 
         if (opened.Inode == sandbox.Inode)
             return opened;
         opened.Dispose();
-        throw Gone(sandbox, asked, "is gone, its path leads to another");
+        throw Gone(sandbox, asked, "was replaced by another namespace");
     }
 
     private static NetworkNamespace? TryOpen(Sandbox sandbox, string asked)

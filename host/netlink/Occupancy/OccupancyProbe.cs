@@ -42,7 +42,7 @@ internal sealed class OccupancyProbe(KernelLane lane)
         if (mode != IpvlanMode.L2 && source is null)
         {
             if (family == IpFamily.V6)
-                throw new IOException($"{link} has no usable IPv6 address, not even a link-local one");
+                throw new IOException($"{link} has no usable global or link-local IPv6 address");
 
             // An unnumbered parent, such as a VLAN created for the network. The peer has no route to the source through
             // its own parent, so it assumes that the source is on-link and queues its replies until ARP resolves it.

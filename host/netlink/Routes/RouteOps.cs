@@ -21,7 +21,7 @@ internal sealed class RouteOps(KernelLane lane)
                 results[i] = Errno.Fault(
                     Errno.ENODEV,
                     KernelText.Of(ops[i]),
-                    $"there is no link {request.Route.Device}"
+                    $"link {request.Route.Device} not found"
                 );
             }
         }

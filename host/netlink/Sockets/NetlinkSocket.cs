@@ -103,7 +103,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
 
     public NetlinkFailure? Execute(Request request) => Batch(request)[0];
 
-    /// <summary>Asks for one object.</summary>
+    /// <summary>Requests a single object.</summary>
     public NetlinkFailure? Ask<T>(Request request, Parse<T> parse, out T? item)
     {
         var items = new List<T>(1);
@@ -157,7 +157,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
             if (length < 0)
                 return -errno;
             if (from.nl_pid != 0)
-                continue; // some process, not the kernel
+                continue; // sent by a user-space process
             if (length > buffer.Length)
                 return -Errno.ENOBUFS;
             NetlinkText.Trace("<", buffer[..(int)length]);
@@ -188,7 +188,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     {
         IsBroken = true;
         foreach (ref var result in results)
-            result ??= new NetlinkFailure(errno, "the kernel's answer was lost: it may have been done");
+            result ??= new NetlinkFailure(errno, "the netlink reply was lost; the operation may have succeeded");
     }
 
     /// <returns>0 once the last request is acknowledged, or the errno of the failed receive.</returns>
@@ -247,7 +247,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     private NetlinkFailure Lost(int errno)
     {
         IsBroken = true;
-        return new(errno == Errno.EAGAIN ? Errno.ETIMEDOUT : errno, "the kernel's answer was lost");
+        return new(errno == Errno.EAGAIN ? Errno.ETIMEDOUT : errno, "the netlink reply was lost");
     }
 
     /// <returns>Null if more messages follow; otherwise the result, with errno 0 on success.</returns>

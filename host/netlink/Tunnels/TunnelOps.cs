@@ -73,7 +73,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
         {
             if (parent == 0 || there.Subnets.GetValueOrDefault(subnet) == parent)
                 continue;
-            Do($"packets for {subnet} cannot be handed to their parent", (ref writer, sequence) =>
+            Do($"failed to add the filter that redirects {subnet} to its parent link", (ref writer, sequence) =>
                 TunnelFilters.AddToSubnet(ref writer, sequence, there.Link, subnet, parent)
             );
         }
@@ -83,14 +83,14 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
     {
         foreach (var host in hosts.Where(h => !there.Senders.Contains(h)))
         {
-            Do($"packets of {host} cannot be let in", (ref writer, sequence) =>
+            Do($"failed to add the ingress filter for {host}", (ref writer, sequence) =>
                 TunnelFilters.AddFromHost(ref writer, sequence, there.Link, host)
             );
         }
 
         foreach (var host in hosts.Where(h => !there.Receivers.Contains(TunnelHop.NumberOf(h))))
         {
-            Do($"no tunnel can be made to {host}", (ref writer, sequence) =>
+            Do($"failed to create the tunnel to {host}", (ref writer, sequence) =>
                 TunnelFilters.AddToHost(ref writer, sequence, there.Link, self, host)
             );
         }
@@ -110,7 +110,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
             gateways.Add((link, hop.Gateway));
             if (there.Neighbours.Contains(new(link, hop.Gateway, TunnelHop.NumberOf(hop.Host))))
                 continue;
-            Do($"next hop {hop.Gateway} cannot be added on {hop.Link}", (ref writer, sequence) =>
+            Do($"failed to add next hop {hop.Gateway} on {hop.Link}", (ref writer, sequence) =>
                 NeighbourMessages.Fix(ref writer, sequence, link, hop.Gateway, TunnelMac.Of(hop.Host))
             );
         }
@@ -137,9 +137,15 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
             return;
         }
 
-        Do("it has no clsact", (ref writer, sequence) => FilterMessages.AddRoom(ref writer, sequence, link, "clsact"));
-        Do("it drops nothing", (ref writer, sequence) => TunnelFilters.AddRest(ref writer, sequence, link, 0));
-        Do("it drops nothing", (ref writer, sequence) => TunnelFilters.AddRest(ref writer, sequence, link, 1));
+        Do("failed to add the clsact qdisc", (ref writer, sequence) =>
+            FilterMessages.AddRoom(ref writer, sequence, link, "clsact")
+        );
+        Do("failed to add the default drop filter", (ref writer, sequence) =>
+            TunnelFilters.AddRest(ref writer, sequence, link, 0)
+        );
+        Do("failed to add the default drop filter", (ref writer, sequence) =>
+            TunnelFilters.AddRest(ref writer, sequence, link, 1)
+        );
         foreach (var index in new[] { bridge, link })
         {
             // Errors are ignored: this is unnecessary on a kernel without IPv6.
@@ -147,7 +153,11 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
         }
 
         if (_errno == 0)
-            Do("it does not come up", (ref writer, sequence) => TunnelLink.Finish(ref writer, sequence, link, self));
+        {
+            Do("failed to bring the tunnel link up", (ref writer, sequence) =>
+                TunnelLink.Finish(ref writer, sequence, link, self)
+            );
+        }
     }
 
     /// <summary>
@@ -190,7 +200,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
         }
 
         return Do(
-            "its parent has no place for a filter (tc qdisc show; an ingress qdisc must give way to clsact)",
+            "failed to add a filter on the parent (if 'tc qdisc show' lists an ingress qdisc, replace it with clsact)",
             (ref writer, sequence) =>
                 TunnelFilters.AddToTunnel(ref writer, sequence, TunnelFilters.ToTunnel(parent, isOurs), there.Link)
         );
@@ -202,7 +212,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
         foreach (var (parent, (filter, _)) in there.Parents)
             RemoveFromParent(parent, filter);
         foreach (var index in new[] { there.Link, there.Bridge }.Where(i => i != 0))
-            Do("it stays", (ref writer, sequence) => LinkRequests.Delete(ref writer, sequence, index));
+            Do("failed to delete a link", (ref writer, sequence) => LinkRequests.Delete(ref writer, sequence, index));
     }
 
     private void RemoveNeighbours(IEnumerable<TunnelNeighbour> neighbours)
@@ -210,7 +220,7 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
         foreach (var neighbour in neighbours)
         {
             Do(
-                "a next hop stays",
+                "failed to delete a next hop",
                 (ref writer, sequence) =>
                     NeighbourMessages.Delete(ref writer, sequence, neighbour.Link, neighbour.Gateway),
                 except: Errno.ENOENT
@@ -228,13 +238,15 @@ internal sealed class TunnelOps(KernelLane lane, HostLinks links)
             && FilterReply.Read(lane.Host, parent, Filter.Ingress).Count == 0
         )
         {
-            Do("a clsact stays", (ref writer, sequence) => FilterMessages.DeleteRoom(ref writer, sequence, parent));
+            Do("failed to delete the clsact qdisc", (ref writer, sequence) =>
+                FilterMessages.DeleteRoom(ref writer, sequence, parent)
+            );
         }
     }
 
     private void Forget(Filter filter) =>
         Do(
-            "a filter stays",
+            "failed to delete a filter",
             (ref writer, sequence) => FilterMessages.Delete(ref writer, sequence, filter),
             except: Errno.ENOENT
         );
