@@ -15,7 +15,7 @@ public readonly record struct HostId(Guid Value) : IComparable<HostId>
     }
 
     public static HostId Parse(string s) =>
-        TryParse(s, out var id) ? id : throw new FormatException($"'{s}' is not a host id of 32 hex digits.");
+        TryParse(s, out var id) ? id : throw new FormatException($"'{s}' is not a host ID (32 hex digits).");
 
     public override string ToString() => Value.ToString("N");
 }
@@ -41,7 +41,7 @@ public readonly record struct NetworkId : IComparable<NetworkId>
     }
 
     public static NetworkId Parse(string s) =>
-        TryParse(s, out var id) ? id : throw new FormatException($"'{s}' is not a network id of 32 hex digits.");
+        TryParse(s, out var id) ? id : throw new FormatException($"'{s}' is not a network ID (32 hex digits).");
 
     public int CompareTo(NetworkId other) => string.CompareOrdinal(Value, other.Value);
 
@@ -70,7 +70,7 @@ public readonly record struct EndpointId : IComparable<EndpointId>
     }
 
     public static EndpointId Parse(string s) =>
-        TryParse(s, out var id) ? id : throw new FormatException($"'{s}' is not an endpoint id of 32 hex digits.");
+        TryParse(s, out var id) ? id : throw new FormatException($"'{s}' is not an endpoint ID (32 hex digits).");
 
     public int CompareTo(EndpointId other) => string.CompareOrdinal(Value, other.Value);
 

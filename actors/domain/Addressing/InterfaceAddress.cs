@@ -26,7 +26,7 @@ public readonly record struct InterfaceAddress(Ip Address, int PrefixLength)
     }
 
     public static InterfaceAddress Parse(string s) =>
-        TryParse(s, out var result) ? result : throw new FormatException($"'{s}' is not an address like 10.1.0.2/16.");
+        TryParse(s, out var result) ? result : throw new FormatException($"'{s}' is not a valid CIDR address.");
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Address}/{PrefixLength}");
 }

@@ -51,7 +51,7 @@ public readonly record struct Ip : IComparable<Ip>, IParsable<Ip>
                 BinaryPrimitives.ReadUInt64BigEndian(bytes[8..]),
                 IpFamily.V6
             ),
-            _ => throw new ArgumentException($"An address has 4 or 16 bytes, not {bytes.Length}.", nameof(bytes)),
+            _ => throw new ArgumentException($"An address must be 4 or 16 bytes, not {bytes.Length}.", nameof(bytes)),
         };
 
     /// <summary>Writes the address in network byte order and returns how many bytes that took (4 or 16).</summary>

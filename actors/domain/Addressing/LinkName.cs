@@ -33,7 +33,7 @@ public readonly record struct LinkName : IComparable<LinkName>
     }
 
     public static LinkName Parse(string s) =>
-        TryParse(s, out var name) ? name : throw new FormatException($"'{s}' is not a link name.");
+        TryParse(s, out var name) ? name : throw new FormatException($"'{s}' is not a valid interface name.");
 
     public int CompareTo(LinkName other) => string.CompareOrdinal(Value, other.Value);
 

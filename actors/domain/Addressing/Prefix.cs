@@ -40,7 +40,7 @@ public readonly record struct Prefix : IComparable<Prefix>, IParsable<Prefix>
     public static Prefix Of(Ip address, int length) =>
         length >= 0 && length <= address.BitWidth
             ? new(address.WithoutBits(address.BitWidth - length), length)
-            : throw new ArgumentOutOfRangeException(nameof(length), length, "Not a prefix length of this family.");
+            : throw new ArgumentOutOfRangeException(nameof(length), length, "Invalid prefix length for the family.");
 
     public static Prefix Single(Ip address) => new(address, address.BitWidth);
 
@@ -78,7 +78,7 @@ public readonly record struct Prefix : IComparable<Prefix>, IParsable<Prefix>
     public static Prefix Parse(string s, IFormatProvider? provider = null) =>
         TryParse(s, provider, out var prefix)
             ? prefix
-            : throw new FormatException($"'{s}' is not a prefix like 10.1.0.0/16.");
+            : throw new FormatException($"'{s}' is not a valid CIDR prefix, such as 10.1.0.0/16.");
 
     public static bool TryParse(string? s, out Prefix result) => TryParse(s, null, out result);
 

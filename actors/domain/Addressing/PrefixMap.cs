@@ -11,7 +11,7 @@ namespace IpvlanActors.Domain.Addressing;
 [SuppressMessage(
     "Naming",
     "CA1710:Identifiers should have correct suffix",
-    Justification = "it is more than a dictionary"
+    Justification = "Adds containment queries and change tracking to the dictionary interface."
 )]
 public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
 {
@@ -53,10 +53,10 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     public IEnumerable<KeyValuePair<Prefix, T>> Backwards => _entries.Reverse();
 
     public T this[Prefix key] =>
-        TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"{key} is not there");
+        TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"{key} not found");
 
     public PrefixMap<T> Add(Prefix key, T value) =>
-        ContainsKey(key) ? throw new ArgumentException($"{key} is there already", nameof(key)) : SetItem(key, value);
+        ContainsKey(key) ? throw new ArgumentException($"{key} already exists", nameof(key)) : SetItem(key, value);
 
     public PrefixMap<T> SetItem(Prefix key, T value)
     {

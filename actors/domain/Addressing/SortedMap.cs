@@ -14,7 +14,7 @@ namespace IpvlanActors.Domain.Addressing;
 [SuppressMessage(
     "Naming",
     "CA1710:Identifiers should have correct suffix",
-    Justification = "it is more than a dictionary"
+    Justification = "Adds ordered lookup and change tracking to the dictionary interface."
 )]
 public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     where TKey : struct, IComparable<TKey>
@@ -34,7 +34,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     public IEnumerable<T> Values => this.Select(e => e.Value);
 
     public T this[TKey key] =>
-        TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"{key} is not there");
+        TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"{key} not found");
 
     public bool ContainsKey(TKey key) => Find(key) is not null;
 
@@ -46,7 +46,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     }
 
     public SortedMap<TKey, T> Add(TKey key, T value) =>
-        ContainsKey(key) ? throw new ArgumentException($"{key} is there already", nameof(key)) : SetItem(key, value);
+        ContainsKey(key) ? throw new ArgumentException($"{key} already exists", nameof(key)) : SetItem(key, value);
 
     /// <summary>Sets a value. Returns this map if the key already maps to the same instance.</summary>
     public SortedMap<TKey, T> SetItem(TKey key, T value)

@@ -49,8 +49,9 @@ public sealed record PromotionCheck
             ),
             { IsShared: false, IsPlanned: true, Missing.IsEmpty: false } => Refuse(
                 RefusalCodes.HostUnreachable,
-                $"it is running now, and would allocate nothing here without {string.Join(", ", Missing)}. Start "
-                    + "each missing host, or run 'ipvlanctl cluster forget HOST' if it is gone for good, then retry."
+                "it could not allocate addresses after the move, because these hosts are unreachable: "
+                    + $"{string.Join(", ", Missing)}. Start each one, or run 'ipvlanctl cluster forget HOST' if it is "
+                    + "gone for good, then retry."
             ),
             _ => null,
         };

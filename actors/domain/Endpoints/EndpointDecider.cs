@@ -80,8 +80,8 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
         {
             (JoinEndpoint c, not EndpointStage.Removed) when WithoutAddress(c) is { } route => Refuse(
                 RefusalCodes.RouteInvalid,
-                $"route {route}: endpoint {c.Name} has no {route.Destination.Family.Name()} address to send from; "
-                    + "leave the route out, or take a network with a subnet of that family."
+                $"invalid route {route}: endpoint {c.Name} has no {route.Destination.Family.Name()} source address. "
+                    + "Omit the route, or use a network with a subnet of that family."
             ),
             (JoinEndpoint c, EndpointStage.None) => Accept(
                 new EndpointCreated(c.Stamp, c.Endpoint, c.Network, c.Name, c.Addresses),
@@ -96,14 +96,14 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
             (JoinEndpoint c, EndpointStage.Joined) when state.Sandbox == c.Sandbox && state.Interface == c.Interface =>
                 Refuse(
                     RefusalCodes.EndpointExists,
-                    $"endpoint {state.Name} (id {state.Endpoint.Short}) is joined with other "
-                        + $"{(state.Bandwidth == c.Bandwidth ? "routes" : "limits of bandwidth")}: let it leave first, "
-                        + "or take another name."
+                    $"endpoint {state.Name} (id {state.Endpoint.Short}) is already joined with different "
+                        + $"{(state.Bandwidth == c.Bandwidth ? "routes" : "bandwidth limits")}. Remove the endpoint "
+                        + "first, or use a different name."
                 ),
             (JoinEndpoint, EndpointStage.Joined) => Refuse(
                 RefusalCodes.EndpointExists,
-                $"endpoint {state.Name} (id {state.Endpoint.Short}) is joined to {state.Sandbox!.Path} as "
-                    + $"{state.Interface}: let it leave first, or take another name."
+                $"endpoint {state.Name} (id {state.Endpoint.Short}) is already joined to {state.Sandbox!.Path} as "
+                    + $"{state.Interface}. Remove the endpoint first, or use a different name."
             ),
             (JoinEndpoint, EndpointStage.Removed) => Refuse(
                 RefusalCodes.EndpointUnknown,
@@ -121,13 +121,13 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
             (CreateEndpoint, EndpointStage.Removed)
             or (HandOverEndpoint, EndpointStage.None or EndpointStage.Removed) => Refuse(
                 RefusalCodes.EndpointUnknown,
-                "the endpoint has been removed, or never was."
+                "endpoint not found. It was removed or never created."
             ),
             (CreateEndpoint, _) => Accept(),
             (HandOverEndpoint, EndpointStage.Joined) when !state.IsHandedOver => Refuse(
                 RefusalCodes.EndpointExists,
-                $"endpoint {state.Name} (id {state.Endpoint.Short}) is joined to {state.Sandbox!.Path} as "
-                    + $"{state.Interface}: let it leave first."
+                $"endpoint {state.Name} (id {state.Endpoint.Short}) is already joined to {state.Sandbox!.Path} as "
+                    + $"{state.Interface}. Remove the endpoint first."
             ),
             (HandOverEndpoint c, EndpointStage.Joined) when state.Sandbox == c.Sandbox => Accept(),
             (HandOverEndpoint c, _) => Accept(new EndpointHandedOver(c.Stamp, c.Sandbox, c.Link, c.HasDefault)),
@@ -143,7 +143,7 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
             ),
             (FailJoin or LeaveEndpoint or RemoveEndpoint, _) => Accept(),
 
-            _ => throw new UnreachableException($"{command.GetType().Name} has no rule."),
+            _ => throw new UnreachableException($"Unhandled command {command.GetType().Name}."),
         };
 
     public static EndpointState Evolve(EndpointState state, EndpointEvent @event) =>
@@ -192,7 +192,7 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 Stage = EndpointStage.Left,
                 Reason =
                     e.Reason == LeaveReason.Fenced
-                        ? "fenced: the registry took its address from this host; remove it, and join again"
+                        ? "fenced: this host no longer owns the address. Remove the endpoint and join again"
                         : "",
             },
             EndpointRemoved => state with { Stage = EndpointStage.Removed },

@@ -16,6 +16,6 @@ public static class PublishedPorts
     public static string? Note(string ports, ImmutableArray<InterfaceAddress> addresses) =>
         ports.Length == 0
             ? null
-            : $"-p {ports} publishes nothing on this network: the container is reached at its own address, "
-                + $"{string.Join(" or ", addresses.Select(a => a.Address))}, on the ports that it listens at.";
+            : $"-p {ports} has no effect on this network. Connect directly to the container's own ports at "
+                + $"{string.Join(" or ", addresses.Select(a => a.Address))}.";
 }

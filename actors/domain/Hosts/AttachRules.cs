@@ -45,10 +45,9 @@ public static class AttachRules
                     && !Ownership.IsSlaveAlias(kernel.Link(index)?.Alias, out _, out _)
                 ) // Ignores the host_access link.
                 {
-                    return $"subnet {subnet.Prefix} overlaps {address.Prefix}, which is connected on "
-                        + $"{kernel.Link(index)?.Name}: "
-                        + $"an {spec.Mode.ToString().ToLowerInvariant()} network needs a subnet apart from the "
-                        + "host's own, since it is routed.";
+                    return $"subnet {subnet.Prefix} overlaps the host's subnet {address.Prefix} on "
+                        + $"{kernel.Link(index)?.Name}. An {spec.Mode.ToString().ToLowerInvariant()} network is "
+                        + "routed, so it must use a separate subnet.";
                 }
             }
         }

@@ -21,7 +21,7 @@ public static class BindRules
         foreach (var (id, other) in view.Networks)
         {
             if (id != network && other.Binding?.Key == key)
-                return new(RefusalCodes.NetworkBound, $"Docker's network {key} is network {other.Spec!.Name} already.");
+                return new(RefusalCodes.NetworkBound, $"Docker network {key} is already bound to {other.Spec!.Name}.");
         }
 
         if (view.Networks.GetValueOrDefault(network)?.Spec is not { } spec)
@@ -35,8 +35,8 @@ public static class BindRules
         {
             return new(
                 RefusalCodes.OptionInvalid,
-                $"network {spec.Name} exists, and {string.Join(", ", contradicted)} is not what it was created "
-                    + "with: leave that out, or give another name."
+                $"network {spec.Name} already exists and was not created with {string.Join(", ", contradicted)}. Omit "
+                    + "the conflicting options, or use a different name."
             );
         }
 
@@ -45,9 +45,9 @@ public static class BindRules
             ? null
             : new(
                 RefusalCodes.SubnetInvalid,
-                $"{string.Join(", ", strange)} is no subnet of network {spec.Name}, which has "
-                    + $"{string.Join(", ", spec.Subnets.Select(s => s.Prefix))}: "
-                    + $"say --ipam-driver ipvland --ipam-opt network={spec.Name}, or --subnet with one of these."
+                $"{string.Join(", ", strange)} is not a subnet of network {spec.Name} "
+                    + $"({string.Join(", ", spec.Subnets.Select(s => s.Prefix))}). Use '--ipam-driver ipvland "
+                    + $"--ipam-opt network={spec.Name}', or pass one of its subnets to --subnet."
             );
     }
 

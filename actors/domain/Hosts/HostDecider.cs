@@ -93,7 +93,7 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
             (RecordPromotion c, _) => Outcome.Accept<HostEvent>(new RegistryPromoted(c.Stamp, c.Promotion)),
             (AllowRegistry c, { Promotion: null }) when c.IsAllowed != state.IsReplaced => Outcome.Accept<HostEvent>(),
             (AllowRegistry c, _) => Outcome.Accept<HostEvent>(new RegistryAllowed(c.Stamp, c.IsAllowed)),
-            _ => throw new UnreachableException($"{command.GetType().Name} has no rule."),
+            _ => throw new UnreachableException($"Unhandled command {command.GetType().Name}."),
         };
 
     public static HostState Evolve(HostState state, HostEvent @event) =>

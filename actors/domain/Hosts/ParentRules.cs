@@ -28,8 +28,8 @@ public static class ParentRules
         {
             return Refuse(
                 RefusalCodes.ParentMissing,
-                $"network {spec.Name} names no parent for host {hostName}: add -o parent@{hostName}=LINK or a "
-                    + "parent for all hosts."
+                $"network {spec.Name} has no parent interface for host {hostName}. Create the network with '-o "
+                    + $"parent@{hostName}=LINK', or with '-o parent=LINK' for all hosts."
             );
         }
 
@@ -37,7 +37,7 @@ public static class ParentRules
         {
             return LinkName.TryParse(text, out var name)
                 ? (ParentLink.InContainer(name), null)
-                : Refuse(RefusalCodes.ParentInvalid, $"parent {text} is not a link name.");
+                : Refuse(RefusalCodes.ParentInvalid, $"parent {text} is not a valid interface name.");
         }
 
         if (text == ParentChoice.Auto)
@@ -46,7 +46,8 @@ public static class ParentRules
                 ? ChooseExisting(link, there, kernel)
                 : Refuse(
                     RefusalCodes.ParentMissing,
-                    "parent=auto: this host has no default route to take the link from; name the parent link."
+                    "cannot resolve parent=auto: this host has no default route. Add one, or create the network with "
+                        + "'-o parent=LINK'."
                 );
         }
 
@@ -57,7 +58,7 @@ public static class ParentRules
     public static (ParentLink? Link, Refusal? Refusal) ChooseNamed(string text, ObservedKernel kernel)
     {
         if (!LinkName.TryParse(text, out _))
-            return Refuse(RefusalCodes.ParentInvalid, $"parent {text} is not a link name.");
+            return Refuse(RefusalCodes.ParentInvalid, $"parent {text} is not a valid interface name.");
         return kernel.LinkCalled(text) is { } found
             ? ChooseExisting(found.Name, found, kernel)
             : ChooseVlan(text, kernel);
@@ -66,8 +67,8 @@ public static class ParentRules
     /// <summary>Returns advice on which parent to use when the requested link is a port of another.</summary>
     public static string InPlaceOf(LinkName port, ObservedLink master) =>
         master.Kind == "openvswitch"
-            ? $"take the bridge that ovs-vsctl port-to-br {port} names as parent"
-            : $"take {master.Name} as parent";
+            ? $"use the bridge shown by 'ovs-vsctl port-to-br {port}' as the parent"
+            : $"use {master.Name} as the parent";
 
     /// <summary>Resolves the parent link inside a container, for <c>parent_in=container</c>.</summary>
     /// <param name="parent">The parent name configured for this host.</param>
@@ -80,13 +81,13 @@ public static class ParentRules
     {
         var path = sandbox.Sandbox.Path;
         if (!sandbox.Exists)
-            return RefuseIn(RefusalCodes.SandboxInvalid, $"{path} is gone: the container has ended.");
+            return RefuseIn(RefusalCodes.SandboxInvalid, $"namespace {path} not found: the container has exited.");
         if (parent.Value == ParentChoice.Auto && sandbox.DefaultLink is null)
         {
             return RefuseIn(
                 RefusalCodes.ParentMissing,
-                $"parent=auto: {path} has no default route by a link of its own to take the parent from; give it "
-                    + "one first, or make the network with the parent's name."
+                $"cannot resolve parent=auto: {path} has no default route through an interface of its own. Add one "
+                    + "first, or create the network with '-o parent=LINK'."
             );
         }
 
@@ -95,8 +96,8 @@ public static class ParentRules
         {
             return RefuseIn(
                 RefusalCodes.ParentMissing,
-                $"parent {name} of network {spec.Name} was not found in {path}: the link must be there before the "
-                    + "container joins (a VLAN too), since nothing is made for it."
+                $"parent {name} of network {spec.Name} was not found in {path}. Create the interface before joining: "
+                    + "ipvland does not create parents or VLANs inside a container."
             );
         }
 
@@ -104,8 +105,8 @@ public static class ParentRules
         {
             return RefuseIn(
                 RefusalCodes.ParentInvalid,
-                $"parent {name} in {path} is an ipvlan link itself: the kernel would put its slave beside it, on a "
-                    + "link of another namespace, and switch that one's mode; name a link that is none."
+                $"parent {name} in {path} is itself an ipvlan interface. The kernel would use its underlying interface "
+                    + "in another namespace and change the ipvlan mode there. Use a non-ipvlan parent."
             );
         }
 
@@ -148,8 +149,8 @@ public static class ParentRules
         {
             return Refuse(
                 RefusalCodes.ParentInvalid,
-                $"parent {name} is a loopback interface, which is not a valid ipvlan parent link: name an "
-                    + "Ethernet link."
+                $"parent {name} is a loopback interface, which is not a valid ipvlan parent link. Use an Ethernet "
+                    + "interface."
             );
         }
 
@@ -157,8 +158,8 @@ public static class ParentRules
         {
             return Refuse(
                 RefusalCodes.ParentInUse,
-                $"parent {name} is a port of {master.Name}, which takes its packets first: "
-                    + $"{InPlaceOf(name, master)}, or take {name} out of it (ip link set {name} nomaster)."
+                $"parent {name} is a port of {master.Name}, which intercepts its traffic. Either "
+                    + $"{InPlaceOf(name, master)}, or detach the port with 'ip link set {name} nomaster'."
             );
         }
 
@@ -169,8 +170,8 @@ public static class ParentRules
         {
             return Refuse(
                 RefusalCodes.ParentInUse,
-                $"parent {name} carries the {macvlan.Kind} link {macvlan.Name}, and the kernel allows either "
-                    + "macvlan or ipvlan on a link: take another parent, or a VLAN of it."
+                $"parent {name} is in use by {macvlan.Kind} interface {macvlan.Name}, and the kernel does not allow "
+                    + "macvlan and ipvlan on the same parent. Use a different parent, or a VLAN on this one."
             );
         }
 
@@ -194,8 +195,10 @@ public static class ParentRules
         {
             return Refuse(
                 RefusalCodes.ParentMissing,
-                $"parent {text} was not found on the host, and it is an invalid subinterface vlan name, example "
-                    + "formatting is eth0.10: name a link that exists, or LINK.VLAN to have one made."
+                $"parent {text} was not found on the host (invalid subinterface vlan name, example formatting is "
+                    + "eth0.10). Create the network with an existing interface or LINK.VLAN as its parent. If names "
+                    + "differ between hosts, use '-o parent=auto' or '-o parent@HOST=LINK'. To change the parent of an "
+                    + "existing network, remove and re-create the network."
             );
         }
 
@@ -227,8 +230,8 @@ public static class ParentRules
         {
             return Refuse(
                 RefusalCodes.ParentMissing,
-                $"parent {text}: its base link {onText} was not found on the host; create that link first, or name "
-                    + "another parent."
+                $"parent {text}: base interface {onText} was not found on the host. Create it first, or use a "
+                    + "different parent."
             );
         }
 
@@ -238,7 +241,7 @@ public static class ParentRules
         {
             return Refuse(
                 RefusalCodes.ParentInvalid,
-                $"parent {text}: {onText} is a loopback interface and can have no VLANs; name an Ethernet link."
+                $"parent {text}: cannot create a VLAN on loopback interface {onText}. Use an Ethernet interface."
             );
         }
 
@@ -246,8 +249,8 @@ public static class ParentRules
         {
             return Refuse(
                 RefusalCodes.ParentDown,
-                $"parent {text}: its base link {onText} is down, so the VLAN could not be set up; ip link set "
-                    + $"{onText} up, then ask again."
+                $"parent {text}: cannot bring up the VLAN because base interface {onText} is down. Run 'ip link set "
+                    + $"{onText} up', then retry."
             );
         }
 
@@ -255,7 +258,7 @@ public static class ParentRules
         {
             return Refuse(
                 RefusalCodes.ParentInUse,
-                $"parent {text}: vlan {id} of {onText} exists already as {twin.Name}; say parent={twin.Name}."
+                $"parent {text}: VLAN {id} on {onText} already exists as {twin.Name}. Use '-o parent={twin.Name}'."
             );
         }
 

@@ -69,9 +69,9 @@ public static class AddressChoice
                     ? null
                     : new Refusal(
                         RefusalCodes.AddressInvalid,
-                        $"{wish} is no subnet of network {spec.Name}, which has "
-                            + $"{string.Join(", ", spec.Subnets.Select(s => s.Prefix))}: ask for one of these, or "
-                            + "for an address in it."
+                        $"{wish} is not a subnet of network {spec.Name} "
+                            + $"({string.Join(", ", spec.Subnets.Select(s => s.Prefix))}). Request one of its subnets, "
+                            + "or an address in one."
                     )
             );
         }
@@ -91,8 +91,8 @@ public static class AddressChoice
                     ?? new(
                         RefusalCodes.AddressesExhausted,
                         $"no available {wish.Family.Name()} addresses in network {spec.Name} "
-                            + $"({string.Join(", ", subnets.Select(s => s.Prefix))}), and no other host lends one: "
-                            + $"{WayOut(state)}, or create a network with a larger subnet."
+                            + $"({string.Join(", ", subnets.Select(s => s.Prefix))}), and none could be borrowed from "
+                            + $"another host. {WayOut(state)}, or create a network with a larger subnet."
                     )
             );
     }
@@ -103,8 +103,8 @@ public static class AddressChoice
     /// </summary>
     private static string WayOut(HostNetworkState state) =>
         state.Holders.IsEmpty
-            ? "run the container on a host that has endpoints of it, and remove one there"
-            : "remove endpoints of it on this host";
+            ? "Remove one of its endpoints on another host and run the container there"
+            : "Remove some of its endpoints on this host";
 
     private static BlockNeed? Need(Prefix wish, AllocateAddresses c, HostNetworkState state)
     {
@@ -163,7 +163,7 @@ public static class AddressChoice
         WhyNot(c.Address, new(c.Avoid, c.OtherHosts, c.Held), state) is { } refusal
             ? refusal with
             {
-                Text = $"{refusal.Text} (so says host {c.Stamp.Host}, which owns the block around it)",
+                Text = $"{refusal.Text} (Reported by host {c.Stamp.Host}, which owns the address block.)",
             }
             : null;
 
@@ -172,27 +172,27 @@ public static class AddressChoice
         if (WhyNever(wanted, outside, state) is { } never)
             return never;
         if (state.BlockOf(wanted) is not { } block)
-            return new(RefusalCodes.AddressElsewhere, $"address {wanted} lies in no block of this host.");
+            return new(RefusalCodes.AddressElsewhere, $"address {wanted} is not in a block owned by this host.");
         if (block.Value.Lent.TryGetValue(wanted, out var lent))
         {
             return lent.IsInUse
                 ? new(
                     RefusalCodes.AddressInUse,
-                    $"Address already in use: somebody answers for {wanted}, whose block was host {lent.To}'s before; "
-                        + "ipvlanctl status says who. Take another."
+                    $"Address already in use: {wanted} responds to probes, and its block previously belonged to host "
+                        + $"{lent.To}. Use a different address, or run 'ipvlanctl status' to identify the device."
                 )
                 : new(
                     RefusalCodes.AddressElsewhere,
-                    $"address {wanted} is lent to host {lent.To}: take another, or remove the endpoint that "
-                        + "holds it there."
+                    $"address {wanted} is lent to host {lent.To}. Use a different address, or remove the endpoint that "
+                        + "uses it on that host."
                 );
         }
 
         return block.Value.Used.TryGetValue(wanted, out var holder)
             ? new(
                 RefusalCodes.AddressInUse,
-                $"Address already in use: {wanted} is held by endpoint {state.Holders[holder].Name} (id "
-                    + $"{holder.Short}); take another, or remove that endpoint."
+                $"Address already in use: {wanted} is assigned to endpoint {state.Holders[holder].Name} (id "
+                    + $"{holder.Short}). Use a different address, or remove that endpoint."
             )
             : null;
     }
@@ -218,8 +218,8 @@ public static class AddressChoice
                 : "subnet-router anycast";
             return new(
                 RefusalCodes.AddressReserved,
-                $"address {wanted} is the {what} address of {subnet.Prefix}: take one from {subnet.FirstUsable} to "
-                    + $"{subnet.LastUsable}."
+                $"address {wanted} is the {what} address of {subnet.Prefix}. Use an address from {subnet.FirstUsable} "
+                    + $"to {subnet.LastUsable}."
             );
         }
 
@@ -227,7 +227,7 @@ public static class AddressChoice
         {
             return new(
                 RefusalCodes.AddressReserved,
-                $"address {wanted} is reserved: it is {purpose} of network {spec.Name}; take another."
+                $"address {wanted} is reserved as {purpose} of network {spec.Name}. Use a different address."
             );
         }
 
@@ -235,17 +235,23 @@ public static class AddressChoice
         {
             return new(
                 RefusalCodes.AddressInUse,
-                $"Address already in use: {wanted} is an address of host {host} itself, which a container would "
-                    + "cut off; take another."
+                $"Address already in use: {wanted} belongs to host {host}, which would become unreachable. Use a "
+                    + "different address."
             );
         }
 
         if (outside.Held.TryGetValue(wanted, out var who))
-            return new(RefusalCodes.AddressInUse, $"Address already in use: {wanted} is held by {who}; take another.");
+        {
+            return new(
+                RefusalCodes.AddressInUse,
+                $"Address already in use: {wanted} is held by {who}. Use a different address."
+            );
+        }
+
         return outside.ThisHost.Contains(wanted)
             ? new(
                 RefusalCodes.AddressInUse,
-                $"Address already in use: {wanted} is an address of this host itself; take another."
+                $"Address already in use: {wanted} is assigned to an interface of this host. Use a different address."
             )
             : null;
     }

@@ -70,8 +70,9 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                 ? Accept()
                 : Refuse(
                     RefusalCodes.NetworkBound,
-                    $"network {state.Spec!.Name} is {bound.Key[..Math.Min(bound.Key.Length, 12)]} to Docker on "
-                        + "this host already: use that one, or remove it first (docker network rm)."
+                    $"network {state.Spec!.Name} is already bound to Docker network "
+                        + $"{bound.Key[..Math.Min(bound.Key.Length, 12)]} on this host. Use that network, or remove it "
+                        + "first with 'docker network rm'."
                 ),
             (BindNetwork c, _) => Accept(new NetworkBound(c.Stamp, c.Key, c.IsMaker)),
             (UnbindNetwork, { Binding: null }) => Accept(),
@@ -79,7 +80,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
 
             (SurrenderBlocks or DetachNetwork, { Holders.IsEmpty: false }) => Refuse(
                 RefusalCodes.NetworkInUse,
-                InUse(state)
+                InUse(state, command.Stamp.Host)
             ),
             (SurrenderIdle c, _) => Accept([
                 .. IdleBlocks
@@ -90,7 +91,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             (SurrenderBlocks c, _) => Accept([.. Surrendered(c.Stamp, state)]),
             (DetachNetwork c, _) => Accept([.. Surrendered(c.Stamp, state), new NetworkDetached(c.Stamp)]),
 
-            _ => throw new UnreachableException($"{command.GetType().Name} has no rule."),
+            _ => throw new UnreachableException($"Unhandled command {command.GetType().Name}."),
         };
 
     public static HostNetworkState Evolve(HostNetworkState state, HostNetworkEvent @event) =>
@@ -147,8 +148,8 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
         {
             return Refuse(
                 RefusalCodes.EndpointExists,
-                $"endpoint {holds.Name} exists already in network {state.Spec!.Name} (id {c.Endpoint.Short}) with "
-                    + $"{string.Join(", ", holds.Addresses)}: remove it first."
+                $"endpoint {holds.Name} (id {c.Endpoint.Short}) already exists in network {state.Spec!.Name} with "
+                    + $"{string.Join(", ", holds.Addresses)}. Remove it first."
             );
         }
 
@@ -163,8 +164,8 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
         {
             return Refuse(
                 RefusalCodes.EndpointExists,
-                $"endpoint {c.EndpointName} exists already in network {state.Spec!.Name} (id {same.Short}): take "
-                    + "another name, or remove it first."
+                $"endpoint {c.EndpointName} (id {same.Short}) already exists in network {state.Spec!.Name}. Use a "
+                    + "different name, or remove it first."
             );
         }
 
@@ -191,16 +192,15 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
         : AddressKind.Dynamic;
 
     private static string Fenced(AddressHolder holder, HostNetworkState state) =>
-        $"endpoint {holder.Name} holds {string.Join(", ", holder.Addresses.Where(a => state.BlockOf(a) is null))} "
-        + $"of network {state.Spec!.Name}, "
-        + "which the registry took from this host: remove the endpoint, and join again to get an address that is "
-        + "this host's own.";
+        $"endpoint {holder.Name} in network {state.Spec!.Name} uses "
+        + $"{string.Join(", ", holder.Addresses.Where(a => state.BlockOf(a) is null))}, which the registry revoked "
+        + "from this host. Remove the endpoint and join again to get a new address.";
 
     private static Decision<HostNetworkEvent> Lend(LendOutAddress c, HostNetworkState state)
     {
         var lent = LentAt(c.Address, state);
         if (lent > c.Epoch)
-            return Refuse(RefusalCodes.NotReady, $"address {c.Address} has been lent anew since: ask again.");
+            return Refuse(RefusalCodes.NotReady, $"a newer loan of address {c.Address} exists. Retry the request.");
         if (lent == c.Epoch)
             return Accept();
         return lent is null && AddressChoice.WhyNotLent(c, state) is { } refusal
@@ -335,7 +335,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
     private static ImmutableArray<HostNetworkEvent> Surrendered(Stamp stamp, HostNetworkState state) =>
         [.. state.Blocks.Select(HostNetworkEvent (b) => new BlockSurrendered(stamp, b.Key, b.Value.Epoch))];
 
-    private static string InUse(HostNetworkState state)
+    private static string InUse(HostNetworkState state, HostId host)
     {
         const int Shown = 5;
         var names = string.Join(
@@ -346,7 +346,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                 .Select(h => $"name:\"{h.Value.Name}\" id:\"{h.Key.Short}\"")
         );
         var more = state.Holders.Count > Shown ? $" and {state.Holders.Count - Shown} more" : "";
-        return $"network {state.Spec!.Name} has active endpoints ({names}{more}): remove them first.";
+        return $"network {state.Spec!.Name} has active endpoints ({names}{more}) on host {host}. Remove them first.";
     }
 
     private static Decision<HostNetworkEvent> Accept(params ReadOnlySpan<HostNetworkEvent> events) =>

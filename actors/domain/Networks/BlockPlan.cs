@@ -8,7 +8,7 @@ namespace IpvlanActors.Domain.Networks;
 public static class BlockPlan
 {
     /// <summary>
-    /// A small subnet is cut into 16, so that 16 hosts can share a /24; the smallest block is one address.
+    /// A small subnet is split into 16 blocks, so that 16 hosts can share a /24; the smallest block is one address.
     /// </summary>
     private const int BitsOfSmallSubnet = 4;
 

@@ -27,8 +27,8 @@ public static class NetworkLikeness
             .. Words(like, wish, spec, host)
                 .Select(words => new Refusal(
                     RefusalCodes.NetworkDiffers,
-                    $"network {spec.Name} {words}: ask for what it is, take another name, or remove it (ipvlanctl "
-                        + $"network rm {spec.Name}) so that it can be made anew."
+                    $"network {spec.Name} {words}. Match its settings, use a different name, or remove it with "
+                        + $"'ipvlanctl network rm {spec.Name}' so that it can be re-created."
                 )),
         ];
     }
@@ -38,8 +38,8 @@ public static class NetworkLikeness
         var (parent, there) = (wish.Parents.For(host), spec.Parents.For(host));
         if (parent is not ("" or ParentChoice.Auto) && parent != there)
         {
-            yield return $"is on {(spec.IsIsolated ? "no link" : there)} on host {host}, not on {parent} "
-                + $"(another link on one host is said by -o parent@{host}={parent} when the network is created)";
+            yield return $"has {(spec.IsIsolated ? "no parent" : $"parent {there}")} on host {host}, but {parent} was "
+                + $"requested (for a per-host parent, create the network with '-o parent@{host}={parent}')";
         }
 
         foreach (var option in NetworkOptions.All.Where(o => o.MustAgree && !IsParent(o)))

@@ -107,7 +107,8 @@ public sealed class NetworkOption(string key, string help)
     private Refusal Refuse(string name, string value, string wayOut) =>
         new(
             RefusalCodes.OptionInvalid,
-            $"{Invalid?.Invoke(value) ?? $"{name}={value} is not valid, the default is {DefaultText}"}: say {wayOut}."
+            $"{Invalid?.Invoke(value) ?? $"invalid option {name}={value} (default: {DefaultText})"}. The value must be "
+                + $"{wayOut}."
         );
 
     private string Usual(string value) =>

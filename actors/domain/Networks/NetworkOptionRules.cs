@@ -19,13 +19,13 @@ internal static class NetworkOptionRules
         {
             return new(
                 RefusalCodes.OptionUnknown,
-                $"'{name}' is not an option of ipvlan networks; there are "
+                $"unknown network option '{name}'. Valid options: "
                     + $"{string.Join(", ", NetworkOptions.All.Select(o => o.Key))}."
             );
         }
 
         return option.OtherNames.Contains(name) && options.ContainsKey(option.Key)
-            ? Exclude($"{name}={value}", $"{option.Key} is the same option")
+            ? Exclude($"{name}={value}", $"it is an alias of {option.Key}, which is also set")
             : option.Check(name, value);
     }
 
@@ -40,8 +40,8 @@ internal static class NetworkOptionRules
         {
             yield return new(
                 RefusalCodes.ParentMissing,
-                "parent_in=container needs a parent: say parent=LINK, as the containers call it, or "
-                    + $"parent={ParentChoice.Auto} for that of their default route."
+                "parent_in=container requires a parent. Set parent=LINK to an interface inside the container, or "
+                    + $"parent={ParentChoice.Auto} to use the interface of its default route."
             );
         }
 
@@ -49,8 +49,8 @@ internal static class NetworkOptionRules
         {
             yield return new(
                 RefusalCodes.OptionInvalid,
-                $"originate={originate} is not valid: with parent_in=container no routes are advertised to other "
-                    + "hosts, since none knows where a link inside a container leads; leave originate out."
+                $"invalid option originate={originate}: routes are not advertised with parent_in=container, because "
+                    + "other hosts may not be able to reach that parent. Remove the originate option."
             );
         }
     }
@@ -64,11 +64,11 @@ internal static class NetworkOptionRules
             yield break;
         var access = $"host_access={NetworkOptions.HostAccess.Given(options)}";
         if (NetworkOptions.Flag.In(options) == "private")
-            yield return Exclude(access, "with ipvlan_flag=private no endpoint reaches another, not even the host's");
+            yield return Exclude(access, "ipvlan_flag=private isolates all endpoints, including the host's");
         if (parents.InContainer)
-            yield return Exclude(access, "with parent_in=container the parent is no link of the host");
+            yield return Exclude(access, "with parent_in=container, the parent is not a host interface");
     }
 
     private static Refusal Exclude(string option, string why) =>
-        new(RefusalCodes.OptionInvalid, $"{option} is not valid: {why}; leave one of the two out.");
+        new(RefusalCodes.OptionInvalid, $"invalid option {option}: {why}. Remove one of the two options.");
 }

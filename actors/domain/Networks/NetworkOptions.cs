@@ -24,9 +24,8 @@ public static class NetworkOptions
     public static NetworkOption Parent { get; } =
         new(
             "parent",
-            "The host's link that containers share: eth0, a VLAN such as eth0.20, which is created if it is "
-                + "missing, or "
-                + "auto for the link of the default route"
+            "Host interface that containers share: a name such as eth0, a VLAN such as eth0.20 (created if missing), "
+                + "or auto for the interface of the default route"
         )
         {
             Placeholder = "LINK",
@@ -35,21 +34,22 @@ public static class NetworkOptions
         };
 
     public static NetworkOption ParentAt { get; } =
-        new("parent@HOST", "The parent on this one host")
+        new("parent@HOST", "Parent interface override for the named host")
         {
             Placeholder = "LINK",
-            DefaultText = "that of parent",
+            DefaultText = "the value of parent",
             CheckText = (name, value) =>
                 name.EndsWith('@') || value.Length == 0
                     ? new(
                         RefusalCodes.OptionInvalid,
-                        $"{name}={value} is not valid: say parent@HOST=LINK with a host's name and one of its links."
+                        $"invalid option {name}={value}. Use parent@HOST=LINK with a host name and an interface on "
+                            + "that host."
                     )
                     : CheckLink(name, value),
         };
 
     public static NetworkOption ParentIn { get; } =
-        new("parent_in", "Whether the parent is a link of the host or one that each container already has")
+        new("parent_in", "Whether the parent interface is on the host or already exists inside each container")
         {
             Values = ["host", "container"],
             Default = "host",
@@ -58,7 +58,8 @@ public static class NetworkOptions
     public static NetworkOption Mode { get; } =
         new(
             "ipvlan_mode",
-            "l2 switches packets, l3 routes them, also between hosts, and l3s routes them through the host's netfilter"
+            "Operating mode: l2 switches packets, l3 routes them within and between hosts, and l3s is l3 with the "
+                + "host's netfilter rules applied"
         )
         {
             Values = ["l2", "l3", "l3s"],
@@ -70,8 +71,8 @@ public static class NetworkOptions
     public static NetworkOption Flag { get; } =
         new(
             "ipvlan_flag",
-            "Containers on one parent reach each other directly with bridge, not at all with private, and through the "
-                + "external switch with vepa"
+            "Traffic between containers on the same parent: bridge delivers it directly, private blocks it, and vepa "
+                + "sends it through the external switch"
         )
         {
             Values = ["bridge", "private", "vepa"],
@@ -81,7 +82,7 @@ public static class NetworkOptions
         };
 
     public static NetworkOption Mtu { get; } =
-        new("mtu", "The MTU of the containers' links")
+        new("mtu", "MTU of the container interfaces")
         {
             OtherNames = ["com.docker.network.driver.mtu"],
             Range = (68, 65535), // 68 is the kernel's minimum Ethernet MTU.
@@ -91,12 +92,12 @@ public static class NetworkOptions
     public static NetworkOption Gateway { get; } =
         new(
             "gateway",
-            "With none the network has no gateway, and in L2 so no default route; with onlink --gateway may lie "
-                + "outside the subnets, as some hosting providers have it"
+            "Set to none for no gateway (and no default route in L2 mode), or to onlink to allow a --gateway outside "
+                + "the subnets, as some hosting providers require"
         )
         {
             Values = [None, OnLink],
-            DefaultText = "the address given by --gateway, or the subnet's first",
+            DefaultText = "the --gateway address, or the first address of the subnet",
             // The CNI plugin requests gateway=none if IPAM returns no gateway, which affects only that container.
             MustAgree = false,
         };
@@ -112,7 +113,7 @@ public static class NetworkOptions
         };
 
     public static NetworkOption HostAccess { get; } =
-        new("host_access", "Whether the host and its containers reach each other")
+        new("host_access", "Whether to allow traffic between the host and its containers")
         {
             Values = ["true", "false"],
             Synonyms = [("yes", "true"), ("no", "false")],
@@ -120,7 +121,7 @@ public static class NetworkOptions
         };
 
     public static NetworkOption Originate { get; } =
-        new("originate", "In L3, whether a host advertises its routes only while it has a container, or always")
+        new("originate", "When a host advertises L3 routes: only while it has containers (active), or always")
         {
             Values = ["active", "always"],
             Default = "active",
@@ -129,23 +130,23 @@ public static class NetworkOptions
     public static NetworkOption BetweenRacks { get; } =
         new(
             "between_racks",
-            "In L3, how containers reach those of hosts beyond a router: in a tunnel, by the router, which must know "
-                + "the routes, or not at all"
+            "How L3 traffic reaches hosts behind a router: through a VXLAN tunnel (tunnel), through the router, which "
+                + "must have the routes (routed), or not at all (off)"
         )
         {
             Values = ["tunnel", "routed", "off"],
-            DefaultText = "as ipvland.fabric.between-racks says, which is tunnel",
+            DefaultText = "the ipvland.fabric.between-racks setting, or tunnel if unset",
         };
 
     public static NetworkOption BlockSize { get; } =
-        new("block_size", "The prefix length of the IPv4 blocks that hosts take their containers' addresses from")
+        new("block_size", "Prefix length of the IPv4 address blocks allocated to each host")
         {
             Range = (1, 32),
             DefaultText = $"{BlockLength4}, longer in small subnets",
         };
 
     public static NetworkOption BlockSize6 { get; } =
-        new("block_size6", "The same for IPv6")
+        new("block_size6", "Prefix length of the IPv6 address blocks allocated to each host")
         {
             Range = (1, 128),
             DefaultText = $"{BlockLength6}, longer in small subnets",
@@ -181,13 +182,13 @@ public static class NetworkOptions
             "" or ParentChoice.Auto => null,
             "lo" => new(
                 RefusalCodes.ParentInvalid,
-                $"{name}=lo: the loopback interface is not a valid ipvlan parent link; name an Ethernet link, or leave "
-                    + "parent out for an isolated network."
+                $"{name}=lo: the loopback interface is not a valid ipvlan parent link. Use an Ethernet interface, or "
+                    + "omit the parent to create an isolated network."
             ),
             _ when !LinkName.TryParse(link, out _) => new(
                 RefusalCodes.ParentInvalid,
-                $"{name}={link}: not a link name; a name has 1 to {LinkName.MaxBytes} bytes without '/', ':' or white "
-                    + "space."
+                $"{name}={link}: invalid interface name. It must be 1 to {LinkName.MaxBytes} bytes long and must not "
+                    + "contain '/', ':' or whitespace."
             ),
             _ => null,
         };

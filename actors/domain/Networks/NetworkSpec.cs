@@ -27,7 +27,7 @@ public sealed record NetworkSpec(
     ImmutableSortedDictionary<string, string> Labels
 )
 {
-    /// <summary>No parent, or --internal: on a dummy, without a default route, never routed to peers.</summary>
+    /// <summary>Whether the network uses a dummy link, with no default route and no routes to peers.</summary>
     public bool IsIsolated => Internal || Parents.IsNone;
 
     /// <summary>

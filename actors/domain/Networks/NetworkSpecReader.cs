@@ -27,8 +27,8 @@ public static class NetworkSpecReader
             refusals.Add(
                 new(
                     RefusalCodes.OptionInvalid,
-                    "--internal and parent_in=container exclude each other: an internal network is on a link that each "
-                        + "host makes; leave one of them out."
+                    "--internal cannot be combined with parent_in=container, because an internal network uses a dummy "
+                        + "interface on each host. Remove one of the two options."
                 )
             );
         }
@@ -87,8 +87,7 @@ public static class NetworkSpecReader
         {
             return new(
                 RefusalCodes.NameInvalid,
-                $"the network's name has {request.Name.Length} characters, and may "
-                    + $"have {InputLimits.NetworkName}: take a shorter one."
+                $"network name is too long: {request.Name.Length} characters (maximum {InputLimits.NetworkName})."
             );
         }
 
@@ -107,8 +106,8 @@ public static class NetworkSpecReader
             {
                 return new(
                     RefusalCodes.RequestInvalid,
-                    $"{what}: network {request.Name} has {count} of them, and "
-                        + $"may have {InputLimits.NetworkList}: make several networks of it."
+                    $"{what}: too many values for network {request.Name}: {count} (maximum {InputLimits.NetworkList}). "
+                        + "Split it into several networks."
                 );
             }
         }
@@ -125,10 +124,9 @@ public static class NetworkSpecReader
             ? null
             : new(
                 RefusalCodes.RequestInvalid,
-                $"options, labels and addresses of network {request.Name} are {bytes} bytes together, and may be "
-                    + $"{InputLimits.NetworkBytes}, since every host keeps them: keep long labels elsewhere, "
-                    + "and name here "
-                    + "where."
+                $"the options, labels and addresses of network {request.Name} total {bytes} bytes (maximum "
+                    + $"{InputLimits.NetworkBytes}, because every host stores them). Shorten the labels, or store "
+                    + "large values elsewhere."
             );
     }
 
@@ -150,8 +148,8 @@ public static class NetworkSpecReader
             refusals.Add(
                 new(
                     RefusalCodes.NameInvalid,
-                    $"'{name}' is not a network name: 1 to {InputLimits.NetworkName} letters, digits, '_', '.' or '-', "
-                        + "the first a letter or digit."
+                    $"invalid network name '{name}'. It must consist of 1 to {InputLimits.NetworkName} letters, "
+                        + "digits, '_', '.' or '-', and start with a letter or digit."
                 )
             );
         }
@@ -166,7 +164,7 @@ public static class NetworkSpecReader
             refusals.Add(
                 new(
                     RefusalCodes.NoFamily,
-                    "--ipv4=false without an IPv6 subnet leaves no addresses at all: add --subnet with an IPv6 prefix."
+                    "--ipv4=false requires an IPv6 subnet. Add --subnet with an IPv6 prefix."
                 )
             );
         }
@@ -176,7 +174,7 @@ public static class NetworkSpecReader
             refusals.Add(
                 new(
                     RefusalCodes.NoFamily,
-                    $"--ipv4=false and the IPv4 subnet {subnet} exclude each other: leave one of them out."
+                    $"--ipv4=false cannot be combined with IPv4 subnet {subnet}. Remove one of the two options."
                 )
             );
         }
@@ -191,7 +189,7 @@ public static class NetworkSpecReader
             refusals.Add(
                 new(
                     RefusalCodes.OptionInvalid,
-                    $"mtu={mtu} is too small for the network's IPv6 subnet: IPv6 needs {MinIpv6Mtu} or more."
+                    $"mtu={mtu} is too small for a network with an IPv6 subnet. It must be at least {MinIpv6Mtu}."
                 )
             );
         }
@@ -213,8 +211,8 @@ public static class NetworkSpecReader
                 refusals.Add(
                     new(
                         RefusalCodes.OptionInvalid,
-                        $"{option.Key}={length} is larger than the subnet {subnet.Prefix}: "
-                            + $"a block is a part of a subnet, so say {subnet.Prefix.Length} or more."
+                        $"{option.Key}={length} would make a block larger than subnet {subnet.Prefix}. The prefix "
+                            + $"length must be at least {subnet.Prefix.Length}."
                     )
                 );
             }

@@ -36,9 +36,8 @@ public sealed record ParentChoice(string Name, ImmutableSortedDictionary<string,
     public static Refusal NotForRuntimes(string name) =>
         new(
             RefusalCodes.OptionInvalid,
-            $"network {name} is one of parent_in=container, which Docker cannot use: it takes a link from the host "
-                + "into the container, where the parent is in the container already; join by ipvlanctl or CNI, or "
-                + "make a network on a link of the host."
+            $"network {name} has parent_in=container, which Docker cannot use because it expects the interface to be "
+                + "created on the host. Join with ipvlanctl or CNI, or create a network with a parent on the host."
         );
 
     public bool Equals(ParentChoice? other) =>

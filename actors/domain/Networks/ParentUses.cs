@@ -51,10 +51,9 @@ public sealed class ParentUses
 
     /// <summary>Formats the error message for a mode or flag conflict on a parent.</summary>
     public static string Conflict(NetworkSpec spec, string parent, NetworkSpec other) =>
-        $"parent {parent} is in use by network {other.Name} in mode {Words(other)}, and the kernel has one mode "
-        + "and flag per parent: "
-        + $"ask for {Words(other)} here too, or take another parent (a VLAN, such as {parent}.10) for {spec.Name} "
-        + $"in {Words(spec)}.";
+        $"parent {parent} is in use by network {other.Name} in mode {Words(other)}, but network {spec.Name} requires "
+        + $"{Words(spec)}. The kernel allows only one mode and flag per parent. Use {Words(other)}, or a different "
+        + $"parent such as the VLAN {parent}.10.";
 
     private static string Words(NetworkSpec spec) => $"{spec.Mode}/{spec.Flag}".ToLowerInvariant();
 

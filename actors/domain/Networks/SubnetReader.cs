@@ -37,7 +37,7 @@ internal static class SubnetReader
             prefixes,
             ReadAddress,
             refusals,
-            orElse: ", or say -o gateway=onlink if it is right"
+            orElse: ", or use '-o gateway=onlink' for a gateway outside the subnet"
         );
         AssignOutside(outside, gateways, prefixes, refusals);
         var ranges = Assign(request.Ranges, "--ip-range", RefusalCodes.RangeInvalid, prefixes, ReadRange, refusals);
@@ -47,8 +47,8 @@ internal static class SubnetReader
             refusals.Add(
                 new(
                     RefusalCodes.GatewayInvalid,
-                    $"gateway=none and --gateway {string.Join(", ", request.Gateways)} exclude each other: leave "
-                        + "one of them out."
+                    $"gateway=none cannot be combined with --gateway {string.Join(", ", request.Gateways)}. Remove one "
+                        + "of the two options."
                 )
             );
         }
@@ -69,7 +69,7 @@ internal static class SubnetReader
         return subnets;
     }
 
-    /// <summary>A subnet out of a default pool.</summary>
+    /// <summary>Creates the specification of a subnet allocated from a default pool.</summary>
     public static SubnetSpec Default(Prefix pool, bool noGateway) =>
         Complete(pool, null, null, ImmutableSortedDictionary<string, Ip>.Empty, noGateway) with
         {
@@ -105,7 +105,7 @@ internal static class SubnetReader
                 refusals.Add(
                     new(
                         RefusalCodes.SubnetInvalid,
-                        $"--subnet {text} is not a prefix: write it like 192.168.1.0/24 or 2001:db8::/64."
+                        $"invalid --subnet {text}. Use CIDR notation, such as 192.168.1.0/24 or 2001:db8::/64."
                     )
                 );
             }
@@ -114,8 +114,8 @@ internal static class SubnetReader
                 refusals.Add(
                     new(
                         RefusalCodes.SubnetInvalid,
-                        $"--subnet {text} holds addresses that no container can have (unspecified, loopback, "
-                            + "link-local or multicast): take a unicast prefix."
+                        $"invalid --subnet {text}: it includes unspecified, loopback, link-local or multicast "
+                            + "addresses. Use a unicast prefix."
                     )
                 );
             }
@@ -124,8 +124,8 @@ internal static class SubnetReader
                 refusals.Add(
                     new(
                         RefusalCodes.SubnetsOverlap,
-                        $"--subnet {text} overlaps {other} of the same network: multiple overlapping subnet "
-                            + "configuration is not supported, take prefixes apart from each other."
+                        $"--subnet {text} overlaps {other} in the same network: multiple overlapping subnet "
+                            + "configuration is not supported. Use non-overlapping subnets."
                     )
                 );
             }
@@ -165,8 +165,7 @@ internal static class SubnetReader
                 refusals.Add(
                     new(
                         code,
-                        $"{flag} {text}: no matching subnet; every {flag} must lie in a --subnet, so give that "
-                            + $"subnet too{orElse}."
+                        $"{flag} {text}: no matching subnet. Add a --subnet that contains it{orElse}."
                     )
                 );
             }
@@ -175,7 +174,8 @@ internal static class SubnetReader
                 refusals.Add(
                     new(
                         code,
-                        $"{flag} {text}: the subnet {subnet} has one already ({assigned[subnet]}); give one per subnet."
+                        $"{flag} {text}: subnet {subnet} already has {flag} {assigned[subnet]}. Specify only one per "
+                            + "subnet."
                     )
                 );
             }
@@ -218,8 +218,8 @@ internal static class SubnetReader
                 refusals.Add(
                     new(
                         RefusalCodes.GatewayInvalid,
-                        $"--gateway {text}: there is no {gateway.Family.Name()} --subnet without a gateway; give one "
-                            + "per subnet."
+                        $"--gateway {text}: there is no {gateway.Family.Name()} --subnet without a gateway. Specify "
+                            + "only one per subnet."
                     )
                 );
             }
@@ -229,12 +229,12 @@ internal static class SubnetReader
     private static (Ip Value, Ip Anchor, string? Problem) ReadAddress(string text, ApartPrefixes prefixes) =>
         Ip.TryParse(text, out var ip)
             ? (ip, ip, null)
-            : (default, default, "not an IP address, like 192.168.1.1 or 2001:db8::1");
+            : (default, default, "must be an IP address, such as 192.168.1.1 or 2001:db8::1");
 
     private static (Prefix Value, Ip Anchor, string? Problem) ReadRange(string text, ApartPrefixes prefixes)
     {
         if (!Prefix.TryParse(text, out var range))
-            return (default, default, "not a prefix, like 192.168.1.128/25");
+            return (default, default, "must be a CIDR prefix, such as 192.168.1.128/25");
         if (!Prefix.TryParseExact(text, out _))
             return (default, default, $"it has host bits set; it should be {range}");
         return prefixes.FirstIn(range) is { } smaller && smaller != range
@@ -258,7 +258,7 @@ internal static class SubnetReader
                 refusals.Add(
                     new(
                         RefusalCodes.AuxAddressInvalid,
-                        $"{written}: every auxiliary address has a name of its own; give another."
+                        $"{written}: the name is empty or already in use. Give each auxiliary address a unique name."
                     )
                 );
             }
@@ -269,13 +269,13 @@ internal static class SubnetReader
             else if (prefixes.Around(ip) is not { } subnet)
             {
                 refusals.Add(
-                    new(RefusalCodes.AuxAddressInvalid, $"{written}: no matching subnet; it must lie in a --subnet.")
+                    new(RefusalCodes.AuxAddressInvalid, $"{written}: no matching subnet. Add its --subnet.")
                 );
             }
             else if (!taken.Add(ip))
             {
                 refusals.Add(
-                    new(RefusalCodes.AuxAddressInvalid, $"{written}: {ip} is reserved under another name already.")
+                    new(RefusalCodes.AuxAddressInvalid, $"{written}: {ip} is already reserved under another name.")
                 );
             }
             else
@@ -299,8 +299,8 @@ internal static class SubnetReader
             refusals.Add(
                 new(
                     RefusalCodes.GatewayInvalid,
-                    $"--gateway {gateway} is the {(gateway == subnet.Prefix.First ? "network" : "broadcast")} "
-                        + $"address of {subnet.Prefix}: take one from {subnet.FirstUsable} to {subnet.LastUsable}."
+                    $"--gateway {gateway} is the {(gateway == subnet.Prefix.First ? "network" : "broadcast")} address "
+                        + $"of {subnet.Prefix}. Use an address from {subnet.FirstUsable} to {subnet.LastUsable}."
                 )
             );
         }
@@ -312,8 +312,8 @@ internal static class SubnetReader
             refusals.Add(
                 new(
                     RefusalCodes.AuxAddressInvalid,
-                    $"--aux-address {name}={address} is the gateway, network or broadcast address of "
-                        + $"{subnet.Prefix}, which is reserved anyway: leave it out."
+                    $"--aux-address {name}={address} is already reserved as the gateway, network or broadcast address "
+                        + $"of {subnet.Prefix}. Remove the option."
                 )
             );
         }

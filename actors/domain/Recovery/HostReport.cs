@@ -8,7 +8,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>What one host holds of one network, according to its journal and its kernel.</summary>
+/// <summary>A host's blocks and addresses in one network, according to its journal and its kernel.</summary>
 /// <param name="Spec">Null if the network is known only from the marks on container links.</param>
 /// <param name="LastEpoch">The highest epoch that the host has seen in a grant.</param>
 public sealed record Holding(NetworkSpec? Spec, DateTimeOffset Created, long LastEpoch)
@@ -32,7 +32,7 @@ public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<Netw
     /// <summary>The host runs version 0.9 or older, which reports its blocks but not the addresses in use.</summary>
     public bool IsLegacy { get; private init; }
 
-    /// <summary>Where the hosts of its cluster can be reached.</summary>
+    /// <summary>The addresses of the hosts in the sender's cluster.</summary>
     public ImmutableArray<KnownMember> Members { get; init; } = [];
 
     /// <param name="unjournaled">See <see cref="Holding.Unjournaled"/>.</param>

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>Decides whether this host's cluster may join another one, and whether that takes a command.</summary>
+/// <summary>Decides whether this host's cluster may join another one, and whether it does so automatically.</summary>
 /// <param name="Address">The contact: the host through which the other cluster was reached.</param>
 /// <param name="Own">This host's membership.</param>
 /// <param name="Other">The contact's membership.</param>

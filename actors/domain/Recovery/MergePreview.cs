@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>What joining another cluster would do. Computed by the real merge, on a registry in memory.</summary>
+/// <summary>The predicted result of joining another cluster, computed by running the merge in memory.</summary>
 /// <param name="Imported">Names of the networks that the other cluster gains.</param>
 /// <param name="Unified">Names of the networks that both have, and that become one.</param>
 /// <param name="Hosts">Names of the hosts that join.</param>

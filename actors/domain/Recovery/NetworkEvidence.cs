@@ -4,10 +4,10 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>What one source says about one network.</summary>
+/// <summary>A network's state according to one host report or the registry's journal.</summary>
 /// <param name="Report">Null if the source is the registry's own journal.</param>
 /// <param name="Entry">The network as the source's catalogue lists it, or null.</param>
-/// <param name="Holding">What the reporting host holds itself, or null.</param>
+/// <param name="Holding">The reporting host's own blocks and addresses, or null.</param>
 internal sealed record NetworkEvidence(NetworkId Network, HostReport? Report, CatalogueEntry? Entry, Holding? Holding)
 {
     public NetworkSpec? Spec => Entry?.Spec ?? Holding?.Spec;

@@ -47,7 +47,7 @@ public sealed record RegistrySnapshot(RegistryState State, long Events, SortedMa
         };
 }
 
-/// <summary>What the registry knows about its hosts apart from their reports.</summary>
+/// <summary>Membership information that a merge needs in addition to the host reports.</summary>
 /// <param name="Reachable">Current members. None of them can be replaced, and a full recovery waits for all.</param>
 public sealed record MergeContext(ImmutableHashSet<HostId> Reachable)
 {

@@ -67,7 +67,8 @@ public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
 
     public string Exhausted(IpFamily family) =>
         $"all predefined address pools ({string.Join(", ", All.Where(p => p.Base.Family == family))}) are in use by "
-        + "networks, routes, addresses or name servers: name a --subnet, or other pools in ipvland.addresses.pools.";
+        + "networks, routes, addresses or name servers. Specify --subnet, or configure other pools in "
+        + "ipvland.addresses.pools.";
 
     public bool Equals(DefaultPools? other) => other is not null && All.SequenceEqual(other.All);
 

@@ -60,12 +60,12 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
 
             (RemoveNetwork, { Owners.IsEmpty: false }) => Refuse(
                 RefusalCodes.NetworkInUse,
-                $"network {state.Spec!.Name} still has blocks with "
+                $"network {state.Spec!.Name} still has address blocks allocated to "
                     + $"{state.Owners.Values.Select(b => b.Host).Distinct().Count()} host(s)."
             ),
             (RemoveNetwork c, _) => Accept(new NetworkRemoved(c.Stamp)),
 
-            _ => throw new UnreachableException($"{command.GetType().Name} has no rule."),
+            _ => throw new UnreachableException($"Unhandled command {command.GetType().Name}."),
         };
 
     public static NetworkState Evolve(NetworkState state, NetworkEvent @event) =>
@@ -97,8 +97,8 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         {
             return Refuse(
                 RefusalCodes.AddressInvalid,
-                $"address {outside} is not in subnet {subnet.Prefix} of network {state.Spec.Name}: name the subnet "
-                    + "that holds it."
+                $"address {outside} is not in subnet {subnet.Prefix} of network {state.Spec.Name}. Specify the subnet "
+                    + "that contains it."
             );
         }
 
@@ -125,8 +125,8 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         {
             return Refuse(
                 RefusalCodes.AddressElsewhere,
-                $"address {loan.Address} is lent to host {loan.To}: take another, or remove the endpoint that "
-                    + "holds it there."
+                $"address {loan.Address} is lent to host {loan.To}. Use a different address, or remove the endpoint "
+                    + "that uses it on that host."
             );
         }
 
@@ -134,7 +134,7 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         {
             return Refuse(
                 RefusalCodes.NotReady,
-                $"host {loan.From} is being asked to lend {loan.Address}: ask again in a few seconds."
+                $"a request to borrow {loan.Address} from host {loan.From} is in progress. Retry in a few seconds."
             );
         }
 
@@ -161,23 +161,22 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             {
                 return Refuse(
                     RefusalCodes.NotReady,
-                    $"address {wanted} lies in block {block}, which is just changing hands: ask again in a few seconds."
+                    $"address {wanted} is in block {block}, which is being reassigned. Retry in a few seconds."
                 );
             }
 
             return Refuse(
                 RefusalCodes.AddressElsewhere,
-                $"address {wanted} lies in block {block}, of which host {loan.To} still holds {loan.Address}: take "
-                    + "an address outside that block, or remove the endpoint that holds it."
+                $"address {wanted} is in block {block}, which cannot be allocated while host {loan.To} uses "
+                    + $"{loan.Address}. Use an address outside that block, or remove the endpoint on that host."
             );
         }
 
         return state.CooldownUntil(block, claim) is { } until
             ? Refuse(
                 RefusalCodes.NotReady,
-                $"address {wanted} lies in block {block}, which was taken from host {state.CoolingDown[block].Last} by "
-                    + $"force and may be claimed from {Time(until)} on: ask again then, or take an address outside "
-                    + "that block."
+                $"address {wanted} is in block {block}, which was revoked from host {state.CoolingDown[block].Last} "
+                    + $"and is in cooldown until {Time(until)}. Retry then, or use an address outside that block."
             )
             : Accept(Claimed(claim, block, state));
     }
@@ -260,24 +259,24 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             return Accept(new LoanOffered(c.Stamp, claim.Wanted!.Value, owner, c.Stamp.Host, state.LastEpoch + 1));
         return state.Loans.TryGetValue(claim.Wanted ?? default, out var loan)
             ? ClaimLoan(loan, claim, state.LastEpoch + 1)
-            : Refuse(RefusalCodes.NotReady, $"who owns the block around {claim.Wanted} has just changed: ask again.");
+            : Refuse(RefusalCodes.NotReady, $"the block containing {claim.Wanted} changed owner. Retry the request.");
     }
 
     private static Decision<NetworkEvent> Lend(LendAddress c, NetworkState state)
     {
         if (!state.Loans.TryGetValue(c.Address, out var loan) || loan.Epoch != c.Epoch)
-            return Refuse(RefusalCodes.NotReady, $"the loan of {c.Address} came to nothing: ask again.");
+            return Refuse(RefusalCodes.NotReady, $"the loan of address {c.Address} was cancelled. Retry the request.");
         return loan.Agreed ? Accept() : Accept(new AddressLent(c.Stamp, loan.Address, loan.From, loan.To, loan.Epoch));
     }
 
     private static string Behind(ClaimBlock claim, NetworkState state) =>
-        $"the registry knows of claims up to epoch {state.LastEpoch} in network {state.Spec!.Name}, and host "
-        + $"{claim.Stamp.Host} holds one of epoch {claim.Seen}: "
-        + "it was restored from an older copy, so it grants nothing here; restore its newest journal.";
+        $"cannot allocate blocks in network {state.Spec!.Name}: the registry was restored from an outdated copy (it is "
+        + $"at epoch {state.LastEpoch}, but host {claim.Stamp.Host} has a claim from epoch {claim.Seen}). Restore the "
+        + "registry's latest journal.";
 
     private static string Elsewhere(Ip wanted, Prefix block, HostId owner) =>
-        $"address {wanted} lies in block {block}, which host {owner} owns: take an address outside that block, or "
-        + "start the container there.";
+        $"address {wanted} is in block {block}, which is owned by host {owner}. Use an address outside that block, or "
+        + "start the container on that host.";
 
     private static string Exhausted(SubnetSpec subnet, DateTimeOffset? soonest, NetworkState state)
     {
@@ -287,11 +286,11 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             .GroupBy(b => b.Value.Host)
             .OrderByDescending(g => g.Count())
             .Select(g => $"host {g.Key} owns {g.Count()} ({(BigInteger)g.Count() << perBlock} addresses)");
-        var coolingDown = soonest is { } until ? $"; one that cools down may be claimed from {Time(until)} on" : "";
-        return $"no block of subnet {subnet.Prefix} of network {state.Spec.Name} is free "
-            + $"({string.Join(", ", owners)}{coolingDown}): remove endpoints there, "
-            + "since a host gives an empty block back by itself; ipvlanctl cluster forget a host that is dead; or "
-            + "create a network with a larger subnet.";
+        var coolingDown = soonest is { } until ? $"; one block is in cooldown until {Time(until)}" : "";
+        return $"no free address block in subnet {subnet.Prefix} of network {state.Spec.Name} "
+            + $"({string.Join(", ", owners)}{coolingDown}). Remove endpoints on those hosts (empty blocks are released "
+            + "automatically), run 'ipvlanctl cluster forget HOST' for a host that is permanently down, or create a "
+            + "network with a larger subnet.";
     }
 
     private static BlockClaimed Claimed(ClaimBlock claim, Prefix block, NetworkState state) =>

@@ -58,7 +58,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             ),
             FreeNetworkName => Accept(),
 
-            _ => throw new UnreachableException($"{command.GetType().Name} has no rule."),
+            _ => throw new UnreachableException($"Unhandled command {command.GetType().Name}."),
         };
 
     public static RegistryState Evolve(RegistryState state, RegistryEvent @event) =>
@@ -146,8 +146,8 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
         {
             return Refuse(
                 RefusalCodes.NetworkExists,
-                $"network with name {spec.Name} already exists (id {same.Short}): take another name, or remove "
-                    + "that network first."
+                $"network with name {spec.Name} already exists (id {same.Short}). Use a different name, or remove that "
+                    + "network first."
             );
         }
 
@@ -185,8 +185,9 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
         {
             if (state.SubnetAt(subnet.Prefix) is { } taken)
             {
-                return $"subnet {subnet.Prefix} overlaps {taken.Subnet} of network {taken.Network.Name}: "
-                    + "addresses must be unique in the cluster, so take another prefix or remove that network first.";
+                return $"subnet {subnet.Prefix} overlaps {taken.Subnet} of network {taken.Network.Name}. Addresses "
+                    + "must be unique in the cluster. Use a different subnet, or remove that network first. To use the "
+                    + $"existing network from Docker or Podman, add '-o network={taken.Network.Name}'.";
             }
         }
 
