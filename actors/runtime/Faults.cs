@@ -25,19 +25,17 @@ public static class Faults
             return changes
                 ? new(
                     RefusalCodes.OutcomeUnknown,
-                    $"{asked} was not finished in time ({cause.Message}), and may "
-                        + "have taken effect: look, and ask again. With an idempotency key it comes about "
-                        + "once, however "
-                        + "often it is asked for."
+                    $"{asked} timed out ({cause.Message}) and may have taken effect. Check the current state before "
+                        + "retrying. A request with an idempotency key is always safe to retry."
                 )
-                : new(RefusalCodes.NotReady, $"{asked} was not answered in time ({cause.Message}): ask again.");
+                : new(RefusalCodes.NotReady, $"{asked} timed out ({cause.Message}). It is safe to retry.");
         }
 
-        log.Error(cause, "{Asked} failed by an internal error", asked);
+        log.Error(cause, "{Asked} failed with an internal error", asked);
         return new(
             RefusalCodes.InternalError,
-            $"{asked} failed by an internal error of ipvland ({cause.GetType().Name}: {cause.Message}): its log "
-                + "has more, to report it; see what was carried out before you ask again."
+            $"{asked} failed with an internal error ({cause.Message}). Check whether it took effect before retrying. "
+                + "Include the ipvland log if you report this bug."
         );
     }
 }

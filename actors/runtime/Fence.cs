@@ -14,9 +14,9 @@ public static class Fence
         if (cluster.Members.FirstOrDefault(m => m.IsSelf)?.Elder is { } elder)
         {
             return Because(
-                $"the member at {elder} bears the same host id {host.Id} and has been here longer, so this data "
-                    + "directory is a copy of that host's: "
-                    + "stop one of the two. To run the copy as a separate host, give it a new directory with '--data'."
+                $"an older cluster member at {elder} has the same host ID {host.Id}, so this data directory is a "
+                    + "copy of that host's. Stop one of the two hosts. To run the copy as a separate host, give it a "
+                    + "new directory with '--data'."
             );
         }
 
@@ -25,32 +25,32 @@ public static class Fence
         if (registration.Later > 0 && registration.Later >= host.Incarnation)
         {
             return Because(
-                $"the registry has start {registration.Later} of this host on record, and this journal is at start "
-                    + $"{host.Incarnation}: it was restored from a copy. {Way(registration)}"
+                $"this host's journal was restored from a copy (its start count is {host.Incarnation}, but the "
+                    + $"registry has already recorded start {registration.Later}). {Way(registration)}"
             );
         }
 
         if (registration.IsAwaited)
         {
             return Because(
-                "this machine was off, and its cluster is about to say which blocks are still this host's. "
+                "this host has rebooted, and its address blocks may have been reassigned while it was down. "
                     + $"{Way(registration)}"
             );
         }
 
         return host.MustConfirm
             ? Because(
-                "this host's journal was copied, moved or restored since its last start, so it may have given out "
-                    + $"addresses that it does not remember. {Way(registration)}"
+                "this host's journal was copied, moved or restored since its last start, so it may be missing "
+                    + $"allocations. {Way(registration)}"
             )
             : null;
     }
 
-    private static Refusal Because(string why) => new(RefusalCodes.Fenced, "no new address is given out here: " + why);
+    private static Refusal Because(string why) => new(RefusalCodes.Fenced, "address allocation is suspended: " + why);
 
     private static string Way(RegistrationReadModel registration) =>
         registration.Refusal is { } refusal
-            ? $"It waits for the registry, which says: {refusal.Text}"
-            : "It goes on as soon as the registry has confirmed what this host owns; ipvlanctl cluster status says "
-                + "which host should run it.";
+            ? $"Waiting for the registry: {refusal.Text}"
+            : "Allocation resumes once the registry confirms this host's blocks. Run 'ipvlanctl cluster status' to "
+                + "see which host should run the registry.";
 }

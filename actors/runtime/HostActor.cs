@@ -222,7 +222,7 @@ internal sealed class HostActor(NodeContext node)
             return;
         }
 
-        Log.Warning("no longer fenced: counting on from start {Incarnation}", State.Incarnation);
+        Log.Warning("no longer fenced: address allocation resumed (incarnation {Incarnation})", State.Incarnation);
         Context.System.EventStream.Publish(OwnRoutesChanged.Instance);
     }
 

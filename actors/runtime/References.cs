@@ -27,14 +27,14 @@ public static class References
             0 => (
                 default,
                 CatalogueMissing(text, models)
-                    ?? new(RefusalCodes.NetworkUnknown, $"network {text} not found: ipvlanctl network ls shows all.")
+                    ?? new(RefusalCodes.NetworkUnknown, $"network {text} not found. Run 'ipvlanctl network ls'.")
             ),
             _ => (
                 default,
                 new(
                     RefusalCodes.ReferenceAmbiguous,
-                    $"'{text}' fits several networks ({string.Join(", ", found.Select(n => n.Short))}): type "
-                        + "more of the id."
+                    $"'{text}' matches several networks ({string.Join(", ", found.Select(n => n.Short))}). Use a "
+                        + "longer ID prefix."
                 )
             ),
         };
@@ -124,13 +124,13 @@ public static class References
             1 => (found[0], null),
             0 => (
                 default,
-                new(RefusalCodes.HostUnknown, $"host {text} not found: ipvlanctl cluster status shows all.")
+                new(RefusalCodes.HostUnknown, $"host {text} not found. List hosts with 'ipvlanctl cluster status'.")
             ),
             _ => (
                 default,
                 new(
                     RefusalCodes.ReferenceAmbiguous,
-                    $"'{text}' fits several hosts ({string.Join(", ", found)}): use an id."
+                    $"'{text}' matches several hosts ({string.Join(", ", found)}). Use an ID."
                 )
             ),
         };
@@ -156,14 +156,14 @@ public static class References
                 null,
                 new(
                     RefusalCodes.EndpointUnknown,
-                    $"endpoint {text} not found on this host: ipvlanctl endpoint ls shows all."
+                    $"endpoint {text} not found on this host. List endpoints with 'ipvlanctl endpoint ls'."
                 )
             ),
             _ => (
                 null,
                 new(
                     RefusalCodes.ReferenceAmbiguous,
-                    $"'{text}' fits several endpoints " + $"({string.Join(", ", found.Select(Named))}): use an id."
+                    $"'{text}' matches several endpoints ({string.Join(", ", found.Select(Named))}). Use an ID."
                 )
             ),
         };
@@ -190,7 +190,8 @@ public static class References
                 null,
                 new(
                     RefusalCodes.EndpointUnknown,
-                    $"endpoint {name} of network {network} not found on this host: ipvlanctl endpoint ls shows all."
+                    $"endpoint {name} of network {network} not found on this host. List endpoints with "
+                        + "'ipvlanctl endpoint ls'."
                 )
             );
     }

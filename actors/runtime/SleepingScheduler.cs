@@ -70,7 +70,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
     private void Schedule(TimeSpan delay, TimeSpan? interval, Action action, ICancelable? cancelable)
     {
         if (_isStopped)
-            throw new SchedulerException("The actor system has ended: nothing can be scheduled any more.");
+            throw new SchedulerException("Cannot schedule work after the actor system has terminated.");
         if (cancelable is not { IsCancellationRequested: true })
         {
             new Entry(this, action, isOnce: interval is null, cancelable).Start(
@@ -134,7 +134,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
             }
             catch (Exception e)
             {
-                _scheduler.Log.Error(e, "What was scheduled has failed.");
+                _scheduler.Log.Error(e, "A scheduled action failed.");
             }
 
             Volatile.Write(ref _isRunning, 0);

@@ -25,8 +25,8 @@ internal sealed record Supervised(Props Actor)
     public Refusal WhileDown { get; init; } =
         new(
             RefusalCodes.NotReady,
-            "a part of ipvland has failed (its log says why) and is being started again, so nothing was done: ask "
-                + "again in a few seconds."
+            "an ipvland component failed and is restarting (see the ipvland log). Nothing was changed. Retry in a "
+                + "few seconds."
         );
 
     public Func<Refusal, object> Refuse { get; init; } = Unanswered.InHost;
@@ -110,7 +110,7 @@ internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IW
         if (Stopwatch.GetElapsedTime(_since) > LastBackOff)
             _backOff = TimeSpan.Zero;
         _log.Warning(
-            "{Actor} has stopped by a failure, and is started again after {BackOff}",
+            "{Actor} failed; restarting it after {BackOff}",
             Self.Path.Name,
             _backOff
         );

@@ -25,16 +25,16 @@ public static class Unanswered
     public static Refusal Interrupted { get; } =
         new(
             RefusalCodes.OutcomeUnknown,
-            "this was under way when the node stopped, or failed (its log says why), and may have taken effect: "
-                + "look, and ask again."
+            "the node stopped or failed while handling the request (see the ipvland log), and the request may have "
+                + "taken effect. Check the current state before retrying."
         );
 
     /// <summary>The refusal for a request that was queued behind an operation that failed.</summary>
     public static Refusal NotBegun { get; } =
         new(
             RefusalCodes.JournalFailed,
-            "the node stopped, or failed at something else (its log says why), before it came to this, so nothing "
-                + "was done: ask again."
+            "the node stopped or failed before it started the request (see the ipvland log). Nothing was changed. It "
+                + "is safe to retry."
         );
 
     /// <summary>Wraps a refusal as a failure for local callers, which each expect a specific reply type.</summary>

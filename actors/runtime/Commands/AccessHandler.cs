@@ -15,16 +15,16 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
         if (holder.Length == 0 || holder.Any(char.IsWhiteSpace))
         {
             return Refuse(
-                $"'{command.Holder}' is neither a name nor the SHA-256 of a certificate or token: give the name in "
-                    + "it, or what openssl x509 -fingerprint -sha256 prints."
+                $"'{command.Holder}' is not a valid name or SHA-256 fingerprint. Specify the name in the certificate "
+                    + "or token, or the output of 'openssl x509 -fingerprint -sha256'."
             );
         }
 
         if (command.IsRevoked && holder == node.HostName)
         {
             return Refuse(
-                $"{holder} is this host, which would be cut off from the cluster and could not take it back: ask on "
-                    + "another host."
+                $"cannot revoke {holder} on that host itself: it would be disconnected from the cluster and unable "
+                    + "to undo the change. Run the command on another host."
             );
         }
 
@@ -39,8 +39,8 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
             : new Refused(
                 new Refusal(
                     RefusalCodes.NotReady,
-                    $"the registry has written it down, but this host has not heard of it yet: ipvlanctl access ls "
-                        + "shows when it has."
+                    "the registry recorded the change, but this host has not received it yet. Check with "
+                        + "'ipvlanctl access ls'."
                 )
             );
     }

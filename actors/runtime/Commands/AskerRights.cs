@@ -32,8 +32,8 @@ internal sealed class AskerRights(ReadModels models)
             ? unknown
             : new(
                 RefusalCodes.Forbidden,
-                $"{asker.Name} may change networks called {string.Join(" or ", asker.Networks)}, and nothing else: ask "
-                    + "with a token or certificate that may change this."
+                $"{asker.Name} may only change networks named {string.Join(" or ", asker.Networks)}. Use a token or "
+                    + "certificate with access to this network."
             );
     }
 

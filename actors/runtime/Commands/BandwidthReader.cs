@@ -18,8 +18,8 @@ internal static class BandwidthReader
         limits?.Ingress is not null && network is { Mode: IpvlanMode.L3S }
             ? new(
                 RefusalCodes.BandwidthInvalid,
-                $"--ingress-rate: network {network.Name} has mode l3s, in which the kernel cannot limit what a "
-                    + "container receives; leave it out, or take a network with mode l3 or l2."
+                $"--ingress-rate: network {network.Name} uses mode l3s, in which the kernel cannot limit ingress "
+                    + "traffic. Omit the option, or use an l2 or l3 network."
             )
             : null;
 
@@ -33,9 +33,9 @@ internal static class BandwidthReader
                 new(
                     RefusalCodes.BandwidthInvalid,
                     limit.Rate == 0
-                        ? $"--{way}-burst {BitCount.Text(limit.Burst)}: it belongs to a rate; add --{way}-rate."
-                        : $"--{way}-rate {limit.Rate}: give {BitCount.Text(RateLimit.MinRate)} to "
-                            + $"{BitCount.Text(RateLimit.MaxRate)}, in bits a second."
+                        ? $"--{way}-burst {BitCount.Text(limit.Burst)}: requires --{way}-rate."
+                        : $"--{way}-rate {limit.Rate}: must be between {BitCount.Text(RateLimit.MinRate)} and "
+                            + $"{BitCount.Text(RateLimit.MaxRate)} (bits per second)."
                 )
             );
             return null;
@@ -48,9 +48,9 @@ internal static class BandwidthReader
             refusals.Add(
                 new(
                     RefusalCodes.BandwidthInvalid,
-                    $"--{way}-burst {limit.Burst}: with a rate of {BitCount.Text(limit.Rate)} give "
-                        + $"{BitCount.Text(RateLimit.MinBurst)} to {BitCount.Text(limit.MaxBurst)}, in bits, or leave "
-                        + $"it out for {BitCount.Text(limit.UsualBurst)}: packets that are larger are lost."
+                    $"--{way}-burst {limit.Burst}: must be between {BitCount.Text(RateLimit.MinBurst)} and "
+                        + $"{BitCount.Text(limit.MaxBurst)} (bits) at a rate of {BitCount.Text(limit.Rate)}. The "
+                        + $"default is {BitCount.Text(limit.UsualBurst)}. Packets larger than the burst are dropped."
                 )
             );
             return null;

@@ -40,7 +40,7 @@ internal sealed class CheckEndpointHandler(
     {
         var stage = endpoint.Stage.ToString().ToLowerInvariant();
         var why = endpoint.Reason.Length > 0 ? $"{stage}: {endpoint.Reason}" : stage;
-        return new(RefusalCodes.EndpointUnknown, $"endpoint {endpoint.Name} has no link ({why}): join it again.");
+        return new(RefusalCodes.EndpointUnknown, $"endpoint {endpoint.Name} has no link ({why}). Join it again.");
     }
 
     private static Refusal? WhatIsMissing(Slave link, ObservedKernel observed)
@@ -59,8 +59,7 @@ internal sealed class CheckEndpointHandler(
             var where = link.IsParentInSandbox ? $"in {path}" : "on this host";
             return new(
                 RefusalCodes.ParentMissing,
-                $"parent {link.Parent} does not exist {where}, and so neither does its "
-                    + $"link {link.Name} in {path}."
+                $"link {link.Name} is missing from {path} because its parent {link.Parent} does not exist {where}."
             );
         }
 
@@ -71,11 +70,11 @@ internal sealed class CheckEndpointHandler(
             ([var problem, ..], _) => new(RefusalCodes.NetworkDegraded, problem.Text),
             (_, [PlugSlave]) => new(
                 RefusalCodes.InterfaceMissing,
-                $"{path} has no link {link.Name} of endpoint {endpoint}."
+                $"link {link.Name} of endpoint {endpoint} not found in {path}."
             ),
             (_, [_, ..]) => new(
                 RefusalCodes.InterfaceMissing,
-                $"link {link.Name} in {path} is not as it should be: up, with "
+                $"link {link.Name} in {path} is misconfigured. It should be up, with "
                     + $"{string.Join(", ", link.Addresses)}, and routes {string.Join("; ", link.Routes)}"
                     + $"{(link.Bandwidth is { } limits ? $", limited to {limits}" : "")}."
             ),

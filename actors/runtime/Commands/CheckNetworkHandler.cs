@@ -45,17 +45,17 @@ internal sealed class CheckNetworkHandler(
         if (models.Kernel.Current.Of(id) is { } problem)
             return Refuse(RefusalCodes.NetworkDegraded, problem.Text);
         if (!models.View.Current.Networks.TryGetValue(id, out var network))
-            return Refuse(RefusalCodes.NotReady, $"this host is attaching network {name}: ask again.");
+            return Refuse(RefusalCodes.NotReady, $"this host is still attaching network {name}. Retry shortly.");
 
         var entry = models.Catalogue.Current.Networks.GetValueOrDefault(id);
         ImmutableHashSet<Prefix> blocks = [.. entry?.Blocks.Keys ?? []];
         if (FreeAddresses.Exhausted(addresses, network, blocks) is not { } exhausted)
             return new NetworkReply(id, name);
-        var which = exhausted.IsDefault ? $"{exhausted.Family.Name()} address" : $"address of {exhausted}";
+        var which = exhausted.IsDefault ? $"{exhausted.Family.Name()} address" : $"address in {exhausted}";
         return Refuse(
             RefusalCodes.AddressesExhausted,
-            $"no {which} is left for this host in network {name}: remove endpoints, "
-                + "or create a network with a larger subnet."
+            $"network {name} has no free {which} for this host. Remove unused endpoints, or create a network with a "
+                + "larger subnet."
         );
     }
 

@@ -49,9 +49,10 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
             return new Refused(
                 new Refusal(
                     RefusalCodes.RegistryHere,
-                    "the registry runs on this host, and on no other could it: without it "
-                        + "nobody can create a network or claim addresses, so this host cannot leave. To stop it for a "
-                        + "while, stop ipvland. To move the registry, run 'ipvlanctl cluster promote' on another host."
+                    "this host cannot leave the cluster: it is the only host that can run the registry, which is "
+                        + "required to create networks and assign address blocks. Move the registry by running "
+                        + "'ipvlanctl cluster promote' on another host. To take this host offline temporarily, stop "
+                        + "ipvland instead."
                 )
             );
         }
@@ -65,7 +66,7 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
             return new Refused(
                 refusal with
                 {
-                    Text = $"{refusal.Text} Until then this host gives out no addresses, and has no networks any more.",
+                    Text = $"{refusal.Text} This host has already detached its networks and allocates no addresses.",
                 }
             );
         }
@@ -80,8 +81,8 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
             : new Refused(
                 new Refusal(
                     RefusalCodes.HostAlive,
-                    "this host does not look for its cluster: it is a member, or its connection to "
-                        + "the others is just starting; ipvlanctl cluster status shows which."
+                    "cannot re-form the cluster: this host is already a member, or its cluster connection is still "
+                        + "starting. Check 'ipvlanctl cluster status'."
                 )
             );
 

@@ -29,7 +29,7 @@ internal sealed class CommandBackend(NodeContext node, IActorRef networks, IActo
             InterfaceAddress address => new AddressReply(address),
             Refusal refusal => new Refused(WithHostNames(refusal)),
             Done done => done,
-            var other => throw new InvalidOperationException($"unexpected answer {other.GetType().Name}"),
+            var other => throw new InvalidOperationException($"unexpected reply {other.GetType().Name}"),
         };
 
     public async Task<(T? Answer, Refusal? Refusal)> AskRegistry<T>(IRegistryRequest request)
@@ -38,7 +38,7 @@ internal sealed class CommandBackend(NodeContext node, IActorRef networks, IActo
         {
             T answer => (answer, null),
             RegistryRefused refused => (null, WithHostNames(refused.Reason)),
-            var other => throw new InvalidOperationException($"unexpected answer {other.GetType().Name}"),
+            var other => throw new InvalidOperationException($"unexpected reply {other.GetType().Name}"),
         };
 
     /// <summary>Attaches the network to this host. Returns the refusal, or null on success.</summary>

@@ -13,7 +13,7 @@ internal static class CommandLimits
     public static Refusal? Check(INodeCommand command) =>
         command switch
         {
-            CreateNetworkCommand c => NetworkSpecReader.TooLarge(c.Request) ?? Long(("the idempotency key", c.Key)),
+            CreateNetworkCommand c => NetworkSpecReader.TooLarge(c.Request) ?? Long(("idempotency key", c.Key)),
             RemoveNetworkCommand c => Long(("network", c.Network)),
             RecoverNetworkCommand c => Long(("network", c.Network)),
             JoinEndpointCommand c => Check(c),
@@ -24,8 +24,8 @@ internal static class CommandLimits
             MergeClusterCommand c => Long(("address", c.Address)),
             ForgetHostCommand c => Long(("host", c.Host)),
             ChangeAccessCommand c => Long(("holder", c.Holder)),
-            BindNetworkCommand c => Long(("network", c.Network), ("the runtime's name of the network", c.Key)),
-            UnbindNetworkCommand c => Long(("the runtime's name of the network", c.Key)),
+            BindNetworkCommand c => Long(("network", c.Network), ("runtime network ID", c.Key)),
+            UnbindNetworkCommand c => Long(("runtime network ID", c.Key)),
             ReserveAddressCommand c => Long(("network", c.Network)),
             ReleaseReservationCommand c => Long(("network", c.Network)),
             CreateEndpointCommand c => Long(
@@ -35,10 +35,10 @@ internal static class CommandLimits
                 ("mac", c.Mac),
                 ("ports", c.Ports)
             ),
-            HandOverEndpointCommand c => Long(("the path of the sandbox", c.Sandbox)),
+            HandOverEndpointCommand c => Long(("sandbox path", c.Sandbox)),
             WatchCommand c => Long(
-                ("the cursor of events", c.Events),
-                ("the mark of state", c.State),
+                ("event cursor", c.Events),
+                ("state cursor", c.State),
                 ("network", c.Network),
                 ("endpoint", c.Endpoint)
             ),
@@ -53,7 +53,7 @@ internal static class CommandLimits
             ("ip", c.Ip),
             ("ip6", c.Ip6),
             ("ifname", c.Interface),
-            ("the idempotency key", c.Key)
+            ("idempotency key", c.Key)
         )
         ?? Addresses(c.Addresses ?? [])
         ?? Many(
@@ -61,7 +61,7 @@ internal static class CommandLimits
             "routes",
             c.Routes ?? [],
             InputLimits.Routes,
-            "give it routes to larger prefixes"
+            "Combine them into larger prefixes"
         )
         ?? Check(c.Wish);
 
@@ -74,18 +74,18 @@ internal static class CommandLimits
             "addresses",
             addresses,
             InputLimits.Addresses,
-            "let it join a second network, or make another endpoint"
+            "Join a second network, or create another endpoint"
         );
 
     private static Refusal? Many(string code, string what, ImmutableArray<string> texts, int most, string wayOut)
     {
         if (texts.Length > most)
-            return new(code, $"{what}: {texts.Length} are too many for one endpoint, which may have {most}: {wayOut}.");
+            return new(code, $"{what}: {texts.Length} exceeds the limit of {most} per endpoint. {wayOut}.");
         return texts.FirstOrDefault(t => t.Length > InputLimits.AddressText) is { } text
             ? new(
                 code,
-                $"{what}: a text of {text.Length} characters is among them, and none needs more than "
-                    + $"{InputLimits.AddressText}: write each like 10.1.0.9 or 10.0.0.0/8."
+                $"{what}: an entry is too long ({text.Length} characters, maximum {InputLimits.AddressText}). Use a "
+                    + "value such as 10.1.0.9 or 10.0.0.0/8."
             )
             : null;
     }
@@ -98,8 +98,7 @@ internal static class CommandLimits
             {
                 return new(
                     RefusalCodes.RequestInvalid,
-                    $"{what}: it has {text.Length} characters, and may have "
-                        + $"{InputLimits.Text}: look whether something else got there by mistake."
+                    $"{what}: value is too long ({text.Length} characters, maximum {InputLimits.Text})."
                 );
             }
         }

@@ -57,7 +57,7 @@ internal sealed class CreateNetworkHandler(
                 remains with
                 {
                     Text =
-                        $"Network {spec.Name} exists all the same, since it could not be removed again: {remains.Text}",
+                        $"Network {spec.Name} still exists because rolling back its creation failed: {remains.Text}",
                 },
             ])
             : new Refused(reason);

@@ -24,8 +24,8 @@ internal static class EndpointRequestReader
             refusals.Add(
                 new(
                     RefusalCodes.NameInvalid,
-                    $"'{name}' is not an endpoint name: 1 to {InputLimits.EndpointName} "
-                        + "letters, digits, '_', '.' or '-', the first a letter or digit."
+                    $"invalid endpoint name '{name}'. Use 1 to {InputLimits.EndpointName} letters, digits, '_', '.' "
+                        + "or '-', starting with a letter or digit."
                 )
             );
         }
@@ -35,8 +35,8 @@ internal static class EndpointRequestReader
             refusals.Add(
                 new(
                     RefusalCodes.InterfaceNameInvalid,
-                    $"--ifname {command.Interface} cannot be used: a link name has 1 "
-                        + $"to {LinkName.MaxBytes} bytes without '/', ':' or white space, and is not lo."
+                    $"--ifname {command.Interface}: invalid interface name. It must be 1 to {LinkName.MaxBytes} "
+                        + "bytes long, must not contain '/', ':' or whitespace, and must not be 'lo'."
                 )
             );
         }
@@ -69,8 +69,8 @@ internal static class EndpointRequestReader
             refusals.Add(
                 new(
                     RefusalCodes.OptionInvalid,
-                    "ipvlan interfaces do not support custom mac address assignment: all "
-                        + $"share their parent's; leave {command.Mac} out."
+                    "ipvlan interfaces do not support custom mac address assignment: they share the parent's MAC "
+                        + $"address. Remove {command.Mac} from the request."
                 )
             );
         }
@@ -80,7 +80,7 @@ internal static class EndpointRequestReader
         if (ip4 is null && ip6 is null && refusals.Count == 0)
         {
             refusals.Add(
-                new(RefusalCodes.NoFamily, "an endpoint needs an address: take an IPAM driver that gives one.")
+                new(RefusalCodes.NoFamily, "an endpoint requires an address. Use an IPAM driver that assigns one.")
             );
         }
 
@@ -118,8 +118,7 @@ internal static class EndpointRequestReader
             refusals.Add(
                 new(
                     RefusalCodes.AddressInvalid,
-                    "--address gives all addresses, so --ip and --ip6 cannot be used with "
-                        + "it: give those by --address too."
+                    "--address cannot be combined with --ip or --ip6. Specify every address with --address."
                 )
             );
         }
@@ -135,7 +134,7 @@ internal static class EndpointRequestReader
             refusals.Add(
                 new(
                     RefusalCodes.AddressInvalid,
-                    $"--address {RequestedAddresses.Words(twice.Key)} is given twice: a link has " + "an address once."
+                    $"--address {RequestedAddresses.Words(twice.Key)} is specified more than once."
                 )
             );
         }
@@ -156,8 +155,8 @@ internal static class EndpointRequestReader
         refusals.Add(
             new(
                 RefusalCodes.AddressInvalid,
-                $"--address {text}: give an address without a length, a subnet of the "
-                    + "network for any address of it, or 0.0.0.0/0 or ::/0 for any."
+                $"--address {text}: invalid value. Specify an address without a prefix length, a subnet of the "
+                    + "network to allocate from, or 0.0.0.0/0 or ::/0 for any address."
             )
         );
         return null;
@@ -178,8 +177,8 @@ internal static class EndpointRequestReader
             refusals.Add(
                 new(
                     RefusalCodes.AddressInvalid,
-                    $"{flag} {text}: an unspecified, loopback, multicast or link-local "
-                        + "address cannot be given to an endpoint; take one of the network's subnets."
+                    $"{flag} {text}: an unspecified, loopback, multicast or link-local address cannot be assigned to "
+                        + "an endpoint. Use an address in one of the network's subnets."
                 )
             );
             return null;
@@ -200,9 +199,9 @@ internal static class EndpointRequestReader
                 refusals.Add(
                     new(
                         RefusalCodes.RouteInvalid,
-                        $"route {text}: write it like 10.0.0.0/8, or 10.0.0.0/8 via 10.1.0.1; "
-                            + "prefix and gateway of one family, no host bits; metric, mtu, advmss and "
-                            + "table may follow."
+                        $"route {text}: invalid route. Use the form '10.0.0.0/8' or '10.0.0.0/8 via 10.1.0.1', "
+                            + "optionally followed by metric, mtu, advmss and table. The prefix must have no host "
+                            + "bits set, and the gateway must be in the same address family."
                     )
                 );
             }
@@ -211,7 +210,7 @@ internal static class EndpointRequestReader
                 refusals.Add(
                     new(
                         RefusalCodes.RouteInvalid,
-                        $"route {text}: {route.Destination} has one already; give one per prefix."
+                        $"route {text}: duplicate route to {route.Destination}. Specify one route per prefix."
                     )
                 );
             }

@@ -51,7 +51,7 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
             References.CatalogueMissing(name, node.ReadModels)
                 ?? new Refusal(
                     RefusalCodes.NetworkUnknown,
-                    $"network {name} not found: ipvlanctl network ls shows all, by their names."
+                    $"network {name} not found. Use a name from 'ipvlanctl network ls'."
                 )
         );
 

@@ -23,8 +23,8 @@ internal readonly record struct IdempotencyKey(string Key, string Request)
             ? null
             : new(
                 RefusalCodes.KeyInvalid,
-                $"an idempotency key has 1 to {InputLimits.Key} printable ASCII "
-                    + $"characters; this one has {key.Length}: a new GUID for each new request will do."
+                $"invalid idempotency key ({key.Length} characters): it must be 1 to {InputLimits.Key} printable "
+                    + "ASCII characters. For example, use a new GUID for each request."
             );
 
     /// <param name="request">The whole request, serialized as a string.</param>

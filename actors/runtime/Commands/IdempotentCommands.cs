@@ -43,7 +43,7 @@ internal sealed class IdempotentCommands(
                 node.ReadModels.Waiting.Current.GetValueOrDefault(network)
                     ?? new(
                         RefusalCodes.NotReady,
-                        $"network {network.Short} exists, but is not attached to this host yet: ask again."
+                        $"network {network.Short} exists, but is not attached to this host yet. Retry shortly."
                     )
             );
         });
@@ -73,7 +73,7 @@ internal sealed class IdempotentCommands(
             return new Refused(
                 new Refusal(
                     RefusalCodes.NotReady,
-                    $"a request with the idempotency key '{key}' is being carried out: ask again."
+                    $"a request with idempotency key '{key}' is already in progress. Retry shortly."
                 )
             );
         }
@@ -105,8 +105,8 @@ internal sealed class IdempotentCommands(
         new(
             new Refusal(
                 RefusalCodes.KeyReused,
-                $"the idempotency key '{key}' was used for {what} by a request that said something "
-                    + "else: take a new key for a new request."
+                $"idempotency key '{key}' was already used for {what} by a different request. Use a new key for each "
+                    + "new request."
             )
         );
 

@@ -61,9 +61,9 @@ internal sealed class RemoveEndpointHandler(NodeContext node, IActorRef reconcil
         var network = Showing.NetworkName(endpoint.Network, node.ReadModels);
         return new(
             RefusalCodes.RequestInvalid,
-            $"endpoint {endpoint.Name} is this host's own in network {network}, by its "
-                + "option host_access: it goes with the last container there. To be rid of it, remove the network "
-                + $"(ipvlanctl network rm {network}), and create it without host_access."
+            $"endpoint {endpoint.Name} connects this host to network {network} (option host_access) and is removed "
+                + $"automatically with the last local container. To disable it, run 'ipvlanctl network rm {network}' "
+                + "and re-create the network without host_access."
         );
     }
 }

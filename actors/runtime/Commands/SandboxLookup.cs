@@ -16,8 +16,8 @@ internal static class SandboxLookup
         if (PathOf(netns) is not { } path)
         {
             return Refuse(
-                $"--netns {netns} does not name a network namespace: give a path, a name under /run/netns, "
-                    + "or pid:N."
+                $"--netns {netns}: invalid network namespace. Specify an absolute path, a name under /run/netns, or "
+                    + "pid:N."
             );
         }
 
@@ -26,14 +26,14 @@ internal static class SandboxLookup
         if (found.Sandbox is null)
         {
             return Refuse(
-                $"--netns {netns} is not a network namespace: {found.Fault!.Text}; make the namespace "
-                    + "first (ip netns add NAME), or give a path, a name under /run/netns, or pid:N."
+                $"--netns {netns} is not a network namespace: {found.Fault!.Text}. Create it with 'ip netns add "
+                    + "NAME', or specify a path, a name under /run/netns, or pid:N."
             );
         }
 
         var own = await askedOwn;
         return own.Sandbox?.Inode == found.Sandbox.Inode
-            ? Refuse($"--netns {netns} is the host's own namespace: an endpoint needs one of its own.")
+            ? Refuse($"--netns {netns} is the host's own namespace. An endpoint requires a separate namespace.")
             : (found.Sandbox, null);
     }
 

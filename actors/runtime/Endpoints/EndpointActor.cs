@@ -41,7 +41,7 @@ internal sealed class EndpointActor
     }
 
     internal static Refusal JustRemoved =>
-        new(RefusalCodes.EndpointUnknown, "the endpoint has just been removed: ask again.");
+        new(RefusalCodes.EndpointUnknown, "the endpoint was removed concurrently. Retry the request.");
 
     private bool IsOwned => _node.View.Current.Networks.GetValueOrDefault(State.Network)?.Owns(State.Addresses) == true;
 
@@ -117,12 +117,12 @@ internal sealed class EndpointActor
                 _removal.Remove(LeaveReason.Asked, remove.Asker, Sender);
                 break;
             case Forget forget:
-                Warn("its container runtime does not know it any more, so it is removed");
+                Warn("removing it because it no longer exists in its container runtime");
                 _removal.Remove(LeaveReason.Forgotten, forget.Asker, Sender);
                 break;
             case FenceEndpoint when State.IsJoined && !IsOwned:
                 Log.Error(
-                    "endpoint {Endpoint} ({Name}) loses its link: another host owns {Addresses} now",
+                    "disconnecting endpoint {Endpoint} ({Name}): another host now owns {Addresses}",
                     _endpoint,
                     State.Name,
                     string.Join(", ", State.Addresses)
@@ -130,7 +130,7 @@ internal sealed class EndpointActor
                 _removal.Fence();
                 break;
             case SandboxGone gone when State.IsJoined && State.Sandbox == gone.Sandbox:
-                Warn($"its link or its namespace {gone.Sandbox.Path} is gone, so it is removed");
+                Warn($"removing it because its link or namespace {gone.Sandbox.Path} no longer exists");
                 _removal.End(LeaveReason.SandboxGone, ActorRefs.Nobody, null);
                 break;
             case FenceEndpoint or SandboxGone:

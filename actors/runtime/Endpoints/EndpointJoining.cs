@@ -17,7 +17,7 @@ internal sealed class EndpointJoining(IEndpoint endpoint, NodeContext node, Endp
 {
     private static readonly Refusal NetworkLeft = new(
         RefusalCodes.NetworkUnknown,
-        "the network left this host meanwhile."
+        "the network was detached from this host during the join."
     );
 
     public void Join(JoinAt join, IActorRef asker)

@@ -44,7 +44,10 @@ internal sealed class EndpointLink(EndpointId endpoint, IActorRef reconciler)
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {
-            return new(FaultClass.Transient, 0, $"the kernel did not answer in {Timeout.TotalSeconds} s: {e.Message}");
+            return new(
+                FaultClass.Transient,
+                0, $"kernel request timed out after {Timeout.TotalSeconds} s: {e.Message}"
+            );
         }
     }
 }

@@ -15,11 +15,11 @@ internal static class KernelRefusal
             ),
             FaultClass.Exists => new(
                 RefusalCodes.InterfaceExists,
-                $"{fault.Text}: {fault.WayOut ?? "remove what is in the way, or take another --ifname."}"
+                $"{fault.Text}: {fault.WayOut ?? "remove the conflicting link or route, or use another --ifname."}"
             ),
             FaultClass.Unsupported => new(
                 RefusalCodes.KernelLacks,
-                $"{fault.Text}: {fault.WayOut ?? "this kernel cannot make it; see ipvlanctl doctor."}"
+                $"{fault.Text}: {fault.WayOut ?? "this kernel lacks a required feature. Run 'ipvlanctl doctor'."}"
             ),
             _ => new(RefusalCodes.KernelRefused, fault.Text),
         };

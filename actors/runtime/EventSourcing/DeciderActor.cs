@@ -75,7 +75,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
                 Answer(new(accepted.Events, null, then, Asker));
                 return true;
             case var other:
-                throw new UnreachableException($"{other.GetType().Name} is no decision.");
+                throw new UnreachableException($"Unknown decision type {other.GetType().Name}.");
         }
     }
 
@@ -178,7 +178,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
             }
             catch (Exception e) // keep notifying the remaining callers
             {
-                Log.Warning(e, "{PersistenceId} could not say that it has ended", PersistenceId);
+                Log.Warning(e, "{PersistenceId} failed to notify a pending caller while stopping", PersistenceId);
                 Unanswered.Tell(pending.Asker, AsAnswer(refusal));
             }
         }

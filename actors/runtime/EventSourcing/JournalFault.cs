@@ -14,17 +14,17 @@ internal sealed record JournalFault(Refusal Written, Refusal NotWritten)
 
     public static JournalFault Of(Exception cause)
     {
-        var notDone = Why(RefusalCodes.JournalFailed, "so nothing was done");
+        var notDone = Why(RefusalCodes.JournalFailed, "Nothing was changed");
         return new(
-            IsUndone(cause) ? notDone : Why(RefusalCodes.OutcomeUnknown, "and this may be in it all the same, or not"),
+            IsUndone(cause) ? notDone : Why(RefusalCodes.OutcomeUnknown, "The change may have been saved anyway"),
             notDone
         );
 
         Refusal Why(string code, string effect) =>
             new(
                 code,
-                $"the journal could not write ({cause.Message}), {effect}: see to the disk or database that it "
-                    + "lies on, look, and ask again."
+                $"failed to write to the journal ({cause.Message}). {effect}. Fix the journal's disk or database, "
+                    + "check the current state, then retry."
             );
     }
 

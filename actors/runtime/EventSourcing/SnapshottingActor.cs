@@ -37,7 +37,7 @@ public abstract class SnapshottingActor<TState>(string persistenceId) : UntypedP
                 break;
             case SaveSnapshotFailure failure:
                 Log.Warning(
-                    "{PersistenceId} could not keep its state, so its next recovery takes longer: {Cause}",
+                    "{PersistenceId} failed to save a snapshot, so its next recovery will take longer: {Cause}",
                     PersistenceId,
                     failure.Cause.Message
                 );

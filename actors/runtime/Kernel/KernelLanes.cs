@@ -7,7 +7,7 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Dispatches requests to the netlink workers (lanes): one for fast requests and several for link deletions. Each
+/// Dispatches requests to the netlink workers: one for fast requests and several for link deletions. Each
 /// deletion waits about 18 ms for RCU, so deletions run concurrently and do not delay other requests.
 /// </summary>
 public sealed class KernelLanes(IActorRef requests, ImmutableArray<IActorRef> deletes)
@@ -89,7 +89,7 @@ public sealed class KernelLanes(IActorRef requests, ImmutableArray<IActorRef> de
     public Task<AddressesAnswered> WhoHas(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses) =>
         NextDelete().Ask<AddressesAnswered>(new AskForAddresses(link, mode, addresses), Patience);
 
-    /// <summary>Deletes links, spread over the lanes.</summary>
+    /// <summary>Deletes links, spread across the deletion workers.</summary>
     public async Task<OpsApplied> Unplug(ImmutableArray<KernelOp> ops)
     {
         var asked = new List<Task<OpsApplied>>();

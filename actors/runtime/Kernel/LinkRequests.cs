@@ -28,7 +28,7 @@ internal sealed class LinkRequests(NodeContext node, KernelLanes lanes, IActorRe
         var slave = plug.Slave;
         if (!IsJoined(slave))
         {
-            var text = $"endpoint {slave.Endpoint.Short} is not joined to {slave.Sandbox.Path} any more";
+            var text = $"endpoint {slave.Endpoint.Short} is no longer joined to {slave.Sandbox.Path}";
             asker.Tell(new SlaveHandled(slave.Endpoint, new(FaultClass.NotFound, 0, text)));
             return;
         }
@@ -84,7 +84,7 @@ internal sealed class LinkRequests(NodeContext node, KernelLanes lanes, IActorRe
             success: applied => new SlaveHandled(endpoint, applied.Faults.FirstOrDefault(f => f is not null)),
             failure: e => new SlaveHandled(
                 endpoint,
-                new(FaultClass.Transient, 0, $"the kernel lane did not answer: {e.Message}")
+                new(FaultClass.Transient, 0, $"the netlink worker did not respond: {e.Message}")
             )
         );
     }

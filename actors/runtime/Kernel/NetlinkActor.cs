@@ -15,25 +15,25 @@ public sealed record ApplyOps(ImmutableArray<KernelOp> Ops) : INoSerializationVe
 public sealed record OpsApplied(ImmutableArray<KernelOp> Ops, ImmutableArray<KernelFault?> Faults)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Read the host's namespace and these sandboxes; answered by <see cref="ObservedKernel"/>.</summary>
+/// <summary>Reads the host's namespace and these sandboxes. The reply is <see cref="ObservedKernel"/>.</summary>
 public sealed record ObserveKernel(ImmutableArray<Sandbox> Sandboxes) : INoSerializationVerificationNeeded;
 
-/// <summary>Read the host's links and addresses; answered by <see cref="ObservedKernel"/>.</summary>
+/// <summary>Reads the host's links and addresses. The reply is <see cref="ObservedKernel"/>.</summary>
 public sealed class ObserveLinks : INoSerializationVerificationNeeded
 {
     public static readonly ObserveLinks Instance = new();
 }
 
-/// <summary>Look for one link of the host; answered by <see cref="LinkFound"/>.</summary>
+/// <summary>Finds a host link by name. The reply is <see cref="LinkFound"/>.</summary>
 public sealed record FindLink(LinkName Name) : INoSerializationVerificationNeeded;
 
 /// <param name="Link">The link, or null if it does not exist.</param>
 public sealed record LinkFound(ObservedLink? Link) : INoSerializationVerificationNeeded;
 
-/// <summary>Read this sandbox alone; answered by <see cref="ObservedSandbox"/>.</summary>
+/// <summary>Reads this sandbox alone. The reply is <see cref="ObservedSandbox"/>.</summary>
 public sealed record LookIntoSandbox(Sandbox Sandbox) : INoSerializationVerificationNeeded;
 
-/// <summary>Read these sandboxes; answered by <see cref="SandboxesSeen"/>.</summary>
+/// <summary>Reads these sandboxes. The reply is <see cref="SandboxesSeen"/>.</summary>
 public sealed record LookIntoSandboxes(ImmutableArray<Sandbox> Sandboxes) : INoSerializationVerificationNeeded;
 
 public sealed record SandboxesSeen(ImmutableArray<ObservedSandbox> Sandboxes) : INoSerializationVerificationNeeded;
@@ -61,7 +61,7 @@ public sealed record LookForOverruled(ImmutableArray<Route> Ours) : INoSerializa
 
 public sealed record RoutesOverruled(ImmutableArray<RouteOverruled> Routes) : INoSerializationVerificationNeeded;
 
-/// <summary>Answered by <see cref="SandboxIdentified"/>.</summary>
+/// <summary>Identifies the namespace at a path. The reply is <see cref="SandboxIdentified"/>.</summary>
 public sealed record IdentifySandbox(string Path) : INoSerializationVerificationNeeded;
 
 public sealed record SandboxIdentified(Sandbox? Sandbox, KernelFault? Fault) : INoSerializationVerificationNeeded;

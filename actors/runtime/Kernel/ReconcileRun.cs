@@ -26,9 +26,9 @@ internal sealed class ReconcileRun(
         var report = await Reconcile(withSandboxes);
         Instruments.Reconciled(report.Writes, Stopwatch.GetElapsedTime(since));
         if (report.Writes > 0)
-            log.Info("reconciled: {Writes} kernel operations, {Failed} refused", report.Writes, report.Failed.Length);
+            log.Info("reconciled: {Writes} kernel operations, {Failed} failed", report.Writes, report.Failed.Length);
         foreach (var (op, fault) in report.Failed.Except(node.ReadModels.Kernel.Current.Failed))
-            log.Warning("the kernel refused {Op}: {Fault}", op.GetType().Name, fault.Text);
+            log.Warning("kernel operation {Op} failed: {Fault}", op.GetType().Name, fault.Text);
         return report;
     }
 

@@ -25,8 +25,8 @@ public sealed class ConcurrencyLimit(string what, int atOnce, int waiting, doubl
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    private const string HasGone = "Whoever asked has gone before its turn came.";
-    private const string LessOrMore = "If it stays so, give it more (MemoryMax= of its service).";
+    private const string HasGone = "The client disconnected while the request was queued.";
+    private const string LessOrMore = "If this persists, raise MemoryMax= in its systemd unit.";
 
     private readonly SemaphoreSlim _free = new(atOnce);
     private int _waiting;
@@ -39,16 +39,19 @@ public sealed class ConcurrencyLimit(string what, int atOnce, int waiting, doubl
     public async Task<Refusal?> Enter(CancellationToken gone)
     {
         if (MemoryShare.IsAbove(most))
-            return Refuse("memory", $"ipvland uses more than {most:P0} of the memory that it may. {LessOrMore}");
+            return Refuse("memory", $"ipvland is using more than {most:P0} of its memory limit. {LessOrMore}");
         if (await _free.WaitAsync(0, CancellationToken.None))
             return null;
-        var busy = $"{atOnce} {what} are under way on this host";
+        var busy = $"{atOnce} {what} are in progress on this host";
         try
         {
             if (Interlocked.Increment(ref _waiting) > waiting)
-                return Refuse("full", waiting > 0 ? $"{busy}, and {waiting} more wait." : $"{busy}.");
+                return Refuse("full", waiting > 0 ? $"{busy}, and {waiting} more are queued." : $"{busy}.");
             if (!await _free.WaitAsync(Patience, gone))
-                return Refuse("late", $"{busy}, and this one has waited {Patience.TotalSeconds} s for its turn.");
+                return Refuse(
+                    "late",
+                    $"{busy}, and this request timed out after {Patience.TotalSeconds} s in the queue."
+                );
         }
         catch (OperationCanceledException)
         {
@@ -70,6 +73,6 @@ public sealed class ConcurrencyLimit(string what, int atOnce, int waiting, doubl
     private Refusal Refuse(string reason, string text)
     {
         Instruments.TurnedAway(what, reason);
-        return new(RefusalCodes.Busy, $"{text} Nothing was done: ask again in a few seconds.");
+        return new(RefusalCodes.Busy, $"{text} Nothing was changed. Retry in a few seconds.");
     }
 }

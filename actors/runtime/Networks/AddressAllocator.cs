@@ -24,7 +24,7 @@ internal sealed class AddressAllocator(
     public static Refusal NotAttached { get; } =
         new(
             RefusalCodes.NetworkDegraded,
-            "the network is not attached on this host; ipvlanctl network inspect says why."
+            "the network is not attached on this host. Run 'ipvlanctl network inspect' to see why."
         );
 
     /// <param name="command">Builds the command. Called for each attempt, because state may change in between.</param>

@@ -73,8 +73,8 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Kerne
                 if (refusal is not null)
                     return;
                 network.Log.Warning(
-                    "{Mac} answers for {Address} of network {Network}, whose block was host {Host}'s before: "
-                        + "it is given to nobody",
+                    "{Mac} is using {Address} of network {Network}, in a block previously owned by host {Host}. The "
+                        + "address will not be allocated",
                     mac,
                     address,
                     network.State.Spec?.Name,

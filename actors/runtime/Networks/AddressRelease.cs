@@ -35,7 +35,7 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
         foreach (var (endpoint, holder) in network.State.Holders.Where(h => IsOrphan(h.Key)).ToList())
         {
             network.Log.Warning(
-                "addresses {Addresses} of {Name} have no endpoint: releasing them",
+                "releasing orphaned addresses {Addresses}: endpoint {Name} does not exist",
                 string.Join(", ", holder.Addresses),
                 holder.Name
             );

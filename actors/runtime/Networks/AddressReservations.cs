@@ -49,7 +49,7 @@ internal sealed class AddressReservations(
         if (network.Decided.Holders.GetValueOrDefault(expired.Reservation) is not { } holder)
             return;
         network.Log.Warning(
-            "{Addresses} of network {Network} were reserved, and no endpoint came for them: releasing them",
+            "releasing {Addresses} of network {Network}: the reservation expired before an endpoint was created",
             string.Join(", ", holder.Addresses),
             network.State.Spec?.Name
         );
@@ -106,8 +106,8 @@ internal sealed class AddressReservations(
         asker.Tell(
             new Refusal(
                 RefusalCodes.NoFamily,
-                $"network {network.State.Spec!.Name} has no {reserve.Family.Name()} subnet: "
-                    + "leave that family out, or take another network."
+                $"network {network.State.Spec!.Name} has no {reserve.Family.Name()} subnet. Disable that address "
+                    + "family, or use another network."
             )
         );
     }

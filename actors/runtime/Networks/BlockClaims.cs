@@ -38,8 +38,8 @@ internal sealed class BlockClaims(
             ? null
             : new(
                 RefusalCodes.NetworkInUse,
-                $"host {node.Host} is just claiming addresses of the network for an endpoint: ask again in a "
-                    + "few seconds."
+                $"host {node.Host} is claiming an address block in this network for an endpoint. Retry in a few "
+                    + "seconds."
             );
 
     public bool IsUnderWay(BlockNeed need) => _underWay.ContainsKey(need);
@@ -70,7 +70,7 @@ internal sealed class BlockClaims(
                 if (node.Clock.GetElapsedTime(asked) < BlockCooldown.AnswerLifetime)
                     Answered(need, answer);
                 else // The block may have been reassigned since.
-                    End(need, Unreachable("its answer came late"));
+                    End(need, Unreachable("the reply arrived too late"));
             },
             e => End(need, Unreachable(e.Message))
         );
@@ -85,7 +85,7 @@ internal sealed class BlockClaims(
         foreach (var some in claims.Chunk(ReleaseBlocksRequest.MostClaims))
         {
             network.Log.Info(
-                "giving {Count} blocks of network {Network} back, from {First} to {Last}",
+                "releasing {Count} blocks of network {Network}, from {First} to {Last}",
                 some.Length,
                 network.State.Spec?.Name,
                 some[0].Block,
@@ -153,8 +153,7 @@ internal sealed class BlockClaims(
     private static Refusal Unreachable(string why) =>
         new(
             RefusalCodes.RegistryUnreachable,
-            $"the registry did not answer in {RegistryTimeout.TotalSeconds} s ({why}), and this host has no "
-                + "free address "
-                + "of its own: see ipvlanctl cluster status, then ask again."
+            "this host has no free addresses, and its request to the registry timed out after "
+                + $"{RegistryTimeout.TotalSeconds} s ({why}). Check 'ipvlanctl cluster status', then retry."
         );
 }

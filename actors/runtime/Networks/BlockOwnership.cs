@@ -106,9 +106,8 @@ internal sealed class BlockOwnership(
         }
 
         network.Log.Error(
-            "fenced: the registry took {Block} of network {Network} from this host "
-                + "(its claim of epoch {Epoch} is over): no address of it is given out here, "
-                + "and endpoints that hold one lose their links",
+            "fenced: the registry revoked this host's block {Block} of network {Network} (epoch {Epoch}). Its "
+                + "addresses are no longer allocated here, and endpoints that use them are being disconnected",
             lose.Block,
             network.State.Spec?.Name,
             lose.Epoch

@@ -31,7 +31,7 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
             if (refused || claims.IsUnderWay(need))
                 continue;
             if (network.Entry is { } entry && !FreeBlocks.AreToSpare(subnet, entry, HostCount))
-                Refused(prefix, "its last free blocks are left to those who need them now");
+                Refused(prefix, "the last free blocks are reserved for hosts that have run out of addresses");
             else
                 claims.Claim(need, refusal => Refused(prefix, refusal?.Text));
         }
@@ -73,7 +73,7 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
             return;
         _refusedAt[subnet] = node.Clock.GetTimestamp();
         network.Log.Warning(
-            "{Subnet} of network {Network} is running short here: {Why}",
+            "subnet {Subnet} of network {Network} is low on free addresses on this host: {Why}",
             subnet,
             network.Decided.Spec?.Name,
             why

@@ -66,7 +66,7 @@ internal sealed class CatalogueKeeperActor(NodeContext node) : UntypedPersistent
                 Save(amend.Change(node.ReadModels.Catalogue.Current), Sender);
                 break;
             case SaveSnapshotFailure failure:
-                _log.Warning("the catalogue could not be kept for the next start: {Cause}", failure.Cause.Message);
+                _log.Warning("failed to cache the catalogue for the next start: {Cause}", failure.Cause.Message);
                 break;
             case CatalogueCompared or SaveSnapshotSuccess:
                 break;

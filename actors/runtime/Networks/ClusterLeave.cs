@@ -32,7 +32,7 @@ internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggi
     public static Refusal IsLeaving { get; } =
         new(
             RefusalCodes.NotReady,
-            "this host is leaving the cluster, or has left it: restart ipvland to use it again."
+            "this host is leaving or has left the cluster. Restart ipvland to use it again."
         );
 
     /// <param name="networks">Receives <see cref="Ended"/> when all networks have replied.</param>
@@ -58,11 +58,11 @@ internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggi
         heard.IsLeaving = ended.Refusal is null;
         if (ended.Refusal is not { } refusal)
         {
-            log.Info("nothing of the cluster is left on this host");
+            log.Info("detached all networks from this host to leave the cluster");
             return null;
         }
 
-        log.Warning("this host does not leave the cluster: {Refusal}", refusal.Text);
+        log.Warning("failed to leave the cluster: {Refusal}", refusal.Text);
         return _newest;
     }
 
@@ -76,7 +76,7 @@ internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggi
         {
             return new(
                 RefusalCodes.NotReady,
-                $"network {id} has not gone from this host in {Patience.TotalSeconds} s: ask again."
+                $"detaching network {id} timed out after {Patience.TotalSeconds} s. Retry the command."
             );
         }
     }
@@ -92,8 +92,8 @@ internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggi
         var more = endpoints.Count > ShownEndpoints ? $" and {endpoints.Count - ShownEndpoints} more" : "";
         return new(
             RefusalCodes.NetworkInUse,
-            $"this host has endpoints ({string.Join(", ", endpoints.Take(ShownEndpoints))}{more}), "
-                + "whose addresses would be given to others: remove them first."
+            $"this host has endpoints ({string.Join(", ", endpoints.Take(ShownEndpoints))}{more}) whose addresses "
+                + "would be reassigned. Remove them before leaving the cluster."
         );
     }
 

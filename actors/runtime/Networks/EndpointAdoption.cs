@@ -33,7 +33,7 @@ internal sealed class EndpointAdoption(
         ];
         if (wishes.IsEmpty)
         {
-            asker.Tell(new Refusal(RefusalCodes.AddressInvalid, $"it has no address of network {spec.Name}"));
+            asker.Tell(new Refusal(RefusalCodes.AddressInvalid, $"the link has no address in network {spec.Name}"));
             return;
         }
 
@@ -50,8 +50,8 @@ internal sealed class EndpointAdoption(
         node.CrashPoint("endpoint-adopt.allocated");
         var held = network.State.AddressesOf(link.Endpoint);
         network.Log.Warning(
-            "the container at {Path} has link {Link} with {Addresses}, which the journal did not know: "
-                + "now it is endpoint {Name}",
+            "the container at {Path} has link {Link} with {Addresses}, which is missing from the journal. Adopting "
+                + "it as endpoint {Name}",
             link.Sandbox.Path,
             link.Slave.Link.Name,
             string.Join(", ", held),

@@ -103,8 +103,8 @@ internal sealed class EndpointJoin(
             asker.Tell(
                 new Refusal(
                     RefusalCodes.EndpointExists,
-                    $"endpoint {join.Name} exists with {string.Join(", ", held)}, not "
-                        + $"{string.Join(", ", unmet.Select(RequestedAddresses.Words))}: remove it first, or take "
+                    $"endpoint {join.Name} already exists with {string.Join(", ", held)}, not "
+                        + $"{string.Join(", ", unmet.Select(RequestedAddresses.Words))}. Remove it first, or use "
                         + "another name."
                 )
             );

@@ -109,7 +109,8 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
         if (_lastRefusal != refusal.Text)
         {
             network.Log.Warning(
-                "this host cannot reach its containers of network {Network}, as host_access asks: {Refusal}",
+                "failed to configure host_access for network {Network}, so this host cannot reach its containers: "
+                    + "{Refusal}",
                 network.Decided.Spec?.Name,
                 refusal.Text
             );

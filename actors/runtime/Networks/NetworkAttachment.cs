@@ -86,7 +86,7 @@ internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, 
             null => null,
             { Class: FaultClass.Unsupported } fault => new(
                 RefusalCodes.KernelLacks,
-                $"{fault.Text}: this kernel cannot make it; see ipvlanctl doctor."
+                $"{fault.Text}: this kernel lacks a required feature. Run 'ipvlanctl doctor'."
             ),
             var fault => new(RefusalCodes.KernelRefused, fault.Text),
         };

@@ -63,7 +63,7 @@ internal sealed class NetworkRemoval(
                 return;
             }
 
-            network.Log.Error("network {Network} is gone from the cluster, but {Refusal}", network.Id, refusal.Text);
+            network.Log.Error("failed to detach removed network {Network}: {Refusal}", network.Id, refusal.Text);
             asker.Tell(new DetachResult(network.Id));
         });
     }

@@ -38,6 +38,6 @@ public sealed record NetworkServices(
     internal static Refusal NoAnswer(Exception e) =>
         new(
             RefusalCodes.KernelRefused,
-            $"the kernel did not answer in {KernelTimeout.TotalSeconds} s ({e.Message}): look at the node's log."
+            $"kernel request timed out after {KernelTimeout.TotalSeconds} s ({e.Message}). Check the ipvland log."
         );
 }

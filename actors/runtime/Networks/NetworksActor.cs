@@ -192,7 +192,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             && node.ReadModels.Waiting.Current.GetValueOrDefault(result.Network) != refusal
         )
         {
-            _log.Warning("network {Name} waits: {Refusal}", attach.Spec.Name, refusal.Text);
+            _log.Warning("cannot attach network {Name} yet: {Refusal}", attach.Spec.Name, refusal.Text);
             node.ReadModels.Waiting.Current = node.ReadModels.Waiting.Current.SetItem(result.Network, refusal);
         }
     }
@@ -257,7 +257,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         if (node.ReadModels.Waiting.Current.TryGetValue(network, out var why))
             return new(RefusalCodes.NetworkDegraded, $"the network is not attached on this host: {why.Text}");
         return _waiting.ContainsKey(network)
-            ? new(RefusalCodes.NotReady, "this host has just heard of the network and is attaching it: ask again.")
-            : new(RefusalCodes.NetworkUnknown, $"this host knows no network {network}.");
+            ? new(RefusalCodes.NotReady, "this host is still attaching the network. Retry shortly.")
+            : new(RefusalCodes.NetworkUnknown, $"network {network} not found on this host.");
     }
 }

@@ -56,53 +56,53 @@ public static class Instruments
     private static readonly Histogram<double> Commands = Meter.CreateHistogram(
         "ipvland.command.duration",
         "s",
-        "From a command's arrival to its answer.",
+        "Time from receiving a command to sending its response.",
         advice: Durations
     );
 
     private static readonly Counter<long> Refused = Meter.CreateCounter<long>(
         "ipvland.busy.refusals",
         "{request}",
-        "Requests that were refused before anything was begun, since there was " + "too much to do."
+        "Requests rejected before processing because the node was overloaded."
     );
 
     private static readonly Histogram<double> Batches = Meter.CreateHistogram(
         "ipvland.kernel.apply.duration",
         "s",
-        "One batch of operations given to the kernel, until its last answer.",
+        "Time for the kernel to apply one batch of operations.",
         advice: Durations
     );
 
     private static readonly Counter<long> Operations = Meter.CreateCounter<long>(
         "ipvland.kernel.operations",
         "{operation}",
-        "Operations that the kernel did or refused."
+        "Kernel operations, by type and outcome."
     );
 
     private static readonly Histogram<double> Passes = Meter.CreateHistogram(
         "ipvland.reconcile.duration",
         "s",
-        "One comparison of the kernel with the journal, and what followed.",
+        "Time to compare the kernel state with the journal and apply the differences.",
         advice: Durations
     );
 
     private static readonly Counter<long> Drift = Meter.CreateCounter<long>(
         "ipvland.reconcile.writes",
         "{operation}",
-        "Operations by which passes made the kernel agree: at rest there are none."
+        "Kernel changes applied by the reconciler. Does not increase in steady state."
     );
 
     private static readonly Histogram<double> Writes = Meter.CreateHistogram(
         "ipvland.journal.write.duration",
         "s",
-        "From a decision to its events being on disk.",
+        "Time to write a batch of events to the journal.",
         advice: Durations
     );
 
     private static readonly Histogram<double> Recoveries = Meter.CreateHistogram(
         "ipvland.journal.recovery.duration",
         "s",
-        "From an actor's start to the end of its replay.",
+        "Time for an actor to recover its state from the journal.",
         advice: Durations
     );
 

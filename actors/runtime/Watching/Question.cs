@@ -68,8 +68,8 @@ internal sealed class Question
                     null,
                     new(
                         RefusalCodes.CursorInvalid,
-                        $"'{events}' is no place in a journal: a cursor as it came with an event, a number, or 0 "
-                            + "for the beginning."
+                        $"invalid event cursor '{events}'. Use the cursor of an earlier event, an event number, or 0 "
+                            + "to start at the beginning."
                     )
                 );
             }
@@ -91,7 +91,7 @@ internal sealed class Question
                 null,
                 new(
                     RefusalCodes.CursorInvalid,
-                    $"'{command.State}' is no mark of state: take that of the last reply, or none."
+                    $"invalid state cursor '{command.State}'. Use the value from the last response, or omit it."
                 )
             );
         }

@@ -80,8 +80,8 @@ public sealed class ShownHosts
             {
                 State = "withdrawn",
                 Why =
-                    $"neither its daemon nor its kernel answers at {hops}: {dead.Sum(d => d.Count())} of its "
-                    + "routes wait until one does",
+                    $"neither its daemon nor its kernel responds at {hops}; {dead.Sum(d => d.Count())} of its "
+                        + "routes withdrawn until either responds",
             };
         }
 
@@ -95,14 +95,14 @@ public sealed class ShownHosts
             PeerState.Suspect => shown with
             {
                 State = "suspect",
-                Why = $"unreachable {since}; its routes stay while its next hops answer",
+                Why = $"unreachable {since}; its routes are kept while its next hops respond",
             },
             _ => shown with
             {
                 State = "stale",
                 Why =
-                    $"{(shown.Address.Length > 0 ? "it has not been reached" : "it has been no member")} {since}; "
-                    + "its routes stay while its next hops answer",
+                    $"{(shown.Address.Length > 0 ? "unreachable" : "not a cluster member")} {since}; "
+                    + "its routes are kept while its next hops respond",
             },
         };
     }

@@ -61,7 +61,7 @@ public sealed class ShownRoutes
             InKernel(verdict.Route),
             verdict.Why?.Reason
                 ?? (
-                    fault is not null ? $"a route of others is there: {fault.Text}"
+                    fault is not null ? $"conflicts with an existing route: {fault.Text}"
                     : verdict.Route is { } route ? OverruledBy(route)
                     : ""
                 )
@@ -98,7 +98,7 @@ public sealed class ShownRoutes
                     route.Device?.Value ?? "",
                     NodeProblems.IsWithdrawn(route, _models) ? "withdrawn" : "stale",
                     InKernel(route),
-                    "its host has not been heard since this node started"
+                    "no update received from its host since this node started"
                 )
                 {
                     Path = route.Tunnel is null ? "native" : "tunnel",

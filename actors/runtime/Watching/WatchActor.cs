@@ -54,7 +54,7 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
             Refuse(
                 question.Asker,
                 RefusalCodes.NotReady,
-                "the node has stopped looking for news: ask again from the same mark."
+                "the watch was interrupted on the node. Retry from the same cursor."
             );
         }
     }
@@ -106,7 +106,7 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
 
         if (_waiting.Count >= MaxWaiting)
         {
-            var text = $"{MaxWaiting} others are following this node already: ask again later.";
+            var text = $"this node has reached its limit of {MaxWaiting} watchers. Retry later.";
             Refuse(Sender, RefusalCodes.NotReady, text);
             return;
         }
@@ -229,12 +229,12 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
 
     private void Refuse(Failed failed)
     {
-        _log.Warning(failed.Cause, "the journal cannot be read for those who follow it");
+        _log.Warning(failed.Cause, "failed to read the journal for watchers");
         foreach (var question in failed.Questions)
         {
             _waiting.Remove(question);
             Timers.Cancel(question);
-            var text = $"the journal cannot be read ({failed.Cause.Message}): ask again.";
+            var text = $"failed to read the journal ({failed.Cause.Message}). It is safe to retry.";
             Refuse(question.Asker, RefusalCodes.JournalFailed, text);
         }
     }
