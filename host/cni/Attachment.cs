@@ -13,8 +13,8 @@ internal static class Attachment
 
     /// <summary>Whether an endpoint of the configuration's network is an attachment of this configuration.</summary>
     /// <remarks>
-    /// A dot after the prefix is the second half of a doubled one: <c>cni-a..b.eth0.c1</c> belongs to configuration
-    /// a.b, not to a. An interface whose own name begins with a dot looks the same, and is left alone too.
+    /// A dot after the prefix is the second half of an escaped dot: <c>cni-a..b.eth0.c1</c> belongs to configuration
+    /// a.b, not to a. An interface name that starts with a dot is indistinguishable, so it does not match either.
     /// </remarks>
     public static bool IsOf(Configuration configuration, string endpoint)
     {

@@ -33,7 +33,7 @@ internal sealed record Call(string Command, string ContainerId, string Netns, st
         {
             throw new CniException(
                 CniCode.Environment,
-                $"CNI_COMMAND: '{call.Command}' is none of {string.Join(", ", Needs.Keys)}"
+                $"CNI_COMMAND: unknown command '{call.Command}'. Must be one of {string.Join(", ", Needs.Keys)}"
             );
         }
 
@@ -41,7 +41,7 @@ internal sealed record Call(string Command, string ContainerId, string Netns, st
         {
             throw new CniException(
                 CniCode.Environment,
-                $"{call.Command} needs the environment variables {string.Join(", ", missing)}"
+                $"missing environment variables for {call.Command}: {string.Join(", ", missing)}"
             );
         }
 
@@ -58,8 +58,8 @@ internal sealed record Call(string Command, string ContainerId, string Netns, st
         {
             throw new CniException(
                 CniCode.Environment,
-                $"CNI_CONTAINERID: '{ContainerId}' may have letters, digits, '_', '.' and '-', the first a "
-                    + "letter or digit"
+                $"CNI_CONTAINERID: invalid value '{ContainerId}'. It must start with a letter or digit and contain "
+                    + "only letters, digits, '_', '.' and '-'"
             );
         }
 
@@ -67,7 +67,8 @@ internal sealed record Call(string Command, string ContainerId, string Netns, st
         {
             throw new CniException(
                 CniCode.Environment,
-                $"CNI_IFNAME: '{IfName}' may have 1 to {MaxIfName} letters, digits, '_', '.' and '-'"
+                $"CNI_IFNAME: invalid interface name '{IfName}'. It must be 1 to {MaxIfName} characters long and "
+                    + "contain only letters, digits, '_', '.' and '-'"
             );
         }
     }

@@ -32,7 +32,7 @@ internal static class CniCode
     public const int IncompatibleVersion = 1;
     public const int Unsupported = 2;
 
-    /// <summary>The container is not there, so the runtime has nothing to clean up.</summary>
+    /// <summary>The container does not exist, so the runtime has nothing to clean up.</summary>
     public const int ContainerUnknown = 3;
     public const int Environment = 4;
     public const int Io = 5;
@@ -52,7 +52,7 @@ internal static class CniCode
     /// <summary>CHECK found missing or different configuration.</summary>
     public const int Missing = 101;
 
-    /// <summary>The kernel refused.</summary>
+    /// <summary>The kernel rejected the operation.</summary>
     public const int Kernel = 102;
 
     public const int Other = 103;

@@ -52,11 +52,11 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
             var root = JsonDocument.Parse(bytes).RootElement;
             return root.ValueKind == JsonValueKind.Object
                 ? new(bytes, root)
-                : throw new CniException(CniCode.Undecodable, "the network configuration on stdin is no JSON object");
+                : throw new CniException(CniCode.Undecodable, "the network configuration on stdin must be an object");
         }
         catch (JsonException)
         {
-            throw new CniException(CniCode.Undecodable, "the network configuration on stdin is no JSON");
+            throw new CniException(CniCode.Undecodable, "the network configuration on stdin is not valid JSON");
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
         {
             throw new CniException(
                 CniCode.IncompatibleVersion,
-                $"cniVersion '{Version}' is none of {string.Join(", ", Versions)}"
+                $"unsupported cniVersion '{Version}'. Supported versions: {string.Join(", ", Versions)}"
             );
         }
 
@@ -75,7 +75,7 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
         {
             throw new CniException(
                 CniCode.IncompatibleVersion,
-                $"{command} needs cniVersion {since} or later; the configuration says {Version}"
+                $"{command} requires cniVersion {since} or later, but the configuration specifies {Version}"
             );
         }
 
@@ -87,7 +87,8 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
         {
             throw new CniException(
                 CniCode.InvalidConfiguration,
-                $"name: '{Name}' may have letters, digits, '_', '.' and '-', the first a letter or digit"
+                $"name: invalid value '{Name}'. It must start with a letter or digit and contain only letters, digits, "
+                    + "'_', '.' and '-'"
             );
         }
     }
@@ -116,7 +117,7 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
             ? only
             : throw new CniException(
                 CniCode.InvalidConfiguration,
-                "master: not said, and prevResult has no single named interface to take in its place"
+                "master: required unless prevResult contains exactly one named interface"
             );
     }
 }

@@ -45,7 +45,7 @@ internal sealed class Delegate(Configuration configuration, Call call)
     {
         try
         {
-            return Input.Read(process.StandardOutput.BaseStream, $"the answer of {Name}");
+            return Input.Read(process.StandardOutput.BaseStream, $"the output of {Name}");
         }
         catch (CniException)
         {
@@ -80,7 +80,7 @@ internal sealed class Delegate(Configuration configuration, Call call)
         {
             throw new CniException(
                 CniCode.Io,
-                $"ipam plugin {start.FileName} could not be run (errno {e.NativeErrorCode})"
+                $"failed to run IPAM plugin {start.FileName} (errno {e.NativeErrorCode})"
             );
         }
     }
@@ -91,7 +91,7 @@ internal sealed class Delegate(Configuration configuration, Call call)
         {
             throw new CniException(
                 CniCode.InvalidConfiguration,
-                $"ipam.type: '{Name}' is a path; say the plugin's name, and its folder by CNI_PATH"
+                $"ipam.type: '{Name}' must be a plugin name, not a path. Add the plugin's directory to CNI_PATH"
             );
         }
 
@@ -100,8 +100,8 @@ internal sealed class Delegate(Configuration configuration, Call call)
             .FirstOrDefault(File.Exists)
             ?? throw new CniException(
                 CniCode.Environment,
-                $"ipam.type: plugin {Name} is not in CNI_PATH ({call.Path}); install it (apt install "
-                    + "containernetworking-plugins), or leave ipam out for addresses of the cluster"
+                $"ipam.type: plugin {Name} not found in CNI_PATH ({call.Path}). Install it with "
+                    + "'apt install containernetworking-plugins', or omit ipam to let ipvland allocate addresses"
             );
     }
 
@@ -126,7 +126,7 @@ internal sealed class Delegate(Configuration configuration, Call call)
         }
         catch (JsonException)
         {
-            throw new CniException(CniCode.Undecodable, $"{Name} answered what is no JSON");
+            throw new CniException(CniCode.Undecodable, $"IPAM plugin {Name} returned invalid JSON");
         }
     }
 }

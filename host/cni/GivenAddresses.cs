@@ -22,12 +22,12 @@ internal sealed record GivenAddresses(
         {
             throw new CniException(
                 CniCode.InvalidConfiguration,
-                $"{who} gave no address, and an interface of ipvland needs one"
+                $"{who} provided no IP address. An ipvland interface requires at least one"
             );
         }
 
         if (ips.Find(i => !i.Address.Contains('/', StringComparison.Ordinal)) is { } bare)
-            throw new CniException(CniCode.InvalidConfiguration, $"{who} gave {bare.Address} without a prefix length");
+            throw new CniException(CniCode.InvalidConfiguration, $"{who}: {bare.Address} has no prefix length");
         return new(ips, RoutesOf(result), result.Get("dns") ?? default);
     }
 
@@ -40,8 +40,8 @@ internal sealed record GivenAddresses(
             {
                 throw new CniException(
                     CniCode.Unsupported,
-                    $"routes: scope {route.Number("scope")} of {route.Text("dst")} is not supported, only "
-                        + $"{string.Join(" and ", Scopes)}; leave it out"
+                    $"routes: unsupported scope {route.Number("scope")} for {route.Text("dst")}. Use "
+                        + $"{string.Join(" or ", Scopes)}, or omit the scope"
                 );
             }
 

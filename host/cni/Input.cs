@@ -21,8 +21,7 @@ internal static class Input
             {
                 throw new CniException(
                     CniCode.InvalidConfiguration,
-                    $"{what} is larger than {MostMebibytes} MiB, "
-                        + "which is more than any needs: look what was put into it"
+                    $"{what} exceeds the size limit of {MostMebibytes} MiB. Check it for unintended content"
                 );
             }
         }

@@ -19,7 +19,7 @@ internal static class Json
         {
             null => "",
             { ValueKind: JsonValueKind.String } text => text.GetString()!,
-            _ => throw Wrong(name, "a text"),
+            _ => throw Wrong(name, "a string"),
         };
 
     public static bool Flag(this JsonElement parent, string name) =>
@@ -35,7 +35,7 @@ internal static class Json
         {
             null => 0,
             { ValueKind: JsonValueKind.Number } number when number.TryGetInt32(out var value) => value,
-            _ => throw Wrong(name, "a whole number"),
+            _ => throw Wrong(name, "an integer"),
         };
 
     public static long LongNumber(this JsonElement parent, string name) =>
@@ -43,7 +43,7 @@ internal static class Json
         {
             null => 0,
             { ValueKind: JsonValueKind.Number } number when number.TryGetInt64(out var value) => value,
-            _ => throw Wrong(name, "a whole number"),
+            _ => throw Wrong(name, "an integer"),
         };
 
     public static JsonElement? Object(this JsonElement parent, string name) =>
@@ -65,7 +65,7 @@ internal static class Json
     public static IEnumerable<string> Texts(this JsonElement parent, string name) =>
         parent
             .List(name)
-            .Select(e => e.ValueKind == JsonValueKind.String ? e.GetString()! : throw Wrong(name, "a list of texts"));
+            .Select(e => e.ValueKind == JsonValueKind.String ? e.GetString()! : throw Wrong(name, "a list of strings"));
 
     public static IEnumerable<JsonElement> Objects(this JsonElement parent, string name) =>
         parent.List(name).Select(e => e.ValueKind == JsonValueKind.Object ? e : throw Wrong(name, "a list of objects"));

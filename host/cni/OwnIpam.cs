@@ -64,7 +64,7 @@ internal sealed record OwnIpam(
         {
             throw new CniException(
                 CniCode.InvalidConfiguration,
-                $$"""ipam.ranges: {{range.GetRawText()}} has no subnet; write a range like {"subnet":"10.1.0.0/16"}"""
+                $$"""ipam.ranges: {{range.GetRawText()}} has no subnet. Use a range such as {"subnet":"10.1.0.0/16"}"""
             );
         }
     }
@@ -75,7 +75,7 @@ internal sealed record OwnIpam(
         {
             throw new CniException(
                 CniCode.Unsupported,
-                $"{where}: '{unknown}' is not known here; there are {string.Join(", ", known)}"
+                $"{where}: unknown key '{unknown}'. Valid keys: {string.Join(", ", known)}"
             );
         }
     }
@@ -89,8 +89,8 @@ internal sealed record OwnIpam(
         {
             throw new CniException(
                 CniCode.Unsupported,
-                $"ipam: one address of any of {string.Join(", ", beside)} cannot be asked for beside one of each "
-                    + "set of ranges; write them as a set in ranges, not in subnets"
+                $"ipam: subnets ({string.Join(", ", beside)}) cannot be combined with multiple range sets of one "
+                    + "address family. Move them from \"subnets\" to a set in \"ranges\""
             );
         }
 
@@ -109,8 +109,8 @@ internal sealed record OwnIpam(
             ? (subnet, gateway, range)
             : throw new CniException(
                 CniCode.InvalidConfiguration,
-                $"ipam: {gateway}{(gateway.Length * range.Length > 0 ? ", " : "")}{range} without the subnet that "
-                    + "it lies in; say subnet too"
+                $"ipam: no subnet specified for {gateway}{(gateway.Length * range.Length > 0 ? ", " : "")}{range}. Set "
+                    + "\"subnet\""
             );
     }
 
@@ -127,15 +127,15 @@ internal sealed record OwnIpam(
         {
             throw new CniException(
                 CniCode.InvalidConfiguration,
-                $"ipam: rangeStart '{start}' and rangeEnd '{end}' must be two addresses of one family"
+                $"ipam: rangeStart '{start}' and rangeEnd '{end}' must be IP addresses of the same family"
             );
         }
 
         return PrefixOf(first, last)
             ?? throw new CniException(
                 CniCode.Unsupported,
-                $"ipam: {start} to {end} is no prefix, by which the cluster shares addresses out; say \"ipRange\" "
-                    + "with one that is, or leave it out"
+                $"ipam: range {start} to {end} is not a CIDR prefix. The cluster divides addresses among hosts by "
+                    + "prefix, so use \"ipRange\" with a prefix instead, or omit the range"
             );
     }
 

@@ -64,8 +64,8 @@ internal sealed class Plugin
                 version,
                 new(
                     CniCode.Other,
-                    $"ipvland failed ({e.GetType().Name}): check that all text in the configuration is valid "
-                        + "Unicode; if it is, please report this as a bug"
+                    $"internal error in ipvland ({e.GetType().Name}). Check that the configuration is valid Unicode. "
+                        + "If it is, please report this as a bug"
                 )
             );
             return 1;
@@ -194,7 +194,7 @@ internal sealed class Plugin
     private void Check()
     {
         if (_configuration.Previous is not { } previous)
-            throw new CniException(CniCode.InvalidConfiguration, "CHECK needs prevResult, the result of ADD");
+            throw new CniException(CniCode.InvalidConfiguration, "CHECK requires prevResult, the result of ADD");
         Ipam?.Run("CHECK", mayFail: false);
         var wish = ExpectedNetwork.Read(_configuration, isCheck: true);
         var endpoint = _node.CheckEndpoint(Endpoint, new CheckRequest(Network) { Wish = wish.ToWanted(null) });
@@ -241,7 +241,7 @@ internal sealed class Plugin
         {
             throw new CniException(
                 first.Code,
-                $"{failed.Count} attachments could not be removed: {first.Message}",
+                $"failed to remove {failed.Count} attachments: {first.Message}",
                 first.Details
             );
         }

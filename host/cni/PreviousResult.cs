@@ -10,18 +10,18 @@ internal static class PreviousResult
     public static void Compare(JsonElement previous, EndpointDetail endpoint, Call call)
     {
         if (Plain(endpoint.Sandbox) != Plain(call.Netns))
-            throw Differs($"endpoint {endpoint.Name} is in {endpoint.Sandbox}, not in {call.Netns}");
+            throw Differs($"endpoint {endpoint.Name} is in namespace {endpoint.Sandbox}, expected {call.Netns}");
         var interfaces = previous.List("interfaces").ToList();
         var ours = interfaces.FindIndex(i => i.Text("name") == call.IfName && i.Text("sandbox").Length > 0);
         if (ours < 0)
-            throw Differs($"prevResult has no interface {call.IfName} in a container");
+            throw Differs($"container interface {call.IfName} not found in prevResult");
         if (
             interfaces[ours].Text("mac") is { Length: > 0 } mac
             && endpoint.Mac.Length > 0
             && !mac.Equals(endpoint.Mac, StringComparison.OrdinalIgnoreCase)
         )
         {
-            throw Differs($"interface {call.IfName} has the MAC {endpoint.Mac}, not {mac}");
+            throw Differs($"interface {call.IfName} has MAC address {endpoint.Mac}, expected {mac}");
         }
 
         var theirs = previous
@@ -30,7 +30,7 @@ internal static class PreviousResult
             .Select(i => i.Text("address"))
             .ToList();
         if (theirs.Find(a => !endpoint.Addresses.Contains(a)) is { } lost)
-            throw Differs($"interface {call.IfName} has {string.Join(", ", endpoint.Addresses)}, but not {lost}");
+            throw Differs($"interface {call.IfName} is missing {lost} (found {string.Join(", ", endpoint.Addresses)})");
     }
 
     /// <summary>
@@ -43,7 +43,7 @@ internal static class PreviousResult
         return key is null
             ? throw new CniException(
                 CniCode.InvalidConfiguration,
-                "GC needs cni.dev/valid-attachments: without it everything would be removed"
+                "GC requires cni.dev/valid-attachments. Without that list, every attachment would be removed"
             )
             : configuration.Root.Objects(key).Select(a => (a.Text("containerID"), a.Text("ifname")));
     }

@@ -39,8 +39,9 @@ internal static class RangeSets
         return others.Where(o => prefix.Contains(o.BaseAddress)).ToList() is [var other, ..]
             ? throw new CniException(
                 CniCode.Unsupported,
-                $"ipam: {string.Join(", ", set)} cannot be one set of ranges, as the smallest prefix around them, "
-                    + $"{prefix}, also holds {other} of another set; make each subnet a set, or put all into one"
+                $"ipam: {string.Join(", ", set)} cannot form one range set, because their smallest enclosing prefix, "
+                    + $"{prefix}, also contains {other} from another set. Use one set per subnet, or a single set for "
+                    + "all subnets"
             )
             : prefix;
     }
@@ -50,6 +51,6 @@ internal static class RangeSets
             ? network
             : throw new CniException(
                 CniCode.InvalidConfiguration,
-                $"ipam: subnet '{subnet}' is not a prefix; write it like 10.1.0.0/16 or 2001:db8::/64"
+                $"ipam: invalid subnet '{subnet}'. Use CIDR notation, such as 10.1.0.0/16 or 2001:db8::/64"
             );
 }

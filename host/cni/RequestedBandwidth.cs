@@ -26,7 +26,8 @@ internal static class RequestedBandwidth
         {
             throw new CniException(
                 CniCode.Unsupported,
-                $"runtimeConfig.bandwidth.{subnets}: a limit here is one of all traffic; leave {subnets} out"
+                $"runtimeConfig.bandwidth.{subnets}: not supported, because limits apply to all traffic. Remove "
+                    + $"{subnets}"
             );
         }
 

@@ -66,7 +66,7 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
                     {
                         throw new CniException(
                             CniCode.Environment,
-                            $"CNI_ARGS: '{pair[0]}' is not known here; there are IP and IgnoreUnknown"
+                            $"CNI_ARGS: unknown key '{pair[0]}'. Valid keys: IP, IgnoreUnknown"
                         );
                     }
 
@@ -81,8 +81,8 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
         {
             throw new CniException(
                 CniCode.Unsupported,
-                $"mac {mac}: an ipvlan link has its parent's MAC address and can have no other; ask for none, or "
-                    + "attach this container by the plugin macvlan, with a master that no ipvlan network uses"
+                $"mac {mac}: not supported, because ipvlan interfaces share their parent's MAC address. Omit it, or "
+                    + "use the macvlan plugin with a master that no ipvlan network uses"
             );
         }
     }

@@ -8,7 +8,7 @@ internal static class ExitCode
     /// <summary>The node refused the request, or <c>doctor</c> found an error.</summary>
     public const int Refused = 1;
 
-    /// <summary>The command line itself is wrong; nothing was sent.</summary>
+    /// <summary>The command line is invalid. No request was sent.</summary>
     public const int Usage = 2;
 
     public const int Unreachable = 3;

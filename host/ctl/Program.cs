@@ -16,6 +16,6 @@ try
 catch (Exception full) when (full is IOException or UnauthorizedAccessException)
 {
     // The disk is full or the stream is closed. Requests already sent to the node still took effect.
-    await error.WriteLineAsync("ipvlanctl: the output could not be written [output]");
+    await error.WriteLineAsync("ipvlanctl: failed to write output [output]");
     return ExitCode.Refused;
 }

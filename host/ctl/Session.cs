@@ -26,7 +26,7 @@ internal sealed class Session : IDisposable
 
     private static readonly ProblemReason NotUnderstood = new(
         "reply",
-        "the node's reply was not understood; are ipvlanctl and ipvland of one version? see 'ipvlanctl version'"
+        "invalid response from ipvland. Run 'ipvlanctl version' to check that both programs are the same version"
     );
 
     private readonly string? _format;
@@ -84,7 +84,7 @@ internal sealed class Session : IDisposable
     public Task<Answer> SendAndWait(HttpMethod method, string path, byte[]? request = null) =>
         Progress.Watch(
             () => _node.Send(method, path, request, _cancel),
-            () => Task.FromResult(_node.IsPutOff ? "the node is busy, and is asked again" : Command.Waiting),
+            () => Task.FromResult(_node.IsPutOff ? "ipvland is busy, retrying" : Command.Waiting),
             Around
         );
 

@@ -44,7 +44,7 @@ internal sealed class NetavarkPlugin
         {
             // Podman expects every failure as a JSON error object.
             Results.Write(around.Output, json =>
-                json.WriteString("error", $"ipvland failed ({e.GetType().Name}): please report this as a bug")
+                json.WriteString("error", $"internal error in ipvland ({e.GetType().Name}). Please report this bug")
             );
         }
 
@@ -78,8 +78,8 @@ internal sealed class NetavarkPlugin
             default:
                 throw new CniException(
                     CniCode.Environment,
-                    $"'{string.Join(' ', words)}' is none of create, setup NETNS, teardown NETNS and info, by which "
-                        + "Podman calls this plugin"
+                    $"unknown netavark plugin command '{string.Join(' ', words)}'. Expected create, setup NETNS, "
+                        + "teardown NETNS or info"
                 );
         }
     }
@@ -161,13 +161,12 @@ internal sealed class NetavarkPlugin
         }
     }
 
-    /// <summary>Podman passes on what a plugin writes to stderr.</summary>
+    /// <summary>Warns that port mappings are ignored. Podman forwards the plugin's stderr to the user.</summary>
     private void Warn(PodmanContainer container, EndpointDetail joined) =>
         _around.Warnings.Write(
             Encoding.UTF8.GetBytes(
-                $"ipvland: -p {PrintableText.Of(container.Published)} publishes nothing in network {joined.Network}: "
-                    + "its containers are reached at their own addresses and ports, this one at "
-                    + $"{joined.Addresses[0].Split('/')[0]}\n"
+                $"ipvland: -p {PrintableText.Of(container.Published)} has no effect in network {joined.Network}. "
+                    + $"Connect directly to the container's own ports at {joined.Addresses[0].Split('/')[0]}\n"
             )
         );
 

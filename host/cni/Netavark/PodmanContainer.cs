@@ -77,7 +77,8 @@ internal sealed class PodmanContainer
         {
             throw new CniException(
                 CniCode.Unsupported,
-                $"--mac-address {mac}: all ipvlan links of a parent have its MAC; leave it out, or use macvlan"
+                $"--mac-address {mac}: not supported, because ipvlan interfaces share their parent's MAC address. Omit "
+                    + "the option, or use macvlan"
             );
         }
     }
@@ -120,8 +121,8 @@ internal sealed class PodmanContainer
         {
             throw new CniException(
                 CniCode.Unsupported,
-                $"--network {_network.Text("name")}:{unknown}=...: '{unknown}' is not known; besides Podman's own "
-                    + $"there is {RouteOption}"
+                $"--network {_network.Text("name")}:{unknown}=...: unknown option '{unknown}'. Only {RouteOption} and "
+                    + "Podman's built-in options are supported"
             );
         }
 
@@ -132,7 +133,7 @@ internal sealed class PodmanContainer
             "no" => false,
             var other => throw new CniException(
                 CniCode.InvalidConfiguration,
-                $"--network {_network.Text("name")}:{RouteOption}={other}: say yes or no"
+                $"--network {_network.Text("name")}:{RouteOption}={other}: must be yes or no"
             ),
         };
     }
@@ -165,5 +166,5 @@ internal sealed class PodmanContainer
     }
 
     private static CniException Lacks(string what) =>
-        new(CniCode.InvalidConfiguration, $"{what} is missing in what Podman said: is its version 4.4 or later?");
+        new(CniCode.InvalidConfiguration, $"{what} is missing from Podman's request. Podman 4.4 or later is required");
 }

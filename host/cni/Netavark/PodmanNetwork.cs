@@ -104,8 +104,8 @@ internal static class PodmanNetwork
 
         throw new CniException(
             CniCode.Unsupported,
-            $"--ip-range {start}-{end} is no prefix, by which the cluster shares addresses out: say one that is, like "
-                + "192.168.1.128/25"
+            $"--ip-range {start}-{end} is not a CIDR prefix. The cluster divides addresses among hosts by prefix, so "
+                + "specify a range such as 192.168.1.128/25"
         );
     }
 }

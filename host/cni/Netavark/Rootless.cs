@@ -11,9 +11,8 @@ internal static class Rootless
         {
             throw new CniException(
                 CniCode.Unsupported,
-                "rootless Podman cannot join ipvland networks, since only root may give a container a link on the "
-                    + "host's network: run this with sudo, and with --userns=auto if the container is to have no "
-                    + "rights of root"
+                "rootless Podman cannot join ipvland networks, because only root can attach a container to a host "
+                    + "interface. Run Podman with sudo, and add --userns=auto to keep the container unprivileged"
             );
         }
     }

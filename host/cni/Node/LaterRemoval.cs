@@ -57,8 +57,8 @@ internal static class LaterRemoval
         {
             throw new CniException(
                 CniCode.TryAgain,
-                $"the ipvland node is not reached, and it cannot be noted in {Folder(socket)} that {endpoint} of "
-                    + $"network {network} is to be removed"
+                $"failed to remove endpoint {endpoint} from network {network}: ipvland is unreachable, and the pending "
+                    + $"removal could not be saved in {Folder(socket)}"
             );
         }
     }

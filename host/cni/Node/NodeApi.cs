@@ -87,7 +87,7 @@ internal sealed class NodeApi(NodeSocket socket)
         }
         catch (JsonException) { }
 
-        return [new("", $"the node answered {status}; are this plugin and ipvland of one version?")];
+        return [new("", $"ipvland returned HTTP {status}. Check that this plugin and ipvland are the same version")];
     }
 
     private static T Read<T>(byte[] body, Func<byte[], T> read)
@@ -100,7 +100,7 @@ internal sealed class NodeApi(NodeSocket socket)
         {
             throw new CniException(
                 CniCode.TryAgain,
-                "the node's answer was not understood; are this plugin and ipvland of one version?"
+                "invalid response from ipvland. Check that this plugin and ipvland are the same version"
             )
             {
                 IsUnsure = true,

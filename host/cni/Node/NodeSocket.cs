@@ -28,17 +28,17 @@ internal sealed class NodeSocket(string path, TimeSpan patience, string asker)
                 )
             );
             socket.Send([.. head, .. body]);
-            return Read(Drain(socket)) ?? throw Broken(path, "the connection ended before the answer was complete");
+            return Read(Drain(socket)) ?? throw Broken(path, "connection closed before the response was complete");
         }
         catch (LibCException e)
         {
             throw e.Number == LibC.EAGAIN
                 ? Broken(
                     path,
-                    string.Create(CultureInfo.InvariantCulture, $"none came in {patience.TotalSeconds:0} s"),
+                    string.Create(CultureInfo.InvariantCulture, $"timed out after {patience.TotalSeconds:0} s"),
                     isGone: false
                 )
-                : Broken(path, $"the connection broke ({e.Message})");
+                : Broken(path, $"connection lost ({e.Message})");
         }
     }
 
@@ -51,14 +51,14 @@ internal sealed class NodeSocket(string path, TimeSpan patience, string asker)
         catch (LibCException e)
         {
             var why =
-                e.Number == LibC.EACCES ? "permission denied; only root may"
-                : e.Number == LibC.ECONNREFUSED ? "nobody listens"
+                e.Number == LibC.EACCES ? "permission denied; root is required"
+                : e.Number == LibC.ECONNREFUSED ? "connection refused"
                 : e.Number == LibC.ENOENT ? "no such file"
                 : e.Message;
             throw new CniException(
                 CniCode.TryAgain,
-                $"the ipvland node is not reached at {path} ({why}): start it (systemctl start ipvland), or name "
-                    + "its socket by \"socket\" in the configuration"
+                $"ipvland is unreachable at {path} ({why}). Start it with 'systemctl start ipvland', or set \"socket\" "
+                    + "in the network configuration"
             )
             {
                 IsGone = true,
@@ -103,7 +103,7 @@ internal sealed class NodeSocket(string path, TimeSpan patience, string asker)
         Array.Find(lines, l => l.StartsWith(name, StringComparison.OrdinalIgnoreCase))?[name.Length..].Trim();
 
     private static CniException Broken(string path, string why, bool isGone = true) =>
-        new(CniCode.TryAgain, $"the ipvland node at {path} gave no answer: {why}; see its log")
+        new(CniCode.TryAgain, $"no response from ipvland at {path}: {why}. Check the ipvland log")
         {
             IsUnsure = true,
             IsGone = isGone,

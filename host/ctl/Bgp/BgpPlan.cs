@@ -30,7 +30,7 @@ internal sealed record BgpPlan(BgpDetail Node, uint As, uint RouterAs, IReadOnly
             .Select(g => ((IReadOnlyList<string>)[.. g.SelectMany(s => s)], g.Key));
 
     /// <summary>
-    /// Networks that no router can reach, since this host has no address of the family on their parent.
+    /// Returns the networks that routers cannot reach, because their parent has no address of this family.
     /// </summary>
     public IEnumerable<BgpNetwork> OutOfReach(AddressFamily family) =>
         Node.Networks.Where(n => Subnets(n, family).Count > 0 && HopOf(n, family).Length == 0);
@@ -45,8 +45,8 @@ internal sealed record BgpPlan(BgpDetail Node, uint As, uint RouterAs, IReadOnly
         $"""
             {comment} Not announced: {network.Name}. This host has no {Name(
                 family
-            )} address on {network.Parent}, by which a
-            {comment} router could reach its containers: give it one, and make this file again.
+            )} address on {network.Parent} to use as
+            {comment} the next hop to its containers. Add an address and regenerate this file.
 
             """;
 

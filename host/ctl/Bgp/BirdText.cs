@@ -6,9 +6,9 @@ namespace IpvlanActors.Ctl.Bgp;
 /// <summary>Generates a BIRD 2 configuration for this host or the router.</summary>
 internal static class BirdText
 {
-    private const string Common = "# Leave out what your bird.conf has already: router id, device, bfd.";
+    private const string Common = "# Omit any of these that your bird.conf already defines: router id, device, bfd.";
 
-    /// <summary>A dead neighbour is noticed after a second; without BFD it takes minutes.</summary>
+    /// <summary>Enables BFD, which detects a failed neighbour in one second instead of minutes.</summary>
     private const string Bfd = """protocol bfd { interface "*" { interval 300 ms; multiplier 3; }; }""";
 
     public static string ForHost(BgpPlan plan)
@@ -16,8 +16,8 @@ internal static class BirdText
         var text = new StringBuilder(
             $$"""
             # {{plan.Typed}}
-            # Announces this host's blocks of all L3 networks, also of those to come, and takes no route from routers.
-            # Include it in /etc/bird/bird.conf, or save it as that; then: birdc configure && ipvlanctl bgp status
+            # Announces this host's address blocks in all current and future L3 networks. Imports no routes.
+            # Include it in /etc/bird/bird.conf or replace that file, then run: birdc configure && ipvlanctl bgp status
 
             {{Common}}
             router id {{plan.RouterId}};
@@ -28,7 +28,7 @@ internal static class BirdText
               local as {{plan.As}};
               bfd on;
               graceful restart on;      # the router keeps the routes while BIRD restarts
-              connect delay time 1;     # these three: two seconds after a cable is back, so are the routes
+              connect delay time 1;     # these three timers restore routes two seconds after the link recovers
               connect retry time 5;
               error wait time 1, 5;
             }
@@ -43,7 +43,7 @@ internal static class BirdText
 
                 ipv{{v}} table ipvland{{v}};
                 protocol kernel ipvland_blocks{{v}} {
-                  kernel table {{plan.Node.Table}};       # where ipvland keeps this host's blocks, and nothing else
+                  kernel table {{plan.Node.Table}};       # ipvland's table, which holds only this host's address blocks
                   learn;
                   ipv{{v}} { table ipvland{{v}}; import all; export none; };
                 }
@@ -78,10 +78,10 @@ internal static class BirdText
         var text = new StringBuilder(
             $$"""
             # {{plan.Typed}}
-            # For a router that runs BIRD 2: takes the blocks of all hosts in these networks, also of hosts to come.
-            # Make it again when an L3 network has come: only the subnets that are named here are let in.
+            # BIRD 2 router configuration. Accepts address blocks from all current and future hosts in these networks.
+            # Only the subnets listed here are accepted, so regenerate this file after creating an L3 network.
 
-            {{Common}} Each family has one protocol kernel, which puts routes into the router's own table.
+            {{Common}} Keep one kernel protocol per address family to install routes on the router.
             protocol device {}
             {{Bfd}}
 
@@ -114,7 +114,7 @@ internal static class BirdText
     {
         var text = new StringBuilder();
         foreach (var (subnets, hop) in plan.Elsewhere(session))
-            text.Append($"\n    if net ~ {Set(subnets)} then bgp_next_hop = {hop}; # on the link of these containers");
+            text.Append($"\n    if net ~ {Set(subnets)} then bgp_next_hop = {hop}; # address on the parent interface");
         var unreachable = plan.OutOfReach(session.Family).SelectMany(n => BgpPlan.Subnets(n, session.Family)).ToList();
         if (unreachable.Count > 0)
             text.Append($"\n    if net ~ {Set(unreachable)} then reject;");

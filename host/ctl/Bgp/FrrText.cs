@@ -14,8 +14,8 @@ internal static class FrrText
         var text = new StringBuilder(
             $"""
             ! {plan.Typed}
-            ! Announces this host's blocks of all L3 networks, also of those to come, and takes no route from routers.
-            ! In /etc/frr/daemons: bgpd=yes and bfdd=yes. Add this to /etc/frr/frr.conf; then:
+            ! Announces this host's address blocks in all current and future L3 networks. Imports no routes.
+            ! Set bgpd=yes and bfdd=yes in /etc/frr/daemons, add this to /etc/frr/frr.conf, then run:
             ! systemctl restart frr && ipvlanctl bgp status
             !
             router bgp {plan.As}
@@ -71,8 +71,8 @@ internal static class FrrText
         var text = new StringBuilder(
             $"""
             ! {plan.Typed}
-            ! For a router that runs FRR: takes the blocks of all hosts in these networks, also of hosts to come.
-            ! Make it again when an L3 network has come: only the subnets that are named here are let in.
+            ! FRR router configuration. Accepts address blocks from all current and future hosts in these networks.
+            ! Only the subnets listed here are accepted, so regenerate this file after creating an L3 network.
             !
             router bgp {plan.RouterAs}
              bgp graceful-restart
@@ -127,7 +127,7 @@ internal static class FrrText
         foreach (var (subnets, hop) in plan.Elsewhere(session))
         {
             List(text, $"IPVLAND{v}-{++number}", subnets, family);
-            text.AppendLine("! this host's address on the link of these containers")
+            text.AppendLine("! The next hop is this host's address on the network's parent interface")
                 .AppendLine($"route-map IPVLAND-OUT{v} permit {number}")
                 .AppendLine($" match {Ip(family)} address prefix-list IPVLAND{v}-{number}")
                 .AppendLine($" match tag {BlockMetric}")

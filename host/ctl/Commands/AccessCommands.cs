@@ -11,7 +11,7 @@ internal static class AccessCommands
     public static Verb Build(Globals globals) =>
         new Verb(
             "access",
-            "Revoke certificates and tokens in the whole cluster, and allow them again",
+            "Revoke and restore certificates and tokens across the cluster",
             "ipvlanctl access revoke ops"
         ).With(List(globals), Revoke(globals), Allow(globals));
 
@@ -23,7 +23,7 @@ internal static class AccessCommands
             new("SINCE", "since") { Text = r => Session.Read(r, c => c.RevokedAccess).Since.UtcDateTime.ToString("u") },
             new("ASKED BY", "askedBy")
         ).Build(
-            new Verb("ls", "List who is let in nowhere", "ipvlanctl access ls") { Fields = c => c.RevokedAccess }.Also(
+            new Verb("ls", "List revoked credentials", "ipvlanctl access ls") { Fields = c => c.RevokedAccess }.Also(
                 "list"
             ),
             globals,
@@ -35,7 +35,7 @@ internal static class AccessCommands
         var holder = Holder();
         return new Verb(
             "revoke",
-            "Let nobody in any more who shows a certificate or token of this name, on any host, at once",
+            "Immediately revoke all certificates and tokens with this name on every host",
             "ipvlanctl access revoke ops"
         )
             .With(holder)
@@ -45,11 +45,11 @@ internal static class AccessCommands
     private static Verb Allow(Globals globals)
     {
         var holder = Holder();
-        return new Verb("allow", "Take a revocation back", "ipvlanctl access allow ops")
+        return new Verb("allow", "Restore access for a revoked certificate or token", "ipvlanctl access allow ops")
             .With(holder)
             .Does(globals, s => s.Do(HttpMethod.Delete, $"{Path}/{Session.Escape(s.Get(holder))}", s.Get(holder)));
     }
 
     private static System.CommandLine.Argument<string> Holder() =>
-        new("HOLDER") { Description = "The name in the certificate or of the token; or the SHA-256 of a single one" };
+        new("HOLDER") { Description = "Certificate or token name, or the SHA-256 hash of one certificate or token" };
 }

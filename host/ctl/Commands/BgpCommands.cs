@@ -16,27 +16,27 @@ internal static class BgpCommands
     public static Verb Build(Globals globals) =>
         new Verb(
             "bgp",
-            "Let routers learn this host's routes, by BIRD or FRR",
+            "Advertise this host's routes to routers using BIRD or FRR",
             "ipvlanctl bgp config bird --as 65001 --router 192.0.2.254 --router-as 65000",
             "ipvlanctl bgp status"
         ).With(Config(globals), Status(globals));
 
     private static Verb Config(Globals globals)
     {
-        var daemon = new Argument<string>("DAEMON") { Description = "Who speaks BGP there: bird or frr" };
+        var daemon = new Argument<string>("DAEMON") { Description = "The BGP daemon to configure: bird or frr" };
         daemon.AcceptOnlyFromAmong("bird", "frr");
         var (number, routerNumber) = (
-            As("--as", "The hosts' number, the same on all"),
-            As("--router-as", "The router's number; default: that of --as")
+            As("--as", "The AS number shared by all hosts"),
+            As("--router-as", "The router's AS number (default: same as --as)")
         );
         number.Required = true;
         var routers = Flags.List(
             "--router",
             "ADDRESS",
-            "The router's address; of each family one, or of several routers"
+            "Router IP address. Repeat for each router and address family"
         );
         routers.Required = true;
-        var side = Flags.Among("--for", "Whose configuration: this host's, or the router's", "host", "router");
+        var side = Flags.Among("--for", "Generate the configuration for this host or for the router", "host", "router");
         return new Verb(
             "config",
             "Print a complete configuration for BIRD 2 or FRR",
@@ -50,9 +50,9 @@ internal static class BgpCommands
                 foreach (var router in Flags.Parts(s.Get(routers)))
                 {
                     if (!IPAddress.TryParse(router, out var address) || address.IsIPv6LinkLocal)
-                        return Wrong(s, $"--router: '{router}' is no IPv4 or global IPv6 address");
+                        return Wrong(s, $"--router: '{router}' is not a valid IPv4 or global IPv6 address");
                     if (LocalAddress.Towards(address) is not { } session)
-                        return Wrong(s, $"--router: no route of this host leads to {router}");
+                        return Wrong(s, $"--router: no route to {router} from this host");
                     sessions.Add(session);
                 }
 
@@ -65,8 +65,8 @@ internal static class BgpCommands
                     if (!ofRouter && s.Get(daemon) == "bird" && node.Table == 0)
                     {
                         return s.Complain(
-                            "BIRD reads this host's blocks from a kernel table, and ipvland.bgp.table is 0: set it to "
-                                + "4213, its default, and restart ipvland",
+                            "BIRD reads this host's address blocks from a kernel routing table, but ipvland.bgp.table "
+                                + "is 0 (disabled). Set it to 4213 (the default) and restart ipvland",
                             "bgp-table",
                             ExitCode.Refused
                         );
@@ -90,11 +90,11 @@ internal static class BgpCommands
         var control = Flags.One(
             "--control",
             "PATH",
-            "Where the daemon is asked, if not at its usual place: BIRD's socket, or the directory of FRR's"
+            "Path of BIRD's control socket or FRR's socket directory, if not the default"
         );
         return new Verb(
             "status",
-            "Show what may be announced, and whether BIRD or FRR has told the routers",
+            "Show this host's address blocks and whether BIRD or FRR has announced them to the routers",
             "ipvlanctl bgp status"
         )
             .With(control)
@@ -138,7 +138,7 @@ internal static class BgpCommands
     private static void Text(BgpDetail node, IReadOnlyList<BgpPeer> peers, Page page)
     {
         if (node.Withheld.Length > 0)
-            page.Out.WriteLine($"Nothing is announced: {Table.Printable(node.Withheld)}\n");
+            page.Out.WriteLine($"No routes are announced: {Table.Printable(node.Withheld)}\n");
         var blocks = new Table("NETWORK", "BLOCK", "NEXT HOP", "PARENT");
         foreach (var network in node.Networks)
         {
@@ -158,7 +158,7 @@ internal static class BgpCommands
         page.Out.WriteLine();
         if (peers.Count == 0)
         {
-            page.Out.WriteLine("No BIRD or FRR with a router answers here: see ipvlanctl bgp config --help");
+            page.Out.WriteLine("No BIRD or FRR sessions found on this host. See 'ipvlanctl bgp config --help'");
             return;
         }
 
@@ -198,7 +198,7 @@ internal static class BgpCommands
                     return number;
                 }
 
-                result.AddError($"{name}: '{text}' is no AS number; private ones are 64512 to 65534");
+                result.AddError($"{name}: invalid AS number '{text}'. The private range is 64512 to 65534");
                 return null;
             },
         };

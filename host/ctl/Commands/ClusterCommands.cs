@@ -14,7 +14,7 @@ internal static class ClusterCommands
     public static Verb Build(Globals globals) =>
         new Verb(
             "cluster",
-            "Show the hosts, leave them, forget one of them, move the registry, merge, or begin the cluster again",
+            "Manage the cluster's hosts and its registry of networks and address blocks",
             "ipvlanctl cluster status"
         ).With(
             Status(globals),
@@ -27,7 +27,7 @@ internal static class ClusterCommands
         );
 
     private static Verb Status(Globals globals) =>
-        new Verb("status", "Show this node's view of the hosts", "ipvlanctl cluster status")
+        new Verb("status", "Show the cluster status as seen by this host", "ipvlanctl cluster status")
         {
             Fields = c => c.ClusterStatus,
         }.Does(globals, s => s.Show(Path, c => c.ClusterStatus, Text));
@@ -37,7 +37,7 @@ internal static class ClusterCommands
             .Build(
                 new Verb(
                     "ls",
-                    "List the hosts alone",
+                    "List the hosts in the cluster",
                     "ipvlanctl cluster ls --filter reachable=no",
                     "ipvlanctl cluster ls --format '{{.host}} {{.address}}'"
                 )
@@ -51,7 +51,7 @@ internal static class ClusterCommands
     private static Verb Leave(Globals globals) =>
         new Verb(
             "leave",
-            "Leave the cluster: withdraw this host's routes first, then go",
+            "Withdraw this host's routes and leave the cluster",
             "ipvlanctl cluster leave"
         ).Does(globals, s => s.Do(HttpMethod.Post, $"{Path}/leave", "left", () => Left(s)));
 
@@ -62,18 +62,19 @@ internal static class ClusterCommands
             return "leaving";
         var cluster = Session.Read(body, c => c.ClusterStatus);
         var self = cluster.Members.FirstOrDefault(m => m.Host == cluster.Self);
-        return self is null ? "leaving" : $"leaving: {self.Blocks} blocks and {self.Routes} routes to give back";
+        return self is null ? "leaving" : $"leaving: {self.Blocks} blocks and {self.Routes} routes to release";
     }
 
     private static Verb Forget(Globals globals)
     {
         var host = Flags.Ref(
             "HOST",
-            "A host that will not come back as it was: its name, id, or a unique beginning of the id"
+            "Name, ID or unique ID prefix of a permanently lost host"
         );
         return new Verb(
             "forget",
-            "Fence a dead host: its routes are withdrawn, and its blocks may be claimed after a cool-down",
+            "Remove and fence a failed host. Its routes are withdrawn, and its address blocks can be reallocated "
+                + "after a cooldown",
             "ipvlanctl cluster forget h3"
         )
             .With(host)
@@ -83,15 +84,15 @@ internal static class ClusterCommands
     private static Verb Form(Globals globals) =>
         new Verb(
             "form",
-            "Begin the cluster again on this host, though most of its hosts are missing: only if they will not "
-                + "come back, and on one host only",
+            "Re-form the cluster without a quorum. Run this on one host only, and only if the missing hosts are "
+                + "permanently lost",
             "ipvlanctl cluster form"
         ).Does(globals, s => s.Do(HttpMethod.Post, $"{Path}/form", "formed"));
 
     private static Verb Promote(Globals globals) =>
         new Verb(
             "promote",
-            "Move the registry to this host, as a planned change or after its host was lost",
+            "Move the cluster registry to this host, for maintenance or after the registry host fails",
             "ipvlanctl cluster promote"
         ).Does(globals, s =>
             s.Ask(HttpMethod.Post, $"{Path}/promote", null, body => s.Draw(body, s.Json, c => c.PromoteReply, Promoted))
@@ -103,8 +104,8 @@ internal static class ClusterCommands
         foreach (var host in reply.WaitingFor.Select(h => Table.Printable(h)))
         {
             page.Out.WriteLine(
-                $"It allocates nothing until {host} reports. Start that host, or run 'ipvlanctl cluster forget {host}' "
-                    + "if it is gone for good."
+                $"Allocation is paused until {host} reports its state. Start that host, or run "
+                    + $"'ipvlanctl cluster forget {host}' if it is permanently lost."
             );
         }
     }
@@ -113,13 +114,13 @@ internal static class ClusterCommands
     {
         var address = new Argument<string?>("ADDRESS")
         {
-            Description = "A host of the cluster to join, as IP[:PORT]. Default: the other cluster that this host sees",
+            Description = "A host in the cluster to join, as IP[:PORT] (default: the other cluster this host detected)",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        var dryRun = Flags.Switch("--dry-run", "Show the result or the conflicts, and change nothing");
+        var dryRun = Flags.Switch("--dry-run", "Show the result or any conflicts without making changes");
         return new Verb(
             "merge",
-            "Join another cluster with all hosts, networks and running containers of this one",
+            "Merge this cluster into another, keeping all hosts, networks and running containers",
             "ipvlanctl cluster merge 192.0.2.1 --dry-run",
             "ipvlanctl cluster merge"
         )

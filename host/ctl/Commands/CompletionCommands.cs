@@ -32,11 +32,11 @@ internal static class CompletionCommands
         shell.Validators.Add(result =>
         {
             if (result.Tokens.Any(t => t.Value is not ("bash" or "zsh")))
-                result.AddError($"SHELL: '{result.Tokens[0].Value}' is neither bash nor zsh");
+                result.AddError($"SHELL: unsupported shell '{result.Tokens[0].Value}'. Must be bash or zsh");
         });
         return new Verb(
             "completions",
-            "Print the script that completes ipvlanctl in a shell",
+            "Print a shell completion script",
             "source <(ipvlanctl completions bash)"
         )
             .With(shell)
@@ -48,7 +48,7 @@ internal static class CompletionCommands
     {
         var position = new Argument<int>("POSITION");
         var line = new Argument<string>("LINE");
-        return new Verb("complete", "What could come next on a line", "ipvlanctl complete 14 'ipvlanctl netw'")
+        return new Verb("complete", "List completions for a command line", "ipvlanctl complete 14 'ipvlanctl netw'")
         {
             Hidden = true,
         }

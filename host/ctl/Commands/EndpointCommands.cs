@@ -8,10 +8,10 @@ internal static class EndpointCommands
 {
     private const string Path = "v1/endpoints";
 
-    private const string Burst = "What may pass at once after a pause; none: a quarter of a second's worth";
+    private const string Burst = "burst size (default: 250 ms of traffic at the rate limit)";
 
     public static Verb Build(Globals globals) =>
-        new Verb("endpoint", "Join, leave, list, show and remove endpoints", "ipvlanctl endpoint ls").With(
+        new Verb("endpoint", "Manage endpoints (container network interfaces)", "ipvlanctl endpoint ls").With(
             Join(globals),
             Leave(globals),
             Remove(globals),
@@ -21,36 +21,37 @@ internal static class EndpointCommands
 
     private static Verb Join(Globals globals)
     {
-        var network = Flags.Ref("NETWORK", "Name, id, or a unique beginning of an id");
+        var network = Flags.Ref("NETWORK", "Name, ID or unique ID prefix");
         var netns = Flags.One(
             "--netns",
             "PATH",
-            "The namespace: a path, a name under /run/netns, pid:N, or machine:NAME of systemd-nspawn"
+            "Network namespace: a path, a name under /run/netns, pid:N, or machine:NAME for systemd-nspawn"
         );
         netns.Required = true;
-        var name = Flags.One("--name", "NAME", "Unique on this host in this network; none: the beginning of the id");
-        var ip = Flags.One("--ip", "ADDRESS", "The IPv4 address; none: the next free one");
-        var ip6 = Flags.One("--ip6", "ADDRESS", "The IPv6 address; none: the next free one");
+        var name = Flags.One("--name", "NAME", "Endpoint name, unique per host and network (default: the short ID)");
+        var ip = Flags.One("--ip", "ADDRESS", "IPv4 address (default: the next free address)");
+        var ip6 = Flags.One("--ip6", "ADDRESS", "IPv6 address (default: the next free address)");
         var addresses = Flags.List(
             "--address",
             "ADDRESS",
-            "In the place of --ip and --ip6, all that it is to have: an address, or a subnet for any of it"
+            "Address to assign, or a subnet to allocate one from. Repeat for each address. Use instead of --ip and "
+                + "--ip6"
         );
-        var device = Flags.One("--ifname", "NAME", "The interface's name in the namespace");
+        var device = Flags.One("--ifname", "NAME", "Interface name inside the namespace");
         device.DefaultValueFactory = _ => "eth0";
         var route = Flags.Among(
             "--default-route",
-            "Whether the container's default route leads by this network; none: if no other brings one",
+            "Use this network for the container's default route (default: yes, unless another network provides one)",
             "yes",
             "no"
         );
-        var ingress = Flags.Bits("--ingress-rate", "RATE", "What the container may receive in a second, like 100mbit");
-        var ingressBurst = Flags.Bits("--ingress-burst", "BITS", $"{Burst}, of what it receives");
-        var egress = Flags.Bits("--egress-rate", "RATE", "What the container may send in a second, like 1gbit");
-        var egressBurst = Flags.Bits("--egress-burst", "BITS", $"{Burst}, of what it sends");
+        var ingress = Flags.Bits("--ingress-rate", "RATE", "Inbound rate limit per second, such as 100mbit");
+        var ingressBurst = Flags.Bits("--ingress-burst", "BITS", $"Inbound {Burst}");
+        var egress = Flags.Bits("--egress-rate", "RATE", "Outbound rate limit per second, such as 1gbit");
+        var egressBurst = Flags.Bits("--egress-burst", "BITS", $"Outbound {Burst}");
         return new Verb(
             "join",
-            "Create an endpoint, allocate its addresses and join it to a namespace; prints its id",
+            "Create an endpoint in a network namespace, allocate its addresses and print its ID",
             "ipvlanctl endpoint join db_net --netns web --name web --ip 192.168.1.10",
             "ipvlanctl endpoint join db_net --netns pid:4711 --ifname eth1",
             "ipvlanctl endpoint join db_net --netns web --address 192.168.1.10 --address 192.168.1.11",
@@ -58,7 +59,7 @@ internal static class EndpointCommands
         )
         {
             Fields = c => c.EndpointDetail,
-            Waiting = "waiting for the endpoint's addresses and link",
+            Waiting = "allocating addresses and creating the interface",
         }
             .With(network, netns, name, ip, ip6, addresses, device, route)
             .With(ingress, ingressBurst, egress, egressBurst)
@@ -68,7 +69,7 @@ internal static class EndpointCommands
                 if (await NamespaceOf.Typed(typed, s.Around) is not { } space)
                 {
                     return s.Complain(
-                        $"--netns {typed}: no such machine runs here; machinectl list shows all",
+                        $"--netns {typed}: machine not found. List running machines with 'machinectl list'",
                         "machine-unknown",
                         ExitCode.Refused
                     );
@@ -110,7 +111,7 @@ internal static class EndpointCommands
         var names = Refs();
         return new Verb(
             "leave",
-            "Take endpoints out of their namespaces; they keep their addresses",
+            "Detach endpoints from their namespaces without releasing their addresses",
             "ipvlanctl endpoint leave web"
         )
             .With(names)
@@ -122,7 +123,7 @@ internal static class EndpointCommands
     private static Verb Remove(Globals globals)
     {
         var names = Refs();
-        return new Verb("rm", "Remove endpoints and free their addresses", "ipvlanctl endpoint rm web db")
+        return new Verb("rm", "Remove endpoints and release their addresses", "ipvlanctl endpoint rm web db")
             .Also("remove")
             .With(names)
             .Does(globals, s =>
@@ -132,7 +133,7 @@ internal static class EndpointCommands
 
     private static Verb List(Globals globals)
     {
-        var network = Flags.One("--network", "NETWORK", "Only those of this network");
+        var network = Flags.One("--network", "NETWORK", "Only list endpoints in this network");
         var verb = new Verb(
             "ls",
             "List this host's endpoints",
@@ -151,7 +152,7 @@ internal static class EndpointCommands
         var names = Refs();
         return new Verb(
             "inspect",
-            "Show endpoints in full, as JSON unless asked for a table",
+            "Show endpoint details (JSON by default)",
             "ipvlanctl endpoint inspect web",
             "ipvlanctl endpoint inspect --format table web",
             "ipvlanctl endpoint inspect --format '{{.addresses}}' web"
@@ -163,7 +164,7 @@ internal static class EndpointCommands
             .Does(globals, s => Inspecting.Inspect(s, Path, s.Get(names), c => c.EndpointDetail, EndpointText.Detail));
     }
 
-    private static Argument<string[]> Refs() => Flags.Refs("ENDPOINT", "Name, id, or a unique beginning of an id");
+    private static Argument<string[]> Refs() => Flags.Refs("ENDPOINT", "Name, ID or unique ID prefix");
 
     private static string Query(string? network) =>
         network is null ? Path : $"{Path}?network={Session.Escape(network)}";

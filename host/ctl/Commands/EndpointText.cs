@@ -10,7 +10,7 @@ internal static class EndpointText
     public static Listing<EndpointSummary> List() =>
         new(
             c => c.EndpointSummary,
-            "ids",
+            "IDs",
             new("ENDPOINT ID", "id"),
             new("NAME", "name"),
             new("NETWORK", "network"),

@@ -22,13 +22,14 @@ internal static class EventCommands
     {
         var follow = Flags.Switch(
             "--follow",
-            "Go on with what happens from now on, also after a restart of the node",
+            "Stream new events, reconnecting if ipvland restarts",
             aliases: "-f"
         );
         var from = Flags.One(
             "--from",
             "N",
-            "Behind this event: a number, or a cursor as JSON has it (else all; with --follow what comes)"
+            "Start after this event number, or after a cursor from the JSON output (default: all events, or only new "
+                + "events with --follow)"
         );
         from.Validators.Add(result =>
         {
@@ -38,15 +39,15 @@ internal static class EventCommands
                 )
             )
             {
-                result.AddError($"--from: '{token.Value}' is neither a number nor a cursor");
+                result.AddError($"--from: '{token.Value}' is not a valid event number or cursor");
             }
         });
-        var network = Flags.One("--network", "NETWORK", "Only what is about this network");
-        var endpoint = Flags.One("--endpoint", "ENDPOINT", "Only what is about this endpoint");
+        var network = Flags.One("--network", "NETWORK", "Only show events for this network");
+        var endpoint = Flags.One("--endpoint", "ENDPOINT", "Only show events for this endpoint");
         var filter = Filtering.Option(() => ContractJson.Default.JournalMessage, _ => []);
         var verb = new Verb(
             "events",
-            "Show what has happened on this host, and on the registry's host in the cluster",
+            "Show this host's events. On the registry host, also show cluster-wide events",
             "ipvlanctl events --network db_net",
             "ipvlanctl events --follow --format json",
             "ipvlanctl events --follow --from 1042",
@@ -62,7 +63,7 @@ internal static class EventCommands
                 && format.StartsWith("table ", StringComparison.Ordinal)
             )
             {
-                result.AddError("--format: events come one by one, so there is no table of them: leave out 'table'");
+                result.AddError("--format: streamed events cannot be shown as a table. Remove the 'table' prefix");
             }
         });
         return verb.With(follow, from, network, endpoint, filter)
@@ -101,8 +102,8 @@ internal static class EventCommands
                 break;
             case EventNames.Reset:
                 session.Note(
-                    "that place is not in this node's journal (another host's, or it was restored from a copy); "
-                        + "going on from now"
+                    "cursor not found in this node's journal. It belongs to another host, or the journal was restored "
+                        + "from a backup. Showing new events only"
                 );
                 break;
         }
@@ -134,7 +135,7 @@ internal static class EventCommands
         );
 
     private static string Asked(JournalMessage e) =>
-        string.IsNullOrEmpty(e.AskedBy) || e.AskedBy == Nobody ? "" : $" [asked by {e.AskedBy}]";
+        string.IsNullOrEmpty(e.AskedBy) || e.AskedBy == Nobody ? "" : $" [requested by {e.AskedBy}]";
 
     /// <summary>Returns a prefix naming the event's subject, unless the event text already names it.</summary>
     private static string About(JournalMessage e) =>

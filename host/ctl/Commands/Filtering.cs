@@ -20,7 +20,7 @@ internal static class Filtering
         var option = new Option<string[]>("--filter", aliases)
         {
             HelpName = "key=value",
-            Description = "Only those where this field is so; of several, each key must fit, by one of its values",
+            Description = "Filter by field value. All keys must match; repeat a key to match any of several values",
         };
         option.Validators.Add(result =>
         {

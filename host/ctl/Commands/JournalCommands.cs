@@ -16,20 +16,21 @@ internal static class JournalCommands
         var data = Flags.One(
             "--data",
             "DIR",
-            "The data directory (else that of the node at --socket, else the configured one)"
+            "Data directory (default: that of the node at --socket, or the configured directory)"
         );
         data.Recursive = true;
         var verb = new Verb(
             "journal",
-            "Read, check and save the journal; works with the daemon up or down. A registry in PostgreSQL has its "
-                + "events there: see journal export",
+            "Inspect, verify and back up the event journal, even if ipvland is stopped. For registry events stored in "
+                + "PostgreSQL, use 'ipvlanctl journal export'",
             "ipvlanctl journal ls"
         ).With(data);
         return verb.With(
             Pass(
                 globals,
                 "ls",
-                "List the streams: persistence id, events, last written; or what somebody has changed",
+                "List event streams with their persistence ID, event count and last write, or list one caller's "
+                    + "changes",
                 [By()],
                 "ipvlanctl journal ls",
                 "ipvlanctl journal ls --by ops"
@@ -44,42 +45,42 @@ internal static class JournalCommands
             Pass(
                 globals,
                 "replay",
-                "Fold a stream's events into its state",
+                "Replay a stream's events and show the resulting state",
                 [Id(), Number("--to")],
                 "ipvlanctl journal replay db_net --to 12"
             ),
             Pass(
                 globals,
                 "verify",
-                "Read every event and check that it can be understood",
+                "Check that every event can be read and decoded",
                 [],
                 "ipvlanctl journal verify --data /var/lib/ipvland"
             ),
             Pass(
                 globals,
                 "backup",
-                "Copy the journal while it is in use",
+                "Back up the journal, even while ipvland is running",
                 [File()],
                 "ipvlanctl journal backup /root/journal.db"
             ),
             Pass(
                 globals,
                 "restore",
-                "Replace the journal of a stopped node with a backup, keeping the current journal aside",
-                [new Argument<string>("FILE") { Description = "A file written by journal backup" }],
+                "Restore a stopped node's journal from a backup, keeping a copy of the current journal",
+                [new Argument<string>("FILE") { Description = "A file written by 'ipvlanctl journal backup'" }],
                 "ipvlanctl journal restore /root/journal.db"
             ),
             Pass(
                 globals,
                 "export",
-                "Write events to a file that import takes",
-                [File(), Flags.Switch("--registry", "Only the registry and its networks"), Config()],
+                "Export events to a file for 'ipvlanctl journal import'",
+                [File(), Flags.Switch("--registry", "Export only the registry and its networks"), Config()],
                 "ipvlanctl journal export --registry /root/registry.jsonl"
             ),
             Pass(
                 globals,
                 "import",
-                "Take in an export, with every ipvland stopped that uses the journal",
+                "Import exported events. First stop every ipvland that uses the journal",
                 [Export(), Config()],
                 "ipvlanctl journal import --config /etc/ipvland/ipvland.conf /root/registry.jsonl"
             )
@@ -100,25 +101,25 @@ internal static class JournalCommands
     private static Argument<string> Id() =>
         new("PERSISTENCE-ID")
         {
-            Description = "The stream, as 'journal ls' names it, or the name of a network or an endpoint",
+            Description = "A stream listed by 'ipvlanctl journal ls', or a network or endpoint name",
         };
 
     private static Option<string?> By() =>
         Flags.One(
             "--by",
             "NAME",
-            "All changes that NAME has asked for: a user, token, certificate or container, or a part of its name"
+            "List changes requested by this user, token, certificate or container. Partial names match"
         );
 
-    private static Argument<string> File() => new("FILE") { Description = "A file that does not exist yet" };
+    private static Argument<string> File() => new("FILE") { Description = "Output file, which must not already exist" };
 
-    private static Argument<string> Export() => new("FILE") { Description = "What export has written" };
+    private static Argument<string> Export() => new("FILE") { Description = "A file written by 'journal export'" };
 
     private static Option<string?> Config() =>
         Flags.One(
             "--config",
             "FILE",
-            "The node's configuration; where its registry is in PostgreSQL, that is the journal"
+            "The ipvland configuration file. If it stores the registry in PostgreSQL, that database is used"
         );
 
     private static Option<string?> Number(string name)

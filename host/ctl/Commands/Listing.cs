@@ -36,9 +36,9 @@ internal sealed class Listing<T>(Func<ContractJson, JsonTypeInfo<T>> type, strin
     public Verb Build(Verb verb, Globals globals, Func<Session, string> path)
     {
         var filter = Filtering.Option(() => Type, Words, "-f");
-        var quiet = Flags.Switch("--quiet", $"Only the {keys}", aliases: "-q");
-        var whole = Flags.Switch("--no-trunc", "Whole ids, and tables as wide as they need");
-        var watch = Flags.Switch("--watch", "Show it again each second, until Ctrl-C", aliases: "-w");
+        var quiet = Flags.Switch("--quiet", $"Only print {keys}", aliases: "-q");
+        var whole = Flags.Switch("--no-trunc", "Do not truncate IDs or fit tables to the terminal width");
+        var watch = Flags.Switch("--watch", "Refresh every second until Ctrl-C is pressed", aliases: "-w");
         verb.Validators.Add(result =>
         {
             if (
@@ -47,7 +47,7 @@ internal sealed class Listing<T>(Func<ContractJson, JsonTypeInfo<T>> type, strin
                 && Template.IsOne(format)
             )
             {
-                result.AddError($"--quiet: contradicts --format '{format}'; leave one of them out");
+                result.AddError($"--quiet: cannot be combined with --format '{format}'");
             }
         });
         return verb.With(filter, quiet, whole, watch)
@@ -76,7 +76,7 @@ internal sealed class Listing<T>(Func<ContractJson, JsonTypeInfo<T>> type, strin
         if (session.Around.Terminal() is null)
         {
             return session.Complain(
-                "--watch needs a terminal; a program can follow 'ipvlanctl events --follow --format json'",
+                "--watch requires a terminal. In scripts, use 'ipvlanctl events --follow --format json'",
                 "usage",
                 ExitCode.Usage
             );
@@ -94,7 +94,7 @@ internal sealed class Listing<T>(Func<ContractJson, JsonTypeInfo<T>> type, strin
         using var screen = new Screen(session.Around);
         for (var trouble = ""; !screen.Ended.IsCancellationRequested; )
         {
-            screen.Show($"{DateTimeOffset.UtcNow:u}  Ctrl-C ends this{trouble}\n\n{shown}");
+            screen.Show($"{DateTimeOffset.UtcNow:u}  Press Ctrl-C to exit{trouble}\n\n{shown}");
             await screen.Wait(session.Around.Again);
             var asked = session.Send(HttpMethod.Get, wish.Path);
             await Task.WhenAny(asked, Task.Delay(Timeout.Infinite, screen.Ended));
@@ -103,8 +103,8 @@ internal sealed class Listing<T>(Func<ContractJson, JsonTypeInfo<T>> type, strin
             (shown, trouble) = await asked switch
             {
                 Answered(var next) => (Text(session, wish, next), ""),
-                Declined(var reasons) => (shown, $"\n{reasons[0].Text}; this is what it last was:"),
-                _ => (shown, "\nthe node is not reached; this is what it last was:"),
+                Declined(var reasons) => (shown, $"\n{reasons[0].Text.TrimEnd('.')}. Last known state:"),
+                _ => (shown, "\nipvland is unreachable. Last known state:"),
             };
         }
 

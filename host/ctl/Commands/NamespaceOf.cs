@@ -3,7 +3,7 @@ namespace IpvlanActors.Ctl.Commands;
 /// <summary>Converts a --netns value into a form that the node can resolve.</summary>
 internal static class NamespaceOf
 {
-    /// <summary>Containers of systemd-nspawn and others that machinectl lists.</summary>
+    /// <summary>The prefix for machines listed by machinectl, such as systemd-nspawn containers.</summary>
     private const string Machine = "machine:";
 
     /// <returns>The converted value, or null if the machine does not exist.</returns>

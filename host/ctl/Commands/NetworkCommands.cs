@@ -23,7 +23,7 @@ internal static class NetworkCommands
     {
         var verb = new Verb(
             "ls",
-            "List the networks",
+            "List networks",
             "ipvlanctl network ls",
             "ipvlanctl network ls --filter mode=l3 --filter label=tier=web",
             "ipvlanctl network ls --format 'table {{.name}}\\t{{.subnets}}'",
@@ -37,10 +37,10 @@ internal static class NetworkCommands
 
     private static Verb Inspect(Globals globals)
     {
-        var names = Flags.Refs("NETWORK", "Name, id, or a unique beginning of an id");
+        var names = Flags.Refs("NETWORK", "Name, ID or unique ID prefix");
         return new Verb(
             "inspect",
-            "Show networks in full, as JSON unless asked for a table",
+            "Show network details (JSON by default)",
             "ipvlanctl network inspect db_net",
             "ipvlanctl network inspect --format table db_net isolated1",
             "ipvlanctl network inspect --format '{{.parent.link}}' db_net"
@@ -54,7 +54,7 @@ internal static class NetworkCommands
 
     private static Verb Remove(Globals globals)
     {
-        var names = Flags.Refs("NETWORK", "Name, id, or a unique beginning of an id");
+        var names = Flags.Refs("NETWORK", "Name, ID or unique ID prefix");
         return new Verb("rm", "Remove networks that have no endpoints", "ipvlanctl network rm db_net isolated1")
             .Also("remove")
             .With(names)
@@ -66,7 +66,7 @@ internal static class NetworkCommands
     private static Verb Removed(Globals globals) =>
         new Listing<RemovedNetworkSummary>(
             c => c.RemovedNetworkSummary,
-            "ids",
+            "IDs",
             new("NETWORK ID", "id"),
             new("NAME", "name"),
             new("REMOVED", "removed")
@@ -84,7 +84,7 @@ internal static class NetworkCommands
 
     private static Verb Recover(Globals globals)
     {
-        var names = Flags.Refs("REMOVED", "Name, id, or a unique id prefix of a removed network");
+        var names = Flags.Refs("REMOVED", "Name, ID or unique ID prefix of a removed network");
         return new Verb(
             "recover",
             "Restore removed networks from the registry's history",

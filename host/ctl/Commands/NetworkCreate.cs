@@ -7,7 +7,7 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>
-/// `network create`, with the flags of `docker network create`, so that Docker's own examples can be pasted.
+/// The <c>network create</c> command. Accepts Docker's flags, so that Docker's examples work unchanged.
 /// </summary>
 internal sealed class NetworkCreate
 {
@@ -15,42 +15,45 @@ internal sealed class NetworkCreate
     private readonly Option<string[]> _subnets = Flags.List(
         "--subnet",
         "CIDR",
-        "Subnet, IPv4 or IPv6; none: a default pool"
+        "IPv4 or IPv6 subnet (default: allocated from a default pool)"
     );
     private readonly Option<string[]> _gateways = Flags.List(
         "--gateway",
         "ADDRESS",
-        "Gateway of the subnet that contains it"
+        "Gateway address, applied to the subnet that contains it"
     );
     private readonly Option<string[]> _ranges = Flags.List(
         "--ip-range",
         "CIDR",
-        "Allocate only from this part of its subnet"
+        "Allocate addresses only from this range within a subnet"
     );
     private readonly Option<string[]> _reserved = Flags.Pairs(
         ["--aux-address"],
         "name=address",
-        "Never give out this address"
+        "Reserve an address so that it is never allocated"
     );
     private readonly Option<string[]> _options = Flags.Pairs(
         ["--opt", "-o"],
         "key=value",
-        "Driver option; all of them are below"
+        "Set a driver option (listed below)"
     );
-    private readonly Option<string[]> _labels = Flags.Pairs(["--label"], "key=value", "Label", bare: true);
-    private readonly Option<bool> _internal = Flags.Switch("--internal", "Isolate: no parent, no way out");
+    private readonly Option<string[]> _labels = Flags.Pairs(["--label"], "key=value", "Set a label", bare: true);
+    private readonly Option<bool> _internal = Flags.Switch(
+        "--internal",
+        "Isolate the network (no parent interface or external access)"
+    );
     private readonly Option<bool> _ipv4 = Flags.Switch(
         "--ipv4",
-        "IPv4; --ipv4=false for a network without",
+        "Enable IPv4. Use --ipv4=false to disable it",
         byDefault: true
     );
     private readonly Option<bool> _ipv6 = Flags.Switch(
         "--ipv6",
-        "IPv6 too: from a default pool, unless a --subnet is IPv6"
+        "Enable IPv6. Uses a default pool unless an IPv6 --subnet is specified"
     );
     private readonly Option<string?> _driver = Flags.Among(
         "--driver",
-        "Accepted as Docker has it",
+        "Accepted for Docker compatibility",
         "ipvlan",
         "ipvland"
     );
@@ -67,7 +70,7 @@ internal sealed class NetworkCreate
         );
         var verb = new Verb(
             "create",
-            "Create a network; prints its id",
+            "Create a network and print its ID",
             "ipvlanctl network create --subnet=192.168.1.0/24 --gateway=192.168.1.1 -o parent=eth0 db_net",
             "ipvlanctl network create -o parent=eth0.20 --subnet=192.168.20.0/24 ipvlan20",
             "ipvlanctl network create -o ipvlan_mode=l3 --subnet=192.168.214.0/24 --subnet=10.1.214.0/24 ipnet210",
@@ -77,7 +80,7 @@ internal sealed class NetworkCreate
             Fields = c => c.NetworkCreatedReply,
             Waiting = "waiting for the cluster's registry to create the network",
             Keys = (
-                "Driver options (-o key=value; fixed once the network exists)",
+                "Driver options (-o key=value; cannot be changed after creation)",
                 [.. NetworkOptions.All.Select(o => (o.Usage, o.Description))]
             ),
         };
@@ -89,7 +92,7 @@ internal sealed class NetworkCreate
                 && Ipv6(result.GetValue(_subnets)) is { } subnet
             )
             {
-                result.AddError($"--ipv6=false: contradicts --subnet {subnet}");
+                result.AddError($"--ipv6=false: conflicts with --subnet {subnet}");
             }
         });
         return verb.With(

@@ -9,7 +9,7 @@ internal static class NetworkText
     public static Listing<NetworkSummary> List() =>
         new(
             c => c.NetworkSummary,
-            "ids",
+            "IDs",
             new("NETWORK ID", "id"),
             new("NAME", "name"),
             new("MODE", "mode", "l2", "l3", "l3s"),
@@ -36,7 +36,7 @@ internal static class NetworkText
             .Add("Created", n.Created)
             .Add("State", n.Reason.Length == 0 ? n.State : $"{n.State}: {n.Reason}")
             .Add("Mode", n.Flag.Length == 0 ? n.Mode : $"{n.Mode} {n.Flag}")
-            .Add("Parent", $"{n.Parent.Link} ({n.Parent.Kind}{(n.Parent.Created ? ", made by ipvland" : "")})")
+            .Add("Parent", $"{n.Parent.Link} ({n.Parent.Kind}{(n.Parent.Created ? ", created by ipvland" : "")})")
             .Add("Internal", n.Internal ? "yes" : "no")
             .Add("MTU", n.Mtu is { } mtu ? $"{mtu}" : null)
             .Add("Subnets", n.Subnets.Select(Subnet))

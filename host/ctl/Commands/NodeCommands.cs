@@ -7,7 +7,7 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>The node itself: `status`, `doctor`, `uninstall`, `version`.</summary>
+/// <summary>The <c>status</c>, <c>doctor</c>, <c>uninstall</c> and <c>version</c> commands.</summary>
 internal static class NodeCommands
 {
     private static string OwnVersion =>
@@ -17,7 +17,7 @@ internal static class NodeCommands
     public static Verb Status(Globals globals) =>
         new Verb(
             "status",
-            "Show the node: its state, its problems, what it holds",
+            "Show the node's state, problems and resource counts",
             "ipvlanctl status",
             "ipvlanctl status --format json",
             "ipvlanctl status --format '{{.state}}'"
@@ -29,38 +29,37 @@ internal static class NodeCommands
     public static Verb Doctor(Globals globals) =>
         new Verb(
             "doctor",
-            "Check the machine and the node, with advice; exit code 1 on an error; works with the node down",
+            "Diagnose this host and suggest fixes, even if ipvland is stopped. Exits with 1 if it finds an error",
             "ipvlanctl doctor"
         )
         {
-            Waiting = "the node looks at its machine, and asks the other hosts",
+            Waiting = "checking this host and querying its peers",
         }
             .With(
-                Flags.One("--config", "FILE", "With the node down: its configuration (else the default one)"),
-                Flags.One("--data", "DIR", "With the node down: its data directory (else the configured one)")
+                Flags.One("--config", "FILE", "Configuration file to use instead of the default if ipvland is stopped"),
+                Flags.One("--data", "DIR", "Data directory to use instead of the configured one if ipvland is stopped")
             )
             .Does(globals, Doctor);
 
     public static Verb Uninstall(Globals globals) =>
         new Verb(
             "uninstall",
-            "Remove from the kernel everything ipvland made: its links, routes and marks, and nothing else; the "
-                + "node must be stopped",
+            "Remove all links, routes and marks that ipvland created in the kernel. Stop ipvland first",
             "ipvlanctl uninstall --dry-run"
         )
         {
             HandsOn = true,
         }
             .With(
-                Flags.One("--data", "DIR", "The data directory (else the configured one)"),
-                Flags.Switch("--dry-run", "Say what would be removed, and remove nothing")
+                Flags.One("--data", "DIR", "Data directory (default: the configured directory)"),
+                Flags.Switch("--dry-run", "Show what would be removed without removing it")
             )
             .Does(globals, s => Task.FromResult(Handover.Become(s)));
 
     public static Verb Version(Globals globals) =>
         new Verb(
             "version",
-            "Show the versions of ipvlanctl and of the node; works with the node down",
+            "Show the version of ipvlanctl, and of ipvland if it is running",
             "ipvlanctl version"
         )
             .Also("--version")
@@ -97,7 +96,7 @@ internal static class NodeCommands
     /// <param name="hosts">Null if the node is too old to report them.</param>
     private static string WithoutRole(IReadOnlyList<string>? hosts) =>
         hosts is { Count: > 0 }
-            ? $"{hosts.Count} without a role ({string.Join(", ", hosts)}): see ipvlanctl doctor"
+            ? $"{hosts.Count} without a role ({string.Join(", ", hosts)}). Run 'ipvlanctl doctor'"
             : "";
 
     /// <summary>
@@ -163,7 +162,7 @@ internal static class NodeCommands
         {
             Answered(var body) => Told(Session.Read(body, c => c.VersionReply)),
             Declined(var reasons) => $"unknown: {reasons[0].Text}",
-            NotReached(var text) => $"not reached: {text}",
+            NotReached(var text) => $"unreachable: {text}",
             _ => "unknown",
         };
 

@@ -4,14 +4,14 @@ using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>`reload`: the node reads its configuration again.</summary>
+/// <summary>The <c>reload</c> command, which reloads the node's configuration.</summary>
 internal static class ReloadCommand
 {
     public static Verb Build(Globals globals) =>
         new Verb(
             "reload",
-            "Have the node read its configuration again: certificates, tokens and the log's level count at once, all "
-                + "else from its next start",
+            "Reload the configuration. Certificates, tokens and the log level take effect immediately; other settings "
+                + "require a restart",
             "ipvlanctl reload"
         ).Does(globals, s =>
             s.Ask(HttpMethod.Post, "v1/reload", null, body => s.Draw(body, s.Json, c => c.ReloadReply, Text))
@@ -20,7 +20,7 @@ internal static class ReloadCommand
     private static void Text(ReloadReply reload, Page page)
     {
         if (reload.Taken.Count + reload.Waiting.Count == 0)
-            page.Out.WriteLine("nothing has changed");
-        new Fields().Add("Taken", reload.Taken).Add("Needs a restart", reload.Waiting).Write(page);
+            page.Out.WriteLine("configuration unchanged");
+        new Fields().Add("Applied", reload.Taken).Add("Needs a restart", reload.Waiting).Write(page);
     }
 }

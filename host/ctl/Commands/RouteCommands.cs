@@ -9,11 +9,11 @@ internal static class RouteCommands
     private const string Path = "v1/routes";
 
     public static Verb Build(Globals globals) =>
-        new Verb("route", "Show the routes between the hosts", "ipvlanctl route ls").With(List(globals));
+        new Verb("route", "Show routes between hosts", "ipvlanctl route ls").With(List(globals));
 
     private static Verb List(Globals globals)
     {
-        var host = Flags.One("--host", "HOST", "Only those that come from this host");
+        var host = Flags.One("--host", "HOST", "Only list routes advertised by HOST");
         var verb = new Verb(
             "ls",
             "List every known route: prefix, network, origin host, next hop, state, kernel state, path",

@@ -16,7 +16,7 @@ internal static class TopCommand
     public static Verb Build(Globals globals) =>
         new Verb(
             "top",
-            "Watch hosts, networks, endpoints and routes live; without a terminal, once",
+            "Show a live view of hosts, networks, endpoints and routes. Prints once if stdout is not a terminal",
             "ipvlanctl top"
         ).Does(globals, s => s.Json ? Dump(s)
             : s.Around.Terminal() is null ? Once(s)

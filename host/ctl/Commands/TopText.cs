@@ -2,9 +2,6 @@ using System.Globalization;
 using IpvlanActors.Daemon.Http.Contract;
 using Spectre.Console;
 using Spectre.Console.Rendering;
-using Mood = IpvlanActors.Ctl.Output.Mood;
-using Moods = IpvlanActors.Ctl.Output.Moods;
-using Printable = IpvlanActors.Ctl.Output.Table;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -65,10 +62,10 @@ internal static class TopText
     private static string Head(NodePicture picture)
     {
         if (picture.Node is not { } node)
-            return "no answer yet";
-        var state = picture.IsStale ? "[yellow]not reached, this is what it last was[/]" : Coloured(node.State);
+            return "waiting for ipvland";
+        var state = picture.IsStale ? "[yellow]unreachable, showing last known state[/]" : Coloured(node.State);
         return FormattableString.Invariant(
-            $"[bold]{Safe(node.Host)}[/]  {state}  start {node.Incarnation}  {node.Problems.Count} problems"
+            $"[bold]{Safe(node.Host)}[/]  {state}  incarnation {node.Incarnation}  {node.Problems.Count} problems"
         );
     }
 
@@ -76,7 +73,7 @@ internal static class TopText
         string.Create(
             CultureInfo.InvariantCulture,
             $"{picture.Hosts.Count()} hosts  {picture.Networks.Count()} networks  {picture.Blocks.Count()} blocks  "
-                + $"{picture.Endpoints.Count()} endpoints here  {picture.Routes.Count()} routes   "
+                + $"{picture.Endpoints.Count()} local endpoints  {picture.Routes.Count()} routes   "
         )
         + string.Create(
             CultureInfo.InvariantCulture,
@@ -166,14 +163,14 @@ internal static class TopText
     }
 
     private static string Coloured(string word) =>
-        Moods.Of(word) switch
+        Output.Moods.Of(word) switch
         {
-            Mood.Good => $"[green]{word}[/]",
-            Mood.Bad => $"[red]{word}[/]",
-            Mood.Doubtful => $"[yellow]{Safe(word)}[/]",
+            Output.Mood.Good => $"[green]{word}[/]",
+            Output.Mood.Bad => $"[red]{word}[/]",
+            Output.Mood.Doubtful => $"[yellow]{Safe(word)}[/]",
             _ => Safe(word),
         };
 
     /// <summary>Escapes text, because names and reasons may come from other hosts.</summary>
-    private static string Safe(string text) => Markup.Escape(Printable.Printable(text));
+    private static string Safe(string text) => Markup.Escape(Output.Table.Printable(text));
 }

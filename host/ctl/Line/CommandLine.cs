@@ -41,7 +41,7 @@ internal static class CommandLine
         var globals = new Globals(around);
         var root = new Verb(
             "ipvlanctl",
-            "Networks, endpoints and routes of an ipvland node. Speaks to it over its API socket.",
+            "Manage the networks, endpoints and routes of an ipvland node through its API socket.",
             "ipvlanctl network create -d ipvlan --subnet=192.168.1.0/24 --gateway=192.168.1.1 -o parent=eth0 db_net",
             "ipvlanctl endpoint join db_net --netns web",
             "ipvlanctl status"

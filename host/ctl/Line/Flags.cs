@@ -24,7 +24,7 @@ internal static class Flags
         option.Validators.Add(result =>
         {
             foreach (var token in result.Tokens.Where(t => t.Value.Length > 0 && !values.Contains(t.Value)))
-                result.AddError($"{Spelled(result)}: '{token.Value}' is none of {string.Join(", ", values)}");
+                result.AddError($"{Spelled(result)}: '{token.Value}' must be one of {string.Join(", ", values)}");
         });
         return option;
     }
@@ -38,7 +38,7 @@ internal static class Flags
             foreach (var token in result.Tokens.Where(t => t.Value.Length > 0 && !BitCount.TryParse(t.Value, out _)))
             {
                 result.AddError(
-                    $"{Spelled(result)}: '{token.Value}' is no number of bits; write it like 100mbit, 2.5gbit or 64000"
+                    $"{Spelled(result)}: invalid bit count '{token.Value}'. Examples: 100mbit, 2.5gbit, 64000"
                 );
             }
         });
@@ -107,7 +107,7 @@ internal static class Flags
     private static void RefuseBlank(OptionResult result, Func<string, string[]> parts)
     {
         if (result.Tokens.SelectMany(t => parts(t.Value)).Any(string.IsNullOrWhiteSpace))
-            result.AddError($"{Spelled(result)}: the value is empty");
+            result.AddError($"{Spelled(result)}: the value must not be empty");
     }
 
     private static void RefuseBadPairs(OptionResult result, string help, bool bare)
@@ -115,12 +115,12 @@ internal static class Flags
         foreach (var token in result.Tokens)
         {
             if (Pair(token.Value).Key.Length == 0 || (!bare && !token.Value.Contains('=', StringComparison.Ordinal)))
-                result.AddError($"{Spelled(result)}: '{token.Value}' is not {help}");
+                result.AddError($"{Spelled(result)}: '{token.Value}' must have the form {help}");
         }
 
         var twice = result.Tokens.Select(t => Pair(t.Value)).Distinct().GroupBy(p => p.Key).Where(g => g.Count() > 1);
         foreach (var group in twice)
-            result.AddError($"{Spelled(result)}: '{group.Key}' is given twice, with different values");
+            result.AddError($"{Spelled(result)}: '{group.Key}' is specified twice with different values");
     }
 
     /// <summary>
@@ -146,13 +146,13 @@ internal static class Flags
                 if (string.IsNullOrWhiteSpace(word))
                 {
                     result.AddError(
-                        $"{argument.Name}: blank (a variable that is not set, or a space after the backslash at a "
-                            + "line's end?)"
+                        $"{argument.Name}: must not be blank. Check for an unset shell variable or a space after a "
+                            + "trailing backslash"
                     );
                 }
                 else if (word is "." or "..")
                 {
-                    result.AddError($"{argument.Name}: '{word}' is neither a name nor an id");
+                    result.AddError($"{argument.Name}: '{word}' is not a valid name or ID");
                 }
             }
         });

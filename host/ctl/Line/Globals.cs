@@ -12,7 +12,7 @@ internal sealed class Globals(Surroundings around)
 
     public Option<string?> Socket { get; } =
         Recursive(
-            Flags.One("--socket", "PATH", $"The node's API socket (else ${SocketVariable}, else {DefaultSocket})")
+            Flags.One("--socket", "PATH", $"The ipvland API socket (default: ${SocketVariable} or {DefaultSocket})")
         );
 
     /// <summary>The --format option. Each command validates templates against its own fields.</summary>
@@ -21,8 +21,8 @@ internal sealed class Globals(Surroundings around)
             Flags.Offering(
                 "--format",
                 "table|json|TEMPLATE",
-                "Output format, of refusals on stderr too: table or json (inspect: json; elsewhere: table); or a "
-                    + "template such as '{{.name}}', where fields are listed below",
+                "Format for output and errors: table, json, or a template such as '{{.name}}' if the command's help "
+                    + "lists fields (default: json for inspect, otherwise table)",
                 "table",
                 "json"
             )

@@ -35,8 +35,8 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
                 Write(
                     parseResult.InvocationConfiguration.Output,
                     verb.Options.Any(o => o.Name == "--filter")
-                        ? "Fields, in any case, for --format '{{.field}}' and --filter field=value"
-                        : "Fields, in any case, for --format '{{.field}}'",
+                        ? "Fields for --format '{{.field}}' and --filter field=value (case-insensitive)"
+                        : "Fields for --format '{{.field}}' (case-insensitive)",
                     Table.Fold(string.Join(", ", JsonFields.Of(fields(ContractJson.Default))), Width)
                 );
             }

@@ -36,7 +36,7 @@ internal static class Spelling
     {
         var value = text is null ? true : Truth(text);
         if (value is null)
-            errors.Add($"{name}: '{text}' is neither true nor false");
+            errors.Add($"{name}: '{text}' must be true or false");
         return $"{name}={(value is false ? "false" : "true")}";
     }
 

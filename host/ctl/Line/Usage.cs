@@ -79,14 +79,14 @@ internal static class Usage
         {
             return command.Subcommands.Count > 0
                 ? $"unknown command: {parsed.UnmatchedTokens[0]}{Meant.Command(parsed.UnmatchedTokens[0], command)}"
-                : $"one word too many: {error.Message.Split('\'')[1]}; write {Synopsis(command)}";
+                : $"unexpected argument: {error.Message.Split('\'')[1]}. Usage: {Synopsis(command)}";
         }
 
         if (error.Message.StartsWith("Required command", StringComparison.Ordinal))
         {
             return parsed.UnmatchedTokens.Count > 0
                 ? ""
-                : "a command is missing: "
+                : "missing command. Available commands: "
                     + $"{string.Join(", ", command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name))}";
         }
 
@@ -102,7 +102,7 @@ internal static class Usage
         {
             return option.Implicit || option.IdentifierToken is null
                 ? $"{option.Option.Name} is missing{Explained(option.Option)}"
-                : $"{option.IdentifierToken.Value}: a value is missing; write {option.IdentifierToken.Value} "
+                : $"{option.IdentifierToken.Value}: missing value. Usage: {option.IdentifierToken.Value} "
                     + option.Option.HelpName;
         }
 

@@ -18,7 +18,7 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
     public Func<ContractJson, JsonTypeInfo>? Fields { get; init; }
 
     /// <summary>The progress text shown on a terminal while the command waits.</summary>
-    public string Waiting { get; init; } = "waiting for the node";
+    public string Waiting { get; init; } = "waiting for ipvland";
 
     /// <summary>Whether another program runs the command, in which case it also validates unknown arguments.</summary>
     public bool HandsOn
@@ -75,7 +75,7 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
         if (!Template.IsOne(format))
             return;
         if (Fields is null)
-            refuse($"--format: '{format}' is none of table, json");
+            refuse($"--format: '{format}' must be table or json");
         else if (Template.Read(format, Fields(ContractJson.Default)).Wrong is { } wrong)
             refuse($"--format: {wrong}");
     }

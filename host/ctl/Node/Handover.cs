@@ -7,7 +7,7 @@ namespace IpvlanActors.Ctl.Node;
 /// <summary>Delegates commands that must work while the daemon is down to the daemon binary, using exec.</summary>
 internal static class Handover
 {
-    /// <summary>Whether the binary is installed here.</summary>
+    /// <summary>Returns whether the daemon binary is installed.</summary>
     public static bool IsThere(Session session) => Daemon(session) is not null;
 
     /// <param name="options">Passed in addition to the options that the user typed.</param>
@@ -16,8 +16,8 @@ internal static class Handover
         if (Daemon(session) is not { } daemon)
         {
             return session.Complain(
-                $"{DaemonProgram.Name} is neither in {session.Around.Home} nor in PATH; this command needs it: "
-                    + "install it beside ipvlanctl",
+                $"this command requires {DaemonProgram.Name}, which was not found in {session.Around.Home} or PATH. "
+                    + "Install it in the same directory as ipvlanctl",
                 "no-ipvland",
                 ExitCode.Refused
             );

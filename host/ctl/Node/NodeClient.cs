@@ -190,7 +190,7 @@ internal sealed class NodeClient : IDisposable
             [
                 new ProblemReason(
                     $"http-{status}",
-                    $"the node answered {status} to {request}; are ipvlanctl and ipvland of one version?"
+                    $"{request} returned HTTP {status}. Check that ipvlanctl and ipvland are the same version"
                 ),
             ],
         };

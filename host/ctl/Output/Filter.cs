@@ -42,20 +42,20 @@ internal sealed class Filter
     {
         var (key, value) = Pair(typed);
         if (Field(key, type) is not { } field)
-            return $"'{typed}' has no key that is known here; there are {string.Join(", ", Keys(type))}";
+            return $"unknown key in '{typed}'. Valid keys: {string.Join(", ", Keys(type))}";
         if (value.Length == 0)
-            return $"'{typed}' has no value; write {Key(field)}=VALUE";
+            return $"'{typed}' has no value. Use {Key(field)}=VALUE";
         if (field.PropertyType == typeof(bool))
-            return Truth(value) is null ? $"'{typed}' is neither {Key(field)}=yes nor {Key(field)}=no" : null;
+            return Truth(value) is null ? $"'{typed}' must be {Key(field)}=yes or {Key(field)}=no" : null;
         if (field.PropertyType == typeof(int) || field.PropertyType == typeof(long))
         {
             return long.TryParse(value, CultureInfo.InvariantCulture, out _)
                 ? null
-                : $"'{typed}' needs a number, such as {Key(field)}=0";
+                : $"'{typed}' requires a number, such as {Key(field)}=0";
         }
 
         return words(field.Name) is { Count: > 0 } known && !known.Contains(value, StringComparer.OrdinalIgnoreCase)
-            ? $"'{typed}': {Key(field)} is one of {string.Join(", ", known)}"
+            ? $"'{typed}': {Key(field)} must be one of {string.Join(", ", known)}"
             : null;
     }
 

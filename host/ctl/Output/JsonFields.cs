@@ -25,9 +25,9 @@ internal static class JsonFields
             }
 
             if (type.Kind != JsonTypeInfoKind.Object)
-                return ([], $"'{path[^1]}' has no fields of its own: take {{{{json .{string.Join('.', path)}}}}}");
+                return ([], $"'{path[^1]}' has no nested fields. Use {{{{json .{string.Join('.', path)}}}}}");
             if (Property(word, type) is not { } property)
-                return ([], $"there is no field '{word}'; there are {string.Join(", ", Of(type))}");
+                return ([], $"unknown field '{word}'. Valid fields: {string.Join(", ", Of(type))}");
             path.Add(property.Name);
             type = type.Options.GetTypeInfo(property.PropertyType);
         }

@@ -28,12 +28,12 @@ internal sealed class Template
         var isTable = text.StartsWith(TableWord + ' ', StringComparison.Ordinal);
         var (template, rest) = (new Template(isTable), isTable ? text[TableWord.Length..].TrimStart() : text);
         if (!rest.Contains("{{", StringComparison.Ordinal))
-            return (template, $"'{text}' is neither table nor json, nor a template such as {example}");
+            return (template, $"'{text}' must be table, json or a template such as {example}");
         while (rest.IndexOf("{{", StringComparison.Ordinal) is >= 0 and var open)
         {
             var end = rest.IndexOf("}}", open, StringComparison.Ordinal);
             if (end < 0)
-                return (template, $"'{rest[open..]}' has no end; write it as in {example}");
+                return (template, $"'{rest[open..]}' is missing its closing braces. Example: {example}");
             var (part, typed) = (rest[open..(end + 2)], rest[(open + 2)..end].Trim());
             var isJson = typed.StartsWith("json ", StringComparison.Ordinal);
             var field = isJson ? typed["json ".Length..].Trim() : typed;
@@ -41,14 +41,15 @@ internal sealed class Template
             {
                 return (
                     template,
-                    $"'{part}' is not known here: a template has text, \\t, {{{{.field}}}}, {{{{json .field}}}} and "
-                        + $"{{{{json .}}}}, such as {example}; the fields are {string.Join(", ", JsonFields.Of(type))}"
+                    $"unsupported expression '{part}'. Templates support text, \\t, {{{{.field}}}}, "
+                        + $"{{{{json .field}}}} and {{{{json .}}}}, such as {example}. Valid fields: "
+                        + $"{string.Join(", ", JsonFields.Of(type))}"
                 );
             }
 
             var (path, wrong) = JsonFields.Find(field == "." ? [] : field[1..].Split('.'), type);
             if (wrong is not null)
-                return (template, $"'{part}': {wrong}, such as {example}");
+                return (template, $"'{part}': {wrong}. Example: {example}");
             template.Add(rest[..open]);
             template._cells[^1].Add(new(path, isJson || path.Length == 0));
             rest = rest[(end + 2)..];
