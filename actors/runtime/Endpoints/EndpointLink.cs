@@ -46,7 +46,8 @@ internal sealed class EndpointLink(EndpointId endpoint, IActorRef reconciler)
         {
             return new(
                 FaultClass.Transient,
-                0, $"kernel request timed out after {Timeout.TotalSeconds} s: {e.Message}"
+                0,
+                $"kernel request timed out after {Timeout.TotalSeconds} s: {e.Message}"
             );
         }
     }
