@@ -57,8 +57,8 @@ public sealed partial class IpvlanClient
         {
             cancel.ThrowIfCancellationRequested();
             throw new TimeoutException(
-                $"{Whom} did not answer in {_timeout.TotalSeconds} s; nobody knows whether the command was carried "
-                    + "out: look, then repeat it if need be.",
+                $"the request to {Whom} timed out after {_timeout.TotalSeconds} s and may or may not have taken "
+                    + "effect. Check the current state and retry if necessary.",
                 e
             );
         }
@@ -106,8 +106,8 @@ public sealed partial class IpvlanClient
             throw new IpvlanRefusedException([
                 new(
                     ClientProtocol.RequestInvalid,
-                    $"the request has {size} bytes, more than {ClientProtocol.MaxBytes}, and would hold up others: "
-                        + "say less at a time."
+                    $"the request is too large: {size} bytes exceeds the limit of {ClientProtocol.MaxBytes}. Send a "
+                        + "smaller request."
                 ),
             ]);
         }
@@ -123,22 +123,21 @@ public sealed partial class IpvlanClient
             ),
             Wire.Reply { AnswerCase: not Wire.Reply.AnswerOneofCase.None } reply => reply,
             Wire.Reply => throw new InvalidDataException(
-                $"{Whom} answered something that this version of the client does not know: it is newer; take a "
-                    + "newer client."
+                $"{Whom} runs a newer version and sent a reply that this client does not support. Upgrade the client."
             ),
-            Unreadable unreadable => throw new InvalidDataException($"{Whom} answered, but {unreadable.Why}"),
+            Unreadable unreadable => throw new InvalidDataException($"invalid reply from {Whom}: {unreadable.Why}"),
             Status.Failure failure => throw new InvalidDataException(
-                $"{Whom} failed to answer: {failure.Cause?.Message}",
+                $"the request to {Whom} failed: {failure.Cause?.Message}",
                 failure.Cause
             ),
             _ => throw new InvalidDataException(
-                $"{Whom} answered with {answer.GetType().Name}: it is no host of ours."
+                $"unexpected reply of type {answer.GetType().Name} from {Whom}. The peer is not an ipvland host."
             ),
         };
 
     private T Expected<T>(T? part)
         where T : class =>
-        part ?? throw new InvalidDataException($"{Whom} answered another question than the one that was asked.");
+        part ?? throw new InvalidDataException($"the reply from {Whom} does not match the request.");
 
     private Exception GivenUp(IpvlanRefusedException? refused, CancellationToken cancel)
     {
@@ -148,9 +147,9 @@ public sealed partial class IpvlanClient
         return refused
             ?? (Exception)
                 new TimeoutException(
-                    $"{Whom} did not answer in {_timeout.TotalSeconds} s: see that a host of the cluster is up, "
-                        + "that ipvland.client.enabled is true or on by TLS there, and that both sides speak TLS "
-                        + "or neither."
+                    $"the request to {Whom} timed out after {_timeout.TotalSeconds} s. Check that a cluster host is "
+                        + "running, that its client API is enabled (by TLS or ipvland.client.enabled = true), and that "
+                        + "TLS is used on both sides or on neither."
                 );
     }
 

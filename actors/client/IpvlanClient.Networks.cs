@@ -81,7 +81,7 @@ public sealed partial class IpvlanClient
         return from.Events is null || _host.Length > 0
             ? Follow(from, new Following(this), cancel)
             : throw new ArgumentException(
-                "events are of one host's journal: say whose, as in "
+                "following events requires a host, because each host has its own journal. Select one, as in "
                     + $"client.{nameof(On)}(\"h1\").{nameof(Follow)}(...).",
                 nameof(from)
             );

@@ -76,8 +76,9 @@ public sealed partial class IpvlanClient : IAsyncDisposable
         )
         {
             throw new InvalidOperationException(
-                $"an actor system that is a member must be named {ClientProtocol.System} and have "
-                    + $"akka.cluster.roles = [{ClientProtocol.ServiceRole}], by which hosts tell it from one of theirs."
+                $"to use the client as a cluster member, the actor system must be named {ClientProtocol.System} and "
+                    + $"have akka.cluster.roles = [{ClientProtocol.ServiceRole}]. The role distinguishes services from "
+                    + "hosts."
             );
         }
 
@@ -96,8 +97,8 @@ public sealed partial class IpvlanClient : IAsyncDisposable
         if (system.Serialization.FindSerializerForType(typeof(Wire.Request)) is not ClientSerializer)
         {
             throw new InvalidOperationException(
-                $"the actor system {system.Name} does not know how to speak to hosts: lay "
-                    + $"{nameof(IpvlanClient)}.{nameof(Config)} under its configuration (WithFallback)."
+                $"actor system {system.Name} is missing the client configuration. Add it with "
+                    + $"WithFallback({nameof(IpvlanClient)}.{nameof(Config)})."
             );
         }
     }

@@ -131,7 +131,7 @@ public static class JournalEvents
     public static object Read(string manifest, byte[] bytes) =>
         ByManifest.TryGetValue(manifest, out var form)
             ? form.Read(bytes)
-            : throw new UnreadableEventException(manifest, "this version knows no such event");
+            : throw new UnreadableEventException(manifest, "this version does not support the event type");
 
     public static Stamp StampOf(object @event) =>
         @event switch
@@ -148,7 +148,7 @@ public static class JournalEvents
         ByType.TryGetValue(@event.GetType(), out var form) ? form : throw NotOurs(@event);
 
     private static ArgumentException NotOurs(object @event) =>
-        new($"The journal has no event {@event.GetType().Name}.");
+        new($"{@event.GetType().Name} is not a journal event type.");
 
     private static Form Of<TEvent, TProto>(
         string manifest,

@@ -40,7 +40,7 @@ public sealed class SnapshotSerializer(ExtendedActorSystem system) : SerializerW
         manifest == CatalogueManifest
             ? ReadCatalogue(bytes)
             : ReadHostNetwork(bytes, manifest)
-                ?? throw new UnreadableEventException(manifest, "it is a snapshot of another version, or damaged");
+                ?? throw new UnreadableEventException(manifest, "the snapshot is corrupt or from another version");
 
     /// <returns>The catalogue, or an empty one if the bytes are invalid.</returns>
     public static Catalogue ReadCatalogue(byte[] bytes) =>

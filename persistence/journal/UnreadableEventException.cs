@@ -7,7 +7,7 @@ namespace IpvlanActors.Journal;
 public sealed class UnreadableEventException : Exception
 {
     internal UnreadableEventException(string manifest, string why, Exception? cause = null)
-        : base($"The event '{manifest}' cannot be read: {why}.", cause) => Manifest = manifest;
+        : base($"Failed to read event '{manifest}': {why}.", cause) => Manifest = manifest;
 
     internal UnreadableEventException(string place, UnreadableEventException cause)
         : base($"{place}: {cause.Message}", cause) => Manifest = cause.Manifest;

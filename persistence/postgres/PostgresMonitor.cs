@@ -18,7 +18,9 @@ public sealed record DatabaseStatus(string Name, DateTimeOffset? AwaySince, stri
 
     public override string ToString() =>
         AwaySince is { } since
-            ? FormattableString.Invariant($"{Name} is away since {since.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC ({Why})")
+            ? FormattableString.Invariant(
+                $"{Name} has been unavailable since {since.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC ({Why})"
+            )
             : Name;
 }
 

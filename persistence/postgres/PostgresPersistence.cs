@@ -91,13 +91,13 @@ public static class PostgresPersistence
         {
             return new NpgsqlConnectionStringBuilder(connectionString) is { Host.Length: > 0, Database.Length: > 0 }
                 ? null
-                : "it must name at least Host and Database";
+                : "Host and Database are required";
         }
         catch (Exception e) when (e is ArgumentException or FormatException or KeyNotFoundException)
         {
             return RepeatsSecrets(e.Message, connectionString)
-                ? "after the password there is a part that cannot be read (not repeated here, since it may belong "
-                    + "to the password): a value with ; or = in it needs quotes"
+                ? "the text after the password is invalid (not shown, because it may be part of the password). Quote "
+                    + "values that contain ';' or '='"
                 : e.Message.TrimEnd('.');
         }
     }

@@ -7,7 +7,8 @@ public sealed class DatabaseInUseException : IOException
 {
     public DatabaseInUseException(string path, string lockPath, Exception cause)
         : base(
-            $"Another process holds the journal {path} (lock file {lockPath}). Stop it, or name another file.",
+            $"Journal {path} is in use by another process (lock file {lockPath}). Stop that process or specify a "
+                + "different file.",
             cause
         ) => Path = path;
 

@@ -14,7 +14,7 @@ internal static class PluginPath
         return path.Length > 0
             ? path
             : throw new ConfigurationException(
-                $"{SqlitePersistence.JournalPlugin}.path is not set: it must name the database file."
+                $"{SqlitePersistence.JournalPlugin}.path is not set. Set it to the path of the database file."
             );
     }
 }

@@ -51,7 +51,8 @@ public sealed class SqliteDatabase : IDisposable
             else if (settings is not null && settings != shared.File.Settings)
             {
                 throw new InvalidOperationException(
-                    $"{full} is open with other settings: {shared.File.Settings}, not {settings}."
+                    $"{full} is already open with different settings. Current: {shared.File.Settings}. Requested: "
+                        + $"{settings}."
                 );
             }
 

@@ -115,10 +115,10 @@ public static class SqliteJournalFile
     {
         var target = Path.GetFullPath(destination);
         if (Path.Exists(target))
-            throw new IOException($"{target} exists. A backup overwrites nothing: name another file.");
+            throw new IOException($"backup file {target} already exists. Specify a different file.");
 
         if (!Directory.Exists(Path.GetDirectoryName(target)))
-            throw new IOException($"there is no folder {Path.GetDirectoryName(target)} for the copy: make it first.");
+            throw new IOException($"backup directory {Path.GetDirectoryName(target)} not found. Create it first.");
 
         var unfinished = Path.Combine(
             Path.GetDirectoryName(target)!,
@@ -160,7 +160,7 @@ public static class SqliteJournalFile
     {
         var full = Path.GetFullPath(path);
         if (!File.Exists(full))
-            throw new FileNotFoundException($"There is no journal {full}.", full);
+            throw new FileNotFoundException($"Journal {full} not found.", full);
 
         try
         {

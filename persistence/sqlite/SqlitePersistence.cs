@@ -8,7 +8,7 @@ public static class SqlitePersistence
     public const string JournalPlugin = "akka.persistence.journal.sqlite";
     public const string SnapshotPlugin = "akka.persistence.snapshot-store.sqlite";
 
-    /// <summary>The embedded reference.conf; give it as the fallback of the actor system's configuration.</summary>
+    /// <summary>The embedded reference.conf. Use it as a fallback for the actor system's configuration.</summary>
     public static Config DefaultConfig { get; } =
         ConfigurationFactory.FromResource("IpvlanActors.Sqlite.reference.conf", typeof(SqlitePersistence).Assembly);
 

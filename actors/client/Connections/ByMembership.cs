@@ -25,7 +25,7 @@ internal sealed class ByMembership(ActorSystem system) : IConnection
             }
 
             await Task.Delay(patience, cancel);
-            throw new AskTimeoutException("no host of the cluster can be reached.");
+            throw new AskTimeoutException("no cluster host is reachable.");
         }
         catch (AskTimeoutException)
         {

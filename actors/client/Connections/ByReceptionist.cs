@@ -23,7 +23,7 @@ internal sealed class ByReceptionist(ActorSystem system, IActorRef client, bool 
                 && path.Address.Port > 0
                     ? path
                     : throw new ArgumentException(
-                        $"the contact '{c}' is not ADDRESS:PORT (10.0.0.1:4053, [fd00::1]:4053).",
+                        $"invalid contact '{c}'. Use ADDRESS:PORT, such as 10.0.0.1:4053 or [fd00::1]:4053.",
                         nameof(contacts)
                     )
             )
@@ -31,7 +31,8 @@ internal sealed class ByReceptionist(ActorSystem system, IActorRef client, bool 
         if (paths.IsEmpty)
         {
             throw new ArgumentException(
-                "no contact is given: name at least one host of the cluster, better three (10.0.0.1:4053).",
+                "no contacts specified. Specify at least one cluster host, preferably three, as ADDRESS:PORT (such as "
+                    + "10.0.0.1:4053).",
                 nameof(contacts)
             );
         }

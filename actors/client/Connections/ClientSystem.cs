@@ -23,7 +23,7 @@ internal static class ClientSystem
           coordinated-shutdown.run-by-clr-shutdown-hook = off
           actor {
             provider = remote
-            # what hosts send are protobuf messages, never objects of a type that the sender names
+            # Accept only registered protobuf messages, so that a sender cannot choose the type to deserialize.
             serialization-settings.allow-unregistered-types = false
             serializers.json = "{{NameOf(typeof(RefusingSerializer))}}"
           }
@@ -88,8 +88,8 @@ internal static class ClientSystem
         if (options.Credentials is null && !options.InsecureRemoting && !IPAddress.IsLoopback(local))
         {
             throw new ArgumentException(
-                $"hosts beyond this machine are spoken to with TLS: give {nameof(options.Credentials)}, or say "
-                    + $"{nameof(options.InsecureRemoting)} on a network that you trust.",
+                $"TLS is required to connect to other machines. Set {nameof(options.Credentials)}, or set "
+                    + $"{nameof(options.InsecureRemoting)} to allow plaintext on a trusted network.",
                 nameof(options)
             );
         }
@@ -118,7 +118,7 @@ internal static class ClientSystem
         if (!IPEndPoint.TryParse(contact, out var host))
         {
             throw new ArgumentException(
-                $"the contact '{contact}' is not ADDRESS:PORT (10.0.0.1:4053, [fd00::1]:4053).",
+                $"invalid contact '{contact}'. Use ADDRESS:PORT, such as 10.0.0.1:4053 or [fd00::1]:4053.",
                 nameof(contact)
             );
         }
@@ -132,8 +132,8 @@ internal static class ClientSystem
         catch (SocketException e)
         {
             throw new ArgumentException(
-                $"there is no way from this machine to {contact} ({e.Message}): see to its routes, or give "
-                    + $"{nameof(IpvlanClientOptions.Bind)}.",
+                $"no route to {contact} ({e.Message}). Check this machine's routes, or set "
+                    + $"{nameof(IpvlanClientOptions.Bind)} to a local address.",
                 nameof(contact),
                 e
             );

@@ -26,7 +26,7 @@ internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerW
             Wire.Request => RequestManifest,
             Wire.Reply => ReplyManifest,
             _ => throw new SerializationException(
-                $"{o.GetType()} is nothing that services and nodes say to each other."
+                $"cannot serialize {o.GetType()}: it is not a client protocol message."
             ),
         };
 
@@ -38,8 +38,8 @@ internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerW
         return message.CalculateSize() <= ClientProtocol.MaxBytes
             ? message.ToByteArray()
             : throw new SerializationException(
-                $"a message of {message.CalculateSize()} bytes cannot be sent: more than {ClientProtocol.MaxBytes} "
-                    + "would hold up others."
+                $"the message is too large to send: {message.CalculateSize()} bytes exceeds the limit of "
+                    + $"{ClientProtocol.MaxBytes}."
             );
     }
 
@@ -50,18 +50,19 @@ internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerW
             return manifest switch
             {
                 _ when bytes.Length > ClientProtocol.MaxBytes => new Unreadable(
-                    $"a message of {bytes.Length} bytes is larger than {ClientProtocol.MaxBytes}: say less at a time."
+                    $"the message is too large: {bytes.Length} bytes exceeds the limit of {ClientProtocol.MaxBytes}. "
+                        + "Send a smaller message."
                 ),
                 RequestManifest => Requests.ParseFrom(bytes),
                 ReplyManifest => Replies.ParseFrom(bytes),
                 _ => new Unreadable(
-                    $"a message of the form '{manifest}' is not known here: the other side is of a newer version."
+                    $"unknown message type '{manifest}'. The sender runs a newer version."
                 ),
             };
         }
         catch (InvalidProtocolBufferException e)
         {
-            return new Unreadable($"{bytes.Length} bytes cannot be read: {e.Message.TrimEnd('.')}.");
+            return new Unreadable($"failed to parse a message of {bytes.Length} bytes: {e.Message.TrimEnd('.')}.");
         }
     }
 }

@@ -10,7 +10,7 @@ internal static class FromWire
     public static IReadOnlyList<RefusalReason> Reasons(Wire.Refused refused) =>
         refused.Reasons.Count > 0
             ? [.. refused.Reasons.Select(r => new RefusalReason(r.Code, r.Text))]
-            : [new("not-ready", "the node refused and gave no reason: see its log.")];
+            : [new("not-ready", "the host rejected the request without a reason. Check its log.")];
 
     public static NetworkRef Ref(Wire.NetworkNamed network) => new(network.Id, network.Name);
 

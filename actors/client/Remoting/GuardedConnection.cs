@@ -86,9 +86,9 @@ internal sealed class GuardedConnection : AssociationHandle
             if (handleEvent is Disassociated)
                 _peers.HasGone(_connection.RemoteAddress);
             if (handleEvent is InboundPayload && _peer is { } peer && _peers.IsRevoked(peer))
-                Refuse($"has the certificate of {peer.Name}, which was revoked");
+                Refuse($"uses the revoked certificate of {peer.Name}");
             else if (handleEvent is InboundPayload && _peer is not null && _connection.HasClientExpired)
-                Refuse($"has the certificate of {_peer.Name}, which has expired");
+                Refuse($"uses the expired certificate of {_peer.Name}");
             else if (_judge is null || handleEvent is not InboundPayload payload)
                 _reader.Notify(handleEvent);
             else if (Judge(payload.Payload) is { } passed)
@@ -103,7 +103,7 @@ internal sealed class GuardedConnection : AssociationHandle
             }
             catch (InvalidProtocolBufferException)
             {
-                return Refuse("sends what is no message of Akka.Remote");
+                return Refuse("sent data that is not a valid Akka.Remote frame");
             }
         }
 
@@ -114,7 +114,7 @@ internal sealed class GuardedConnection : AssociationHandle
         private ByteString? First(ByteString bytes)
         {
             if (_peers.CallerAt(_connection.RemoteAddress) is not { } peer)
-                return Refuse("has shown no certificate");
+                return Refuse("did not present a certificate");
             _peer = peer;
             var origin = Frame.Parser.ParseFrom(bytes).Instruction?.Handshake?.Origin;
             if (origin?.System != ClientProtocol.System)
@@ -128,8 +128,8 @@ internal sealed class GuardedConnection : AssociationHandle
             if (!peer.MayBeHost)
             {
                 return Refuse(
-                    $"calls as a host, with the certificate of the {peer.Role.ToString().ToLowerInvariant()} "
-                        + $"{peer.Name}: make one for a host (ipvland certs --role host)"
+                    $"tried to connect as a host with the {peer.Role.ToString().ToLowerInvariant()} certificate of "
+                        + $"{peer.Name}. Create a host certificate with 'ipvland certs --role host'"
                 );
             }
 
@@ -148,7 +148,7 @@ internal sealed class GuardedConnection : AssociationHandle
         private ByteString? Ignore(PeerCertificate peer)
         {
             _log.Warning(
-                "{Peer} sends what only hosts may send, with the certificate of the {Role} {Name}: ignored",
+                "ignoring a host-only message from {Peer}, which uses the {Role} certificate of {Name}",
                 _connection.RemoteAddress,
                 peer.Role.ToString().ToLowerInvariant(),
                 peer.Name
@@ -158,7 +158,7 @@ internal sealed class GuardedConnection : AssociationHandle
 
         private ByteString? Refuse(string why)
         {
-            _log.Warning("{Peer} {Why}. The connection is closed", _connection.RemoteAddress, why);
+            _log.Warning("{Peer} {Why}. Closing the connection", _connection.RemoteAddress, why);
             (_peer, _judge) = (null, static _ => null);
             _connection.Disassociate(why, _log);
             return null;

@@ -22,11 +22,13 @@ internal sealed class RefusingSerializer(ExtendedActorSystem system) : Serialize
 
     public override byte[] ToBinary(object obj) =>
         throw new SerializationException(
-            $"{obj?.GetType().FullName ?? "null"} cannot be sent: it is bound to no serializer, and JSON is refused."
+            $"cannot send {obj?.GetType().FullName ?? "null"}: the type has no registered serializer, and JSON "
+                + "serialization is disabled."
         );
 
     public override object FromBinary(byte[] bytes, Type type) =>
         throw new SerializationException(
-            $"{bytes?.Length ?? 0} bytes of JSON refused: the sender is no node of this mesh."
+            $"rejected a JSON message of {bytes?.Length ?? 0} bytes. The sender is not an ipvland host, because hosts "
+                + "never send JSON."
         );
 }

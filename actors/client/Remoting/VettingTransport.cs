@@ -37,7 +37,7 @@ internal sealed class VettingTransport : Transport
         _log = Logging.GetLogger(system, typeof(VettingTransport));
         _ssl = system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true } ssl
             ? ssl.Value
-            : throw new InvalidOperationException("TLS needs credentials.");
+            : throw new InvalidOperationException("TLS is enabled, but no credentials are configured.");
     }
 
     public override string SchemeIdentifier => _wrapped.SchemeIdentifier;
@@ -98,8 +98,8 @@ internal sealed class VettingTransport : Transport
         }
         catch (Exception e) when (e is AuthenticationException or IOException or OperationCanceledException)
         {
-            _log.Error("host {Peer} is not spoken to: {Reason}", peer, e.Message);
-            throw new InvalidAssociationException($"{peer} failed the TLS handshake: {e.Message}", e);
+            _log.Error("TLS handshake with host {Peer} failed: {Reason}", peer, e.Message);
+            throw new InvalidAssociationException($"TLS handshake with {peer} failed: {e.Message}", e);
         }
     }
 

@@ -36,12 +36,12 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
         var authorities = new X509Certificate2Collection();
         Try(ca, () => authorities.ImportFromPemFile(ca));
         if (authorities.Count == 0)
-            throw new CredentialsException($"{ca} holds no certificate in PEM: give the file of the cluster's CA.");
+            throw new CredentialsException($"{ca} contains no PEM certificate. Specify the cluster's CA file.");
         X509Certificate2? own = null;
         Try($"{certificate} with the key {key}", () => own = X509Certificate2.CreateFromPemFile(certificate, key));
         var credentials = new MeshCredentials(own!, authorities);
         return credentials.Judge(own) is { } why
-            ? throw new CredentialsException($"other hosts would refuse {certificate}: {why}")
+            ? throw new CredentialsException($"cluster hosts would reject {certificate}: {why}")
             : credentials;
     }
 
@@ -60,7 +60,7 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
                 if (Admit(certificate, peer, peers) is not { } why)
                     return true;
                 if (peers.Refuse(peer, why))
-                    log.Warning("the certificate of {0} is refused: {1}", peer, why);
+                    log.Warning("rejected the certificate of {0}: {1}", peer, why);
                 return false;
             }
         );
@@ -72,7 +72,7 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
     public string? Judge(X509Certificate2? certificate)
     {
         if (certificate is null)
-            return "there is none.";
+            return "no certificate was presented.";
         using var chain = new X509Chain();
         var policy = chain.ChainPolicy;
         policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
@@ -91,8 +91,8 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
         try
         {
             return RequiresRole && PeerCertificate.Of(certificate).Role == CertificateRole.None
-                ? $"{Name(certificate)} has no role, and ipvland.security.tls.require-role is set: renew it "
-                    + "(ipvland certs --renew)."
+                ? $"certificate {Name(certificate)} has no role, but ipvland.security.tls.require-role is set. Renew "
+                    + "it with 'ipvland certs --renew'."
                 : null;
         }
         catch (CredentialsException e)
@@ -109,7 +109,7 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
             return why;
         var shown = PeerCertificate.Of(certificate!);
         if (peers.IsRevoked(shown))
-            return $"{shown.Name} was revoked: ipvlanctl access ls says by whom.";
+            return $"certificate {shown.Name} was revoked. Run 'ipvlanctl access ls' to see who revoked it.";
         if (!PeerCertificates.IsCalled(peer))
         {
             peers.Calls(peer, shown);
@@ -117,7 +117,11 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
         }
 
         if (!shown.MayBeHost)
-            return $"{shown.Name} is a {shown.Role.ToString().ToLowerInvariant()}, and only hosts are called.";
+        {
+            return $"certificate {shown.Name} has the {shown.Role.ToString().ToLowerInvariant()} role, but the host "
+                + "role is required to accept connections.";
+        }
+
         peers.KnowHost(Address.Parse(peer), shown);
         return null;
     }
@@ -126,18 +130,19 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
         fault switch
         {
             X509ChainStatusFlags.NotTimeValid =>
-                $"{Name(certificate)}, or its CA, counts from {Day(certificate.NotBefore)} to "
-                    + $"{Day(certificate.NotAfter)}: renew it, or set this host's clock.",
+                $"certificate {Name(certificate)} (valid from {Day(certificate.NotBefore)} to "
+                    + $"{Day(certificate.NotAfter)}) or its CA has expired or is not yet valid. Renew it, or correct "
+                    + "this host's clock.",
             X509ChainStatusFlags.PartialChain
             or X509ChainStatusFlags.UntrustedRoot
-            or X509ChainStatusFlags.NotSignatureValid => $"{Name(certificate)} is signed by "
-                + $"{certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: true)}, and this host's ca has "
-                + $"{string.Join(", ", Authorities.Select(Name))}: all hosts need certificates of one CA, "
-                + "so see which of the two is the cluster's.",
+            or X509ChainStatusFlags.NotSignatureValid => $"certificate {Name(certificate)} is signed by "
+                + $"{certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: true)}, but this host trusts "
+                + $"{string.Join(", ", Authorities.Select(Name))}. All hosts must use the same CA. Check which one is "
+                + "the cluster's CA.",
             X509ChainStatusFlags.NotValidForUsage =>
-                $"{Name(certificate)} is not for server and client authentication: its extended key usage "
-                    + "must name both.",
-            _ => $"{Name(certificate)}: {fault}.",
+                $"certificate {Name(certificate)} has the wrong extended key usage. It must allow both server and "
+                    + "client authentication.",
+            _ => $"certificate {Name(certificate)} is invalid: {fault}.",
         };
 
     private static string Name(X509Certificate2 certificate) =>
@@ -155,7 +160,7 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
-            throw new CredentialsException($"{what} cannot be read: {e.Message}");
+            throw new CredentialsException($"failed to read {what}: {e.Message}");
         }
     }
 }

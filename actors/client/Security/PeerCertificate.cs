@@ -54,8 +54,8 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         if (!Enum.TryParse<CertificateRole>(words[0], ignoreCase: true, out var role) || !Enum.IsDefined(role))
         {
             throw new CredentialsException(
-                $"the certificate of {name} has the role '{words[0]}', which this version does not know: a role is "
-                    + "host, admin, client or reader."
+                $"certificate {name} has the unknown role '{words[0]}'. This version supports host, admin, client and "
+                    + "reader."
             );
         }
 

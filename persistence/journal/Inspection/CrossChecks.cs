@@ -51,8 +51,9 @@ internal sealed class CrossChecks
         {
             foreach (var (endpoint, holder) in state.Holders.Where(h => !known.Contains(h.Key)).OrderBy(h => h.Key))
             {
-                yield return $"endpoint {endpoint} ({holder.Name}) holds {string.Join(", ", holder.Addresses)} of "
-                    + $"network {network.Short} but does not exist: a join or removal under way, or cut short";
+                yield return $"{string.Join(", ", holder.Addresses)} in network {network.Short} is allocated to "
+                    + $"endpoint {endpoint} ({holder.Name}), which does not exist. A join or removal is in progress or "
+                    + "was interrupted";
             }
         }
 
@@ -60,8 +61,8 @@ internal sealed class CrossChecks
         {
             foreach (var (block, epoch) in state.Lost)
             {
-                yield return $"{block} of network {network.Short} was taken from this host (epoch {epoch}); "
-                    + "endpoints that hold addresses of it are to be removed";
+                yield return $"this host lost block {block} of network {network.Short} (epoch {epoch}). Endpoints with "
+                    + "addresses in that block are pending removal";
             }
         }
 
@@ -69,8 +70,8 @@ internal sealed class CrossChecks
         {
             if (!_networks.ContainsKey(network))
             {
-                yield return $"the name {spec.Name} is reserved for network {network}, which was never created: a "
-                    + "creation under way, or cut short";
+                yield return $"the name {spec.Name} is reserved for network {network}, which does not exist. Its "
+                    + "creation is in progress or was interrupted";
             }
         }
     }
@@ -85,18 +86,18 @@ internal sealed class CrossChecks
             )
             {
                 if (!holders.TryAdd(address, endpoint))
-                    yield return $"{address} has two holders, endpoints {holders[address]} and {endpoint}";
+                    yield return $"{address} is allocated twice, to endpoints {holders[address]} and {endpoint}";
                 if (state.BlockOf(address) is not { } block)
                 {
                     if (!state.Lost.Keys.Any(b => b.Contains(address)))
                     {
-                        yield return $"{address} of endpoint {endpoint} lies in no block that this host holds of "
-                            + $"network {network.Short}";
+                        yield return $"{address} of endpoint {endpoint} is outside this host's blocks in network "
+                            + $"{network.Short}";
                     }
                 }
                 else if (!block.Value.Used.TryGetValue(address, out var used) || used != endpoint)
                 {
-                    yield return $"{address} of endpoint {endpoint} is not marked as its own in block {block.Key}";
+                    yield return $"block {block.Key} does not record {address} as allocated to endpoint {endpoint}";
                 }
             }
         }
@@ -115,7 +116,7 @@ internal sealed class CrossChecks
 
             var held = network.Holders.GetValueOrDefault(endpoint.Endpoint)?.Addresses ?? [];
             foreach (var address in endpoint.Addresses.Select(a => a.Address).Where(a => !held.Contains(a)))
-                yield return $"{id}: its address {address} is not allocated to it";
+                yield return $"{id}: the endpoint uses {address}, which is not allocated to it";
         }
     }
 
@@ -136,13 +137,13 @@ internal sealed class CrossChecks
             {
                 if (!owners.TryGetValue(block, out var owner))
                 {
-                    yield return $"{block} of network {network.Short} is held here with epoch {own.Epoch}, and "
-                        + "owned by nobody";
+                    yield return $"this host holds block {block} of network {network.Short} (epoch {own.Epoch}), but "
+                        + "the registry records no owner";
                 }
                 else if (owner.Host != _host.Id || owner.Epoch < own.Epoch) // higher: the reply is still pending
                 {
-                    yield return $"{block} of network {network.Short} is held here with epoch {own.Epoch}, and "
-                        + $"owned by host {owner.Host} with epoch {owner.Epoch}";
+                    yield return $"this host holds block {block} of network {network.Short} (epoch {own.Epoch}), but "
+                        + $"the registry assigns it to host {owner.Host} (epoch {owner.Epoch})";
                 }
             }
         }
@@ -157,9 +158,9 @@ internal sealed class CrossChecks
         )
         {
             if (_registry is null || !_registry.Networks.TryGetValue(network, out var reserved))
-                yield return $"network {state.Spec!.Name} ({network}) exists without a reserved name";
+                yield return $"network {state.Spec!.Name} ({network}) has no name reservation in the registry";
             else if (!reserved.Equals(state.Spec))
-                yield return $"network {state.Spec!.Name} ({network}) is not what was reserved";
+                yield return $"network {state.Spec!.Name} ({network}) does not match its reservation in the registry";
         }
     }
 }

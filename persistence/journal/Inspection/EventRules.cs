@@ -22,22 +22,22 @@ internal static class EventRules
             (NetworkState s, NetworkEvent e) => OfNetwork(persistenceId, s, e),
             (HostNetworkState s, HostNetworkEvent e) => OfHostNetwork(persistenceId, s, e),
             (EndpointState s, EndpointEvent e) => OfEndpoint(persistenceId, s, e),
-            _ => ["such an event has no place under this id"],
+            _ => ["this event type is not valid for this persistence ID"],
         };
 
     private static IEnumerable<string> OfHost(HostState state, HostEvent @event) =>
         (@event, state) switch
         {
-            (HostBorn, { Id: not null }) => ["the host was born before"],
-            (HostStarted, { Id: null }) => ["the host was not born yet"],
-            (HostConfirmed, { Id: null }) => ["the host was not born yet"],
+            (HostBorn, { Id: not null }) => ["the host already has an ID"],
+            (HostStarted, { Id: null }) => ["the host has no ID yet"],
+            (HostConfirmed, { Id: null }) => ["the host has no ID yet"],
             (HostConfirmed e, _) when e.Incarnation < state.Incarnation =>
             [
-                $"start {e.Incarnation} is confirmed after start {state.Incarnation}",
+                $"the confirmed start count {e.Incarnation} is lower than the current count {state.Incarnation}",
             ],
             (HostStarted e, _) when e.Incarnation != state.Incarnation + 1 =>
             [
-                $"start {e.Incarnation} follows start {state.Incarnation}",
+                $"the host's start count jumps from {state.Incarnation} to {e.Incarnation}",
             ],
             _ => [],
         };
@@ -46,13 +46,13 @@ internal static class EventRules
         @event switch
         {
             HostForgotten e when !state.Hosts.ContainsKey(e.Id) => [$"host {e.Id} was not registered"],
-            AccessRevoked e when state.Revoked.ContainsKey(e.Holder) => [$"{e.Holder} was revoked before"],
+            AccessRevoked e when state.Revoked.ContainsKey(e.Holder) => [$"{e.Holder} was already revoked"],
             AccessAllowed e when !state.Revoked.ContainsKey(e.Holder) => [$"{e.Holder} was not revoked"],
-            TestimonyAdopted or RegistryTrusted when !state.IsDoubted => ["the registry was not doubted"],
-            NetworkNameFreed e when !state.Networks.ContainsKey(e.Network) => [$"network {e.Network} had no name"],
+            TestimonyAdopted or RegistryTrusted when !state.IsDoubted => ["the registry was not in recovery"],
+            NetworkNameFreed e when !state.Networks.ContainsKey(e.Network) => [$"network {e.Network} was not reserved"],
             NetworkNameReserved e when state.Networks.ContainsKey(e.Network) =>
             [
-                $"network {e.Network} had a name before",
+                $"network {e.Network} already had a reserved name",
             ],
             NetworkNameReserved e => Taken(state, e.Spec),
             _ => [],
@@ -61,32 +61,32 @@ internal static class EventRules
     private static IEnumerable<string> Taken(RegistryState state, NetworkSpec spec)
     {
         if (state.Named(spec.Name) is { } same)
-            yield return $"the name {spec.Name} belonged to network {same.Short}";
+            yield return $"the name {spec.Name} was already used by network {same.Short}";
         foreach (var subnet in spec.Subnets)
         {
             if (state.SubnetAt(subnet.Prefix) is not { Network.Name: var owner })
                 continue;
-            yield return $"subnet {subnet.Prefix} belonged to network {owner} ({state.Named(owner)?.Short})";
+            yield return $"subnet {subnet.Prefix} was already used by network {owner} ({state.Named(owner)?.Short})";
         }
     }
 
     private static IEnumerable<string> OfNetwork(string persistenceId, NetworkState state, NetworkEvent @event) =>
         (@event, state) switch
         {
-            (NetworkCreated, { Spec: not null }) => ["the network was created before"],
+            (NetworkCreated, { Spec: not null }) => ["the network was already created"],
             (NetworkCreated e, _) => PersistenceIds.Network(e.Network) == persistenceId
                 ? []
-                : [$"it is about network {e.Network}"],
-            (_, { Exists: false }) => ["there is no such network at that time"],
+                : [$"the event belongs to another network, {e.Network}"],
+            (_, { Exists: false }) => ["the network did not exist at that time"],
             (BlockClaimed e, _) => OfClaim(state, e),
             (BlockReleased e, _) => !state.Blocks.TryGetValue(e.Block, out var owner)
-                ? [$"{e.Block} belonged to nobody"]
+                ? [$"block {e.Block} had no owner"]
             : owner.Epoch == e.Epoch ? []
-            : [$"{e.Block} was claimed with epoch {owner.Epoch}, and is released with {e.Epoch}"],
-            (EpochsSkipped e, _) when e.To <= state.LastEpoch => [$"epochs up to {state.LastEpoch} were used before"],
+            : [$"block {e.Block} was claimed with epoch {owner.Epoch} but released with epoch {e.Epoch}"],
+            (EpochsSkipped e, _) when e.To <= state.LastEpoch => [$"epochs up to {state.LastEpoch} were already used"],
             (ClaimRecovered e, _) when state.Owners.TryGetValue(e.Block, out var other) && other.Host != e.Owner =>
             [
-                $"{e.Block} goes to host {e.Owner}, but belonged to host {other.Host}",
+                $"block {e.Block} is assigned to host {e.Owner}, but was still owned by host {other.Host}",
             ],
             (ContestResolved e, _) when !state.Contested.ContainsKey(e.Block) => [$"{e.Block} was not contested"],
             (BlockFenced e, _) => OfFence(state, e),
@@ -97,14 +97,14 @@ internal static class EventRules
                 : [$"{e.Address} was not lent with epoch {e.Epoch}"],
             (NetworkRemoved, _) => state.Owners.IsEmpty
                 ? []
-                : [$"{string.Join(", ", state.Owners.Keys)} still had owners"],
+                : [$"blocks {string.Join(", ", state.Owners.Keys)} were still assigned to hosts"],
             _ => [],
         };
 
     private static IEnumerable<string> OfClaim(NetworkState state, BlockClaimed e)
     {
         if (!state.Spec!.Subnets.Any(s => s.Prefix.Contains(e.Block)))
-            yield return $"{e.Block} lies in no subnet of the network";
+            yield return $"block {e.Block} is outside the network's subnets";
         if (Used(state, e.Epoch) is { } used)
             yield return used;
         // A block released in the same write is inherited together with its loans.
@@ -112,15 +112,15 @@ internal static class EventRules
         var others = state.Owners.Where(b => b.Key != e.Block ? !isInherited : b.Value.Host != e.Owner);
         foreach (var (block, owner) in others.Where(b => b.Key.Overlaps(e.Block)))
         {
-            yield return $"{e.Block} goes to host {e.Owner}, but {block} belonged to host {owner.Host} (epoch "
-                + $"{owner.Epoch})";
+            yield return $"block {e.Block} is assigned to host {e.Owner}, but overlaps {block}, owned by host "
+                + $"{owner.Host} (epoch {owner.Epoch})";
         }
     }
 
     private static IEnumerable<string> OfFence(NetworkState state, BlockFenced e)
     {
         if (!state.Blocks.TryGetValue(e.Block, out var owner) || owner.Host != e.Host)
-            yield return $"{e.Block} did not belong to host {e.Host}";
+            yield return $"block {e.Block} was not owned by host {e.Host}";
         if (Used(state, e.Epoch) is { } used)
             yield return used;
     }
@@ -128,9 +128,9 @@ internal static class EventRules
     private static IEnumerable<string> OfOffer(NetworkState state, LoanOffered e)
     {
         if (state.Loans.TryGetValue(e.Address, out var loan))
-            yield return $"{e.Address} was lent to host {loan.To} (epoch {loan.Epoch})";
+            yield return $"{e.Address} was already lent to host {loan.To} (epoch {loan.Epoch})";
         if (e.From != default && !state.Blocks.Any(b => b.Key.Contains(e.Address) && b.Value.Host == e.From))
-            yield return $"{e.Address} lay in no block of host {e.From}";
+            yield return $"{e.Address} was outside the blocks of host {e.From}";
         if (Used(state, e.Epoch) is { } used)
             yield return used;
     }
@@ -144,7 +144,7 @@ internal static class EventRules
     }
 
     private static string? Used(NetworkState state, long epoch) =>
-        epoch <= state.LastEpoch ? $"epoch {epoch} was used before; the last one was {state.LastEpoch}" : null;
+        epoch <= state.LastEpoch ? $"epoch {epoch} was already used; the latest was {state.LastEpoch}" : null;
 
     private static IEnumerable<string> OfHostNetwork(
         string persistenceId,
@@ -153,21 +153,21 @@ internal static class EventRules
     ) =>
         (@event, state) switch
         {
-            (NetworkAttached, { IsAttached: true }) => ["the network was attached before"],
+            (NetworkAttached, { IsAttached: true }) => ["the network was already attached"],
             (NetworkAttached e, _) => PersistenceIds.HostNetwork(e.Stamp.Host, e.Network) == persistenceId
                 ? []
-                : [$"it is about network {e.Network} on host {e.Stamp.Host}"],
-            (_, { IsAttached: false }) => ["the network is not attached at that time"],
+                : [$"the event belongs to the stream of network {e.Network} on host {e.Stamp.Host}"],
+            (_, { IsAttached: false }) => ["the network was not attached at that time"],
             (BlockReceived e, _) => OfReceipt(state, e),
             (AddressAllocated e, _) => OfAllocation(state, e),
             (AddressReleased e, _) => state.Holders.TryGetValue(e.Endpoint, out var holder)
             && holder.Addresses.Contains(e.Address)
                 ? []
-                : [$"{e.Address} was not held by endpoint {e.Endpoint}"],
+                : [$"{e.Address} was not allocated to endpoint {e.Endpoint}"],
             (BlockSurrendered e, _) => OfSurrender(state, e),
             (BlockLost e, _) => state.Blocks.GetValueOrDefault(e.Block)?.Epoch == e.Epoch
                 ? []
-                : [$"{e.Block} was not held with epoch {e.Epoch}"],
+                : [$"this host did not own block {e.Block} with epoch {e.Epoch}"],
             (AddressLentOut e, _) => OfLending(state, e),
             (AddressCameBack e, _) => state.BlockOf(e.Address)?.Value.Lent.GetValueOrDefault(e.Address)?.Epoch
             == e.Epoch
@@ -183,48 +183,48 @@ internal static class EventRules
     private static IEnumerable<string> OfReceipt(HostNetworkState state, BlockReceived e)
     {
         if (!state.Spec!.Subnets.Any(s => s.Prefix.Contains(e.Block)))
-            yield return $"{e.Block} lies in no subnet of the network";
+            yield return $"block {e.Block} is outside the network's subnets";
         if (!state.Blocks.TryGetValue(e.Block, out var block))
             yield break;
         if (e.Epoch <= block.Epoch)
-            yield return $"{e.Block} was received with epoch {block.Epoch}, and comes with {e.Epoch}";
+            yield return $"epoch {e.Epoch} of block {e.Block} is not newer than its current epoch {block.Epoch}";
     }
 
     private static IEnumerable<string> OfLending(HostNetworkState state, AddressLentOut e)
     {
         if (state.BlockOf(e.Address) is not { } block)
-            yield return $"{e.Address} lies in no block of this host";
+            yield return $"{e.Address} is outside this host's blocks";
         else if (block.Value.Used.TryGetValue(e.Address, out var holder))
-            yield return $"{e.Address} is lent while endpoint {holder} holds it";
+            yield return $"{e.Address} was lent to another host while allocated to endpoint {holder}";
         else if (block.Value.Lent.TryGetValue(e.Address, out var lent) && lent.Epoch >= e.Epoch)
-            yield return $"{e.Address} was lent with epoch {lent.Epoch}, and is lent with {e.Epoch}";
+            yield return $"epoch {e.Epoch} of the loan of {e.Address} is not newer than its current epoch {lent.Epoch}";
     }
 
     private static IEnumerable<string> OfAllocation(HostNetworkState state, AddressAllocated e)
     {
         if (state.BlockOf(e.Address) is not { } block)
-            yield return $"{e.Address} lies in no block of this host";
+            yield return $"{e.Address} is outside this host's blocks";
         else if (block.Value.Used.TryGetValue(e.Address, out var holder))
-            yield return $"{e.Address} has two holders, endpoints {holder} and {e.Endpoint}";
+            yield return $"{e.Address} is allocated twice, to endpoints {holder} and {e.Endpoint}";
         else if (block.Value.Lent.TryGetValue(e.Address, out var lent))
-            yield return $"{e.Address} was lent to host {lent.To}";
+            yield return $"{e.Address} was allocated while lent to host {lent.To}";
         if (
             state.Spec!.SubnetOf(e.Address) is { } subnet
             && (!subnet.IsUsable(e.Address) || subnet.ReservedFor(e.Address) is not null)
         )
         {
-            yield return $"{e.Address} is no address for an endpoint: "
-                + $"{subnet.ReservedFor(e.Address) ?? "the first or last"} of {subnet.Prefix}";
+            yield return $"{e.Address} cannot be allocated to an endpoint: it is "
+                + $"{subnet.ReservedFor(e.Address) ?? "the first or last address"} of {subnet.Prefix}";
         }
     }
 
     private static IEnumerable<string> OfSurrender(HostNetworkState state, BlockSurrendered e)
     {
         if (!state.Blocks.TryGetValue(e.Block, out var block))
-            return [$"{e.Block} was not a block of this host"];
+            return [$"this host did not own block {e.Block}"];
         if (block.Epoch != e.Epoch)
-            return [$"{e.Block} was received with epoch {block.Epoch}, and is surrendered with {e.Epoch}"];
-        return block.Used.IsEmpty ? [] : [$"{block.Used.Count} address(es) of {e.Block} were still held"];
+            return [$"block {e.Block} was received with epoch {block.Epoch} but released with epoch {e.Epoch}"];
+        return block.Used.IsEmpty ? [] : [$"{block.Used.Count} address(es) in {e.Block} were still allocated"];
     }
 
     private static IEnumerable<string> OfEndpoint(string persistenceId, EndpointState state, EndpointEvent @event) =>
@@ -232,10 +232,10 @@ internal static class EventRules
         {
             (EndpointCreated e, EndpointStage.None) => PersistenceIds.Endpoint(e.Endpoint) == persistenceId
                 ? []
-                : [$"it is about endpoint {e.Endpoint}"],
-            (EndpointCreated, _) => ["the endpoint was created before"],
+                : [$"the event belongs to another endpoint, {e.Endpoint}"],
+            (EndpointCreated, _) => ["the endpoint was already created"],
             (_, EndpointStage.None) => ["the endpoint was not created yet"],
-            (_, EndpointStage.Removed) => ["the endpoint was removed before"],
+            (_, EndpointStage.Removed) => ["the endpoint was already removed"],
             (EndpointJoined or EndpointRemoved, EndpointStage.Joined) => ["the endpoint was still joined"],
             (EndpointHandedOver, EndpointStage.Joined) when !state.IsHandedOver => ["the endpoint was still joined"],
             (EndpointJoinFailed or EndpointLeft, not EndpointStage.Joined) => ["the endpoint was not joined"],

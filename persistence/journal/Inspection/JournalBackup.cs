@@ -10,10 +10,10 @@ public sealed record JournalBackup(string File, long Events, long Bytes)
     {
         progress?.Report(new("copying"));
         SqliteJournalFile.Backup(path, destination);
-        progress?.Report(new("checking the copy"));
+        progress?.Report(new("verifying the backup"));
         return SqliteIntegrity.Problems(destination) is [var problem, ..]
             ? throw new IOException(
-                $"the copy {destination} is damaged ({problem}): run journal verify on the journal itself."
+                $"backup {destination} is corrupt ({problem}). Check the original with 'ipvland journal verify'."
             )
             : new(
                 destination,

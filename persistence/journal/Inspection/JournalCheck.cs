@@ -35,7 +35,7 @@ public sealed class JournalCheck
         {
             _last[id] = to;
             _broken.Add(id);
-            _notes.Add($"{id}: events up to {to} were deleted, so the rest was not judged by them");
+            _notes.Add($"{id}: state checks were skipped because events up to {to} were deleted");
         }
     }
 
@@ -43,7 +43,7 @@ public sealed class JournalCheck
     public static JournalReport Run(string path, IProgress<JournalProgress>? progress = null)
     {
         if (!File.Exists(path))
-            throw new FileNotFoundException($"There is no journal {path}.", path);
+            throw new FileNotFoundException($"Journal {path} not found.", path);
         progress?.Report(new("checking the file"));
         var integrity = Integrity(path);
         try
@@ -86,7 +86,7 @@ public sealed class JournalCheck
         }
         else if (entry.Event is null)
         {
-            _notes.Add($"{Place(row)}: not an event of ours ({row.Manifest}, serializer {row.SerializerId})");
+            _notes.Add($"{Place(row)}: not an ipvland event ({row.Manifest}, serializer {row.SerializerId})");
         }
         else
         {
@@ -102,7 +102,7 @@ public sealed class JournalCheck
             _gaps.Add(
                 row.SequenceNr > last + 1
                     ? $"{row.PersistenceId}: {Events(last + 1, row.SequenceNr - 1)} missing"
-                    : $"{Place(row)}: it comes after event {last}"
+                    : $"{Place(row)}: out of order, stored after event {last}"
             );
             _broken.Add(row.PersistenceId);
         }
@@ -120,7 +120,7 @@ public sealed class JournalCheck
         {
             if (Subject.Of(row.PersistenceId) is not { } found)
             {
-                _misfits.Add($"{Place(row)} {row.Manifest}: the id belongs to nobody");
+                _misfits.Add($"{Place(row)} {row.Manifest}: unrecognized persistence ID");
                 return;
             }
 
@@ -152,20 +152,20 @@ public sealed class JournalCheck
         }
 
         var by = JournalEvents.StampOf(@event).Host;
-        return by == host ? null : $"decided by host {by}, but this is the journal of host {host}";
+        return by == host ? null : $"written by host {by}, but this journal belongs to host {host}";
     }
 
     private JournalReport Report(JournalChecked integrity)
     {
         var cross = _broken.Count == 0 ? new CrossChecks(_subjects.ToDictionary(s => s.Key, s => s.Value.State)) : null;
-        var partly = cross is null ? $", {_broken.Count} of them not whole" : "";
+        var partly = cross is null ? $", {_broken.Count} incomplete" : "";
         return new(
             [
                 integrity,
                 new("every event can be read", $"{_events} events", [.. _unreadable]),
                 new("no gaps in sequence numbers", $"{_last.Count} ids", [.. _gaps]),
                 new("every event may follow those before it", $"{_subjects.Count} ids{partly}", [.. _misfits]),
-                new("journals agree with each other", cross?.Counts ?? "not judged", [.. cross?.Problems() ?? []]),
+                new("journals agree with each other", cross?.Counts ?? "skipped", [.. cross?.Problems() ?? []]),
             ],
             [.. _notes, .. cross?.Notes() ?? []]
         );

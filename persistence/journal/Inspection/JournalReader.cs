@@ -57,15 +57,15 @@ public static class JournalReader
         if (ids.Count == 1 || ids.Contains(text))
             return (ids[0], null); // a whole id sorts before longer ones that begin with it
         if (ids.Count > 0)
-            return (null, $"'{text}' begins {Several(ids)}: give more of it.");
+            return (null, $"'{text}' is ambiguous: it matches {Several(ids)}. Use a longer prefix.");
         return Named(path, text) switch
         {
             [var id] => (id, null),
             [] => (
                 null,
-                $"no persistence id begins with '{text}', and no network or endpoint is called so: see journal ls."
+                $"no persistence ID, network or endpoint matches '{text}'. List them with 'ipvland journal ls'."
             ),
-            var named => (null, $"'{text}' is the name of {Several(named)}: give one of them."),
+            var named => (null, $"the name '{text}' is ambiguous: it matches {Several(named)}. Specify an ID."),
         };
     }
 
@@ -83,7 +83,7 @@ public static class JournalReader
     private static string Several(List<string> ids)
     {
         const int Shown = 5;
-        return $"{ids.Count} persistence ids "
+        return $"{ids.Count} persistence IDs "
             + $"({string.Join(", ", ids.Take(Shown))}{(ids.Count > Shown ? ", ..." : "")})";
     }
 

@@ -11,7 +11,7 @@ public sealed record JournalReplay(string PersistenceId, long SequenceNr, long L
     public static JournalReplay Of(string path, string persistenceId, long to = long.MaxValue)
     {
         var subject = Subject.Of(persistenceId)
-            ?? throw new ArgumentException($"'{persistenceId}' is not an id of a host, network, endpoint or registry.");
+            ?? throw new ArgumentException($"'{persistenceId}' is not a host, network, endpoint or registry ID.");
         var (taken, last) = (0L, 0L);
         foreach (var entry in JournalReader.Read(path, persistenceId))
         {

@@ -23,7 +23,7 @@ public sealed record JournalRestore(string Journal, string HostId, long Events, 
 
         // A node detects a restore by comparing the file's identity with the one recorded at its previous start.
         if (HostJournal.LoadView(backup).Host is not { Id: { } host, Journal.Length: > 0 })
-            throw Unusable(backup, "it records no start of a host");
+            throw Unusable(backup, "it contains no host startup record");
         var isUndo = Path.GetFullPath(backup)
             .StartsWith(Path.GetFullPath(path) + ".before-restore-", StringComparison.Ordinal);
         if (!isUndo && PeerName(path, host) is { } peer)

@@ -22,7 +22,7 @@ public static class JournalText
         );
 
     /// <summary>Returns the suffix that names the caller, or an empty string if the node initiated the event.</summary>
-    public static string Asked(string asker) => asker == Stamp.Node ? "" : $" [asked by {asker}]";
+    public static string Asked(string asker) => asker == Stamp.Node ? "" : $" [requested by {asker}]";
 
     public static string Time(DateTimeOffset time) =>
         time.ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
@@ -32,7 +32,7 @@ public static class JournalText
         {
             { Event: { } e } => Facts(e),
             { Unreadable: { } why } => $"UNREADABLE: {why}",
-            _ => $"{entry.Row.Payload.Length} bytes of serializer {entry.Row.SerializerId}",
+            _ => $"{entry.Row.Payload.Length} bytes from unknown serializer {entry.Row.SerializerId}",
         };
 
     public static string Facts(object @event) =>
@@ -50,58 +50,59 @@ public static class JournalText
         @event switch
         {
             HostRegistered e =>
-                $"host {Short(e.Id)} is called {e.Name}{(e.Incarnation > 0 ? $", start {e.Incarnation}" : "")}",
-            ClusterFounded e => $"this is the registry of cluster {e.Id:N}, term {e.Term}",
+                $"host {Short(e.Id)} registered as {e.Name}{(e.Incarnation > 0 ? $", start {e.Incarnation}" : "")}",
+            ClusterFounded e => $"registry established for cluster {e.Id:N}, term {e.Term}",
             HostForgotten e => e.Id == e.Stamp.Host
-                ? $"host {Short(e.Id)} leaves"
-                : $"host {Short(e.Id)} is given up, asked on host {Short(e.Stamp.Host)}",
-            AccessRevoked e => $"no host lets {e.Holder} in any more",
-            AccessAllowed e => $"hosts let {e.Holder} in again",
-            RegistryDoubted e => $"grants nothing after version {e.Version}: {e.Why}",
-            TestimonyAdopted e => $"what host {Short(e.From)} had seen up to version {e.Version} is taken over",
-            RegistryTrusted e => $"every host has been heard; {e.Lost} events are lost",
-            NetworkNameReserved e => $"network {e.Network.Short}, asked on host {Short(e.Stamp.Host)}: {Words(e.Spec)}",
+                ? $"host {Short(e.Id)} left the cluster"
+                : $"host {Short(e.Id)} removed from the cluster, requested on host {Short(e.Stamp.Host)}",
+            AccessRevoked e => $"access revoked for {e.Holder} on all hosts",
+            AccessAllowed e => $"access restored for {e.Holder}",
+            RegistryDoubted e => $"registry paused allocation at version {e.Version} for recovery: {e.Why}",
+            TestimonyAdopted e => $"registry state up to version {e.Version} recovered from host {Short(e.From)}",
+            RegistryTrusted e => $"registry recovery complete: all hosts reported; {e.Lost} events were lost",
+            NetworkNameReserved e =>
+                $"network {e.Network.Short}, requested on host {Short(e.Stamp.Host)}: {Words(e.Spec)}",
             TombstoneRecorded e => Describe(e.Tombstone),
-            VersionsSkipped e => $"the catalogue version advances by {e.Count}",
+            VersionsSkipped e => $"catalogue version advanced by {e.Count}",
             ConflictsChanged { Conflicts.IsEmpty: true } => "all conflicts are resolved",
             ConflictsChanged e => string.Join(" ", e.Conflicts.Select(c => c.Text)),
-            NetworkNameFreed e => $"network {e.Network.Short} is gone; its journal ended with {e.Events} events",
+            NetworkNameFreed e => $"name of removed network {e.Network.Short} released after {e.Events} events",
             _ => @event.ToString(),
         };
 
     private static string Facts(NetworkEvent @event) =>
         @event switch
         {
-            NetworkCreated e => $"network {e.Network.Short}, asked on host {Short(e.Stamp.Host)}: {Words(e.Spec)}",
-            BlockClaimed e => $"{e.Block} belongs to host {Short(e.Owner)}, epoch {e.Epoch}",
+            NetworkCreated e => $"network {e.Network.Short}, requested on host {Short(e.Stamp.Host)}: {Words(e.Spec)}",
+            BlockClaimed e => $"{e.Block} assigned to host {Short(e.Owner)}, epoch {e.Epoch}",
             BlockReleased e =>
-                $"{e.Block} belongs to nobody, given back by host {Short(e.Stamp.Host)}, epoch {e.Epoch}",
-            EpochsSkipped e => $"epochs up to {e.To} were given in a history that is lost",
+                $"{e.Block} released by host {Short(e.Stamp.Host)}, epoch {e.Epoch}",
+            EpochsSkipped e => $"epochs up to {e.To} skipped because lost events had used them",
             BlockFenced e =>
-                $"{e.Block} was taken by force from host {Short(e.Host)}, asked on host {Short(e.Stamp.Host)}, "
+                $"{e.Block} forcibly reclaimed from host {Short(e.Host)}, requested on host {Short(e.Stamp.Host)}, "
                     + $"epoch {e.Epoch}",
             LoanOffered e =>
-                $"host {Short(e.From)} is asked to lend {e.Address} to host {Short(e.To)}, epoch {e.Epoch}",
-            AddressLent e => $"host {Short(e.From)} lends {e.Address} to host {Short(e.To)}, epoch {e.Epoch}",
-            AddressReturned e => $"{e.Address} is its owner's again, epoch {e.Epoch}",
-            ClaimRecovered e => $"{e.Block} belongs to host {Short(e.Owner)} after recovery, epoch {e.Epoch}",
-            ClaimsMerged e => $"claims of host {Short(e.Host)} are known up to epoch {e.Epoch}",
+                $"loan of {e.Address} requested from host {Short(e.From)} for host {Short(e.To)}, epoch {e.Epoch}",
+            AddressLent e => $"{e.Address} lent by host {Short(e.From)} to host {Short(e.To)}, epoch {e.Epoch}",
+            AddressReturned e => $"{e.Address} returned to the host that owns its block, epoch {e.Epoch}",
+            ClaimRecovered e => $"{e.Block} assigned to host {Short(e.Owner)} after recovery, epoch {e.Epoch}",
+            ClaimsMerged e => $"block claims of host {Short(e.Host)} merged up to epoch {e.Epoch}",
             BlockContested e => $"{e.Block} is claimed by hosts "
                 + string.Join(", ", e.Contest.Claims.Select(c => Short(c.Host)).Distinct()),
-            ContestResolved e => $"{e.Block} is no longer contested",
-            NetworkRemoved e => $"asked on host {Short(e.Stamp.Host)}",
+            ContestResolved e => $"ownership conflict for {e.Block} resolved",
+            NetworkRemoved e => $"requested on host {Short(e.Stamp.Host)}",
             _ => @event.ToString(),
         };
 
     private static string Facts(HostEvent @event) =>
         @event switch
         {
-            HostBorn e => $"this is host {e.Id}",
+            HostBorn e => $"host initialized with ID {e.Id}",
             HostStarted e => $"start {e.Incarnation}, kernel boot "
                 + $"{e.BootId}{(e.Journal.Length > 0 ? $", journal {e.Journal}" : "")}",
-            HostConfirmed e => $"the registry has confirmed this journal; counting on from start {e.Incarnation}",
+            HostConfirmed e => $"journal confirmed by the registry; start count continues from {e.Incarnation}",
             ClusterRemembered { Cluster: var c } =>
-                $"member of {(c.Id == default ? "a cluster without an id" : $"cluster {c.Id:N}")}, registry's term "
+                $"member of {(c.Id == default ? "a cluster without an ID" : $"cluster {c.Id:N}")}, registry term "
                     + $"{c.Term}, with "
                     + string.Join(
                         ", ",
@@ -109,9 +110,9 @@ public static class JournalText
                             $"{m.Name} ({Short(m.Host)}) at {(m.Address.Length > 0 ? m.Address : "no known address")}"
                         )
                     ),
-            RegistryPromoted { Promotion: var p } => $"the registry moves to host {Short(p.Host)} for term {p.Term}",
-            RegistryAllowed { IsAllowed: false } => "another host has taken the registry over, so it does not run here",
-            RegistryAllowed => "the configuration decides again whether the registry runs here",
+            RegistryPromoted { Promotion: var p } => $"registry moved to host {Short(p.Host)} for term {p.Term}",
+            RegistryAllowed { IsAllowed: false } => "registry disabled on this host because another host took it over",
+            RegistryAllowed => "registry allowed on this host again, subject to its configuration",
             _ => @event.ToString(),
         };
 
@@ -119,20 +120,20 @@ public static class JournalText
         @event switch
         {
             NetworkAttached e =>
-                $"parent {Words(e.Parent)}, network {e.Network.Short} of {Time(e.Created)}: {Words(e.Spec)}",
-            ParentLinkCreated e => $"{Words(e.Link)} is ours to make and to delete",
-            BlockReceived e => $"{e.Block} is ours, epoch {e.Epoch}",
+                $"parent {Words(e.Parent)}, network {e.Network.Short} created {Time(e.Created)}: {Words(e.Spec)}",
+            ParentLinkCreated e => $"parent link {Words(e.Link)} is managed by ipvland",
+            BlockReceived e => $"{e.Block} assigned to this host, epoch {e.Epoch}",
             AddressAllocated e => $"{e.Address} to {e.EndpointName} ({e.Endpoint.Short}), {Words(e.Kind)}",
             AddressReleased e => $"{e.Address} by endpoint {e.Endpoint.Short}",
-            BlockSurrendered e => $"{e.Block} is ours no more, epoch {e.Epoch}",
-            BlockLost e => $"{e.Block} was taken from this host, epoch {e.Epoch}",
+            BlockSurrendered e => $"{e.Block} released by this host, epoch {e.Epoch}",
+            BlockLost e => $"{e.Block} reclaimed from this host, epoch {e.Epoch}",
             AddressLentOut { Epoch: LentAddress.InUse } e =>
-                $"{e.Address} is in use, as by host {Short(e.To)}, which had its block before",
-            AddressLentOut e => $"{e.Address} is lent to host {Short(e.To)}, epoch {e.Epoch}",
-            AddressCameBack e => $"{e.Address} is back, epoch {e.Epoch}",
-            NetworkBound e => $"{e.Key} to a container runtime here{(e.IsMaker ? ", which made the network" : "")}",
-            NetworkUnbound => "no container runtime here knows it any more",
-            NetworkDetached => "this host has no part of the network any more",
+                $"{e.Address} is still in use, presumably on host {Short(e.To)}, the block's previous owner",
+            AddressLentOut e => $"{e.Address} lent to host {Short(e.To)}, epoch {e.Epoch}",
+            AddressCameBack e => $"lent address {e.Address} returned to this host, epoch {e.Epoch}",
+            NetworkBound e => $"bound as {e.Key} to a container runtime{(e.IsMaker ? ", which created it" : "")}",
+            NetworkUnbound => "network no longer used by a container runtime on this host",
+            NetworkDetached => "network detached from this host",
             _ => @event.ToString(),
         };
 
@@ -140,29 +141,29 @@ public static class JournalText
         @event switch
         {
             EndpointCreated e => $"{e.Name} in network {e.Network.Short} with {string.Join(", ", e.Addresses)}"
-                + (e.Ports.Length == 0 ? "" : $", without -p {e.Ports}"),
-            EndpointJoined e => $"is to have link {e.Interface}{(e.Parent is { } parent ? $" on {parent}" : "")} in "
+                + (e.Ports.Length == 0 ? "" : $", port mapping -p {e.Ports} ignored"),
+            EndpointJoined e => $"interface {e.Interface}{(e.Parent is { } parent ? $" on {parent}" : "")} in "
                 + $"{e.Sandbox.Path} (inode {e.Sandbox.Inode}, kernel boot "
                 + $"{e.Sandbox.BootId}){(e.Routes is { } routes ? $", routes {routes}" : "")}"
                 + e.BringsDefault switch
                 {
                     true => ", with the default route",
                     false => ", without a default route",
-                    null => e.OtherDefaults == Families.None ? "" : ", beside a default route",
+                    null => e.OtherDefaults == Families.None ? "" : ", keeping the existing default route",
                 }
-                + (e.Bandwidth is { } bandwidth ? $", with at most {bandwidth}" : ""),
-            EndpointHandedOver e => $"link {e.Link} is to be taken to "
+                + (e.Bandwidth is { } bandwidth ? $", limited to {bandwidth}" : ""),
+            EndpointHandedOver e => $"link {e.Link} handed to the container runtime for "
                 + $"{e.Sandbox.Path}{(e.HasDefault ? ", with the default route" : "")} (kernel boot "
                 + $"{e.Sandbox.BootId})",
             EndpointJoinFailed e => e.Reason,
             EndpointLeft e => e.Reason switch
             {
-                LeaveReason.SandboxGone => "its namespace is gone",
-                LeaveReason.Forgotten => "its container runtime knows it no more",
-                LeaveReason.Fenced => "its address was taken from this host",
-                _ => "as asked for",
+                LeaveReason.SandboxGone => "its network namespace no longer exists",
+                LeaveReason.Forgotten => "it no longer exists in the container runtime",
+                LeaveReason.Fenced => "its address was reclaimed from this host",
+                _ => "on request",
             },
-            EndpointRemoved => "its name and addresses are to be had again",
+            EndpointRemoved => "name and addresses released for reuse",
             _ => @event.ToString(),
         };
 
@@ -170,7 +171,7 @@ public static class JournalText
         tombstone switch
         {
             RemovedNetwork t => $"network {t.Name} ({t.Network.Short}) was removed",
-            ReplacedNetwork t => $"network {t.Network.Short} continues as {t.By.Short}",
+            ReplacedNetwork t => $"network {t.Network.Short} was replaced by {t.By.Short}",
             RemovedHost t => $"host {Short(t.Host)} was removed {t.Count} time(s)",
             LiftedRevocation t => $"the revocation of {t.Holder} from {Time(t.RevokedAt)} was lifted",
             _ => $"cluster {((MergedCluster)tombstone).Cluster:N} was merged into this one",
@@ -179,9 +180,9 @@ public static class JournalText
     private static string Words(AddressKind kind) =>
         kind switch
         {
-            AddressKind.Explicit => "as asked for",
-            AddressKind.Reserved => "for an endpoint that is still to come",
-            _ => "the lowest free",
+            AddressKind.Explicit => "requested explicitly",
+            AddressKind.Reserved => "reserved for a future endpoint",
+            _ => "lowest free address",
         };
 
     private static string Words(NetworkSpec spec)

@@ -70,7 +70,7 @@ internal static class SpecMapping
     private static VlanId ToVlan(uint number) =>
         number <= VlanId.Max && VlanId.TryCreate((int)number, out var id)
             ? id
-            : throw new InvalidDataException($"{number} is no VLAN id");
+            : throw new InvalidDataException($"invalid VLAN ID {number}");
 
     private static Schema.SubnetSpec ToProto(SubnetSpec subnet) =>
         new()

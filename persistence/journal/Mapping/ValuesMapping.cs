@@ -40,7 +40,7 @@ internal static class ValuesMapping
     public static Ip ToIp(this ByteString bytes) =>
         bytes.Length is 4 or 16
             ? Ip.FromNetworkBytes(bytes.Span)
-            : throw new InvalidDataException($"an address has 4 or 16 bytes, not {bytes.Length}");
+            : throw new InvalidDataException($"an address must be 4 or 16 bytes, not {bytes.Length}");
 
     public static Ip? ToIpOrNone(this ByteString bytes) => bytes.IsEmpty ? null : bytes.ToIp();
 
@@ -77,11 +77,11 @@ internal static class ValuesMapping
 
     public static ByteString ToBytes(this EndpointId id) => HexToBytes(id.Value);
 
-    public static HostId ToHostId(this ByteString bytes) => new(ToGuid(bytes, "a host id"));
+    public static HostId ToHostId(this ByteString bytes) => new(ToGuid(bytes, "a host ID"));
 
-    public static NetworkId ToNetworkId(this ByteString bytes) => NetworkId.From(ToGuid(bytes, "a network id"));
+    public static NetworkId ToNetworkId(this ByteString bytes) => NetworkId.From(ToGuid(bytes, "a network ID"));
 
-    public static EndpointId ToEndpointId(this ByteString bytes) => EndpointId.From(ToGuid(bytes, "an endpoint id"));
+    public static EndpointId ToEndpointId(this ByteString bytes) => EndpointId.From(ToGuid(bytes, "an endpoint ID"));
 
     /// <summary>Converts a number to an enum value, and throws if this version does not define it.</summary>
     public static TEnum Known<TEnum>(int number)
@@ -90,21 +90,21 @@ internal static class ValuesMapping
         var value = number is > 0 and <= byte.MaxValue ? (TEnum)Enum.ToObject(typeof(TEnum), (byte)number) : default;
         return Enum.IsDefined(value) && number != 0
             ? value
-            : throw new InvalidDataException($"{number} is no {typeof(TEnum).Name} that this version knows");
+            : throw new InvalidDataException($"this version does not support {typeof(TEnum).Name} value {number}");
     }
 
     public static T Present<T>(T? value, string what)
-        where T : class => value ?? throw new InvalidDataException($"it has no {what}");
+        where T : class => value ?? throw new InvalidDataException($"required field '{what}' is missing");
 
     private static int CheckedLength(ByteString address, uint length) =>
         length <= address.Length * 8
             ? (int)length
-            : throw new InvalidDataException($"{length} is longer than an address of {address.Length} bytes");
+            : throw new InvalidDataException($"invalid prefix length {length} for a {address.Length}-byte address");
 
     private static ByteString HexToBytes(string hex) => ByteString.CopyFrom(Convert.FromHexString(hex));
 
     private static Guid ToGuid(ByteString bytes, string what) =>
         bytes.Length == IdBytes
             ? new Guid(bytes.Span, bigEndian: true)
-            : throw new InvalidDataException($"{what} has {IdBytes} bytes, not {bytes.Length}");
+            : throw new InvalidDataException($"{what} must be {IdBytes} bytes, not {bytes.Length}");
 }

@@ -19,7 +19,7 @@ public static class ExportFile
     {
         var full = Path.GetFullPath(path);
         if (Path.Exists(full))
-            throw new IOException($"{full} exists. An export overwrites nothing: name another file.");
+            throw new IOException($"export file {full} already exists. Specify a different file.");
         var unfinished = Path.Combine(Path.GetDirectoryName(full)!, $".{Path.GetFileName(full)}.{Guid.NewGuid():N}");
         try
         {
@@ -46,14 +46,14 @@ public static class ExportFile
         if (lines.Length < 2 || lines[0] != Header())
         {
             throw new InvalidDataException(
-                $"{path} is not an export of this version's: its first line should be {Header()}"
+                $"{path} is not a supported journal export. Its first line must be {Header()}"
             );
         }
 
         if (lines[^1] != Trailer(lines[..^1]))
         {
             throw new InvalidDataException(
-                $"{path} is not whole, or was changed: its last line does not fit the others. Export it again."
+                $"{path} is truncated or modified: the checksum does not match. Export the journal again."
             );
         }
 
@@ -63,7 +63,7 @@ public static class ExportFile
             if (stream.Select((e, at) => e.SequenceNr == at + 1).Contains(false))
             {
                 throw new InvalidDataException(
-                    $"{path}: the events of {stream.Key} do not run from 1 on without a gap."
+                    $"{path}: the events of {stream.Key} are not numbered consecutively from 1."
                 );
             }
         }

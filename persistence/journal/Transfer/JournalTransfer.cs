@@ -92,8 +92,9 @@ public static class JournalTransfer
             if (held.Count > stream.Count || !held.Zip(stream).All(p => p.First.SaysTheSameAs(p.Second)))
             {
                 throw new IOException(
-                    $"the journal has {held.Count} events of {stream[0].PersistenceId} that are not those of "
-                        + $"{file}: import into one that has none. Nothing was changed."
+                    $"cannot import {file}: the journal already has {held.Count} events for {stream[0].PersistenceId} "
+                        + "that do not match the export. Nothing was changed. Import into a journal that has no events "
+                        + "for this ID."
                 );
             }
 

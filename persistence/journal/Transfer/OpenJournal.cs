@@ -44,11 +44,11 @@ internal sealed class OpenJournal : IAsyncDisposable
             if (await Task.WhenAny(answer, failed.Task) == answer)
                 return await answer;
             var cause = await failed.Task;
-            throw new IOException($"the journal failed at {id}: {cause.GetBaseException().Message}", cause);
+            throw new IOException($"journal operation on {id} failed: {cause.GetBaseException().Message}", cause);
         }
         catch (AskTimeoutException)
         {
-            throw new IOException($"the journal did not answer in {Patience.TotalMinutes} minutes.");
+            throw new IOException($"journal operation on {id} timed out after {Patience.TotalMinutes} minutes.");
         }
         finally
         {

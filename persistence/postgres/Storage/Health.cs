@@ -19,14 +19,14 @@ internal sealed class Health(string database, PostgresMonitor monitor, ILoggingA
             return;
         var since = Become(null, "");
         if (since is not null)
-            log.Warning("{Database} answers again; it was away since {Since}", database, since.Value.UtcDateTime);
+            log.Warning("{Database} is available again (outage began at {Since})", database, since.Value.UtcDateTime);
     }
 
     public void Fails(Exception fault)
     {
         var why = Faults.Reason(fault);
         if (Become(TimeProvider.System.GetUtcNow(), why) is null)
-            log.Error("{Database} is away: {Why}", database, why);
+            log.Error("{Database} is unavailable: {Why}", database, why);
     }
 
     /// <summary>Clears the outage when monitoring stops, so that a stale status is not reported.</summary>
@@ -46,10 +46,9 @@ internal sealed class Health(string database, PostgresMonitor monitor, ILoggingA
     public void LacksTerms(string user, string why)
     {
         var advice =
-            $"{database} has no table of terms that {user} may use ({why}), so a registry that was replaced is "
-            + "kept from writing by the unique key alone: "
-            + $"let an administrator run there: {TermTable.Create}; GRANT SELECT, INSERT, UPDATE ON journal_term "
-            + $"TO \"{user}\"; and restart ipvland.";
+            $"user {user} cannot create or use the journal_term table in {database} ({why}). Without it, only the "
+            + "unique key prevents a replaced registry from writing. Run the following as a database administrator, "
+            + $"then restart ipvland: {TermTable.Create}; GRANT SELECT, INSERT, UPDATE ON journal_term TO \"{user}\";";
         log.Warning("{Advice}", advice);
         lock (_lock)
             Become(_status with { Advice = advice });

@@ -55,7 +55,7 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         await _turn.WaitAsync(cancellationToken);
         try
         {
-            (_hasBegun, _ended) = (true, $"{database.Name} has not let a new term begin");
+            (_hasBegun, _ended) = (true, $"failed to start a new registry term in {database.Name}");
             _term = await Patience.Ask(() => TakeNextTerm(cancellationToken), cancellationToken);
             _ended = null;
         }
@@ -174,7 +174,7 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         if (!isOpen)
             return new IOException(database.Health.Words, cause);
         if (_term is not null)
-            _ended = $"{database.Health.Words}, and did not say what became of the last write";
+            _ended = $"{database.Health.Words}; the outcome of the last write is unknown";
         return new TimeoutException(database.Health.Words, cause);
     }
 
@@ -196,8 +196,8 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         {
             _ended = string.Create(
                 CultureInfo.InvariantCulture,
-                $"host {now.Host} has taken over in {database.Name} at {now.Since:yyyy-MM-dd HH:mm:ss} UTC (term "
-                    + $"{now.Number}), so {host} (term {own.Number}) writes nothing more"
+                $"host {now.Host} took over the registry in {database.Name} at {now.Since:yyyy-MM-dd HH:mm:ss} UTC "
+                    + $"(term {now.Number}), so {host} (term {own.Number}) has stopped writing"
             );
             throw new TermEndedException(_ended);
         }
@@ -207,14 +207,14 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
 
     private static string Missing(Term own, Term? now) =>
         now?.Writer == own.Writer
-            ? $"of {own.Writes} transactions of term {own.Number} it has {now.Writes}"
-            : $"term {own.Number}, in which {own.Host} wrote, is missing";
+            ? $"found {now.Writes} of the {own.Writes} transactions committed in term {own.Number}"
+            : $"registry term {own.Number}, written by host {own.Host}, is missing";
 
     private TermEndedException Lost(string what)
     {
         var why =
-            $"{database.Name} has lost commits ({what}): a replica without the last ones, or a backup, has "
-            + "taken its place";
+            $"{database.Name} has lost commits ({what}): it was restored from a backup or failed over to a lagging "
+            + "replica";
         if (_hasBegun)
         {
             database.Health.LostCommits(what);

@@ -42,7 +42,7 @@ internal static class Connection
     [SuppressMessage(
         "Security",
         "CA2100:Review SQL queries for security vulnerabilities",
-        Justification = "constants of this assembly, and numbers"
+        Justification = "The SQL contains only constants and numbers."
     )]
     public static void Execute(this SqliteConnection connection, string sql)
     {
@@ -54,7 +54,7 @@ internal static class Connection
     [SuppressMessage(
         "Security",
         "CA2100:Review SQL queries for security vulnerabilities",
-        Justification = "constants of this assembly"
+        Justification = "The SQL is constant."
     )]
     public static object? Scalar(this SqliteConnection connection, string sql)
     {
@@ -66,7 +66,7 @@ internal static class Connection
     [SuppressMessage(
         "Security",
         "CA2100:Review SQL queries for security vulnerabilities",
-        Justification = "constants of this assembly"
+        Justification = "The SQL is constant."
     )]
     public static SqliteCommand Prepare(
         this SqliteConnection connection,

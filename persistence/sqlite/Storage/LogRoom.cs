@@ -7,7 +7,7 @@ namespace IpvlanActors.Sqlite.Storage;
 internal static class LogRoom
 {
     /// <summary>
-    /// A page of the database, and the header before it (https://sqlite.org/fileformat2.html#walformat).
+    /// The size of a WAL frame: one page and its header (https://sqlite.org/fileformat2.html#walformat).
     /// </summary>
     private const int Frame = 4096 + 24;
 

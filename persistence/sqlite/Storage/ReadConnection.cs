@@ -123,7 +123,7 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
         new(
             rows.IsDBNull(4)
                 ? throw new InvalidDataException(
-                    "A row without serializer_id: it was written before there were any, and its reader is gone."
+                    "The row has no serializer_id. It uses a legacy format that is no longer supported."
                 )
                 : rows.GetInt32(4),
             rows.IsDBNull(2) ? "" : rows.GetString(2),

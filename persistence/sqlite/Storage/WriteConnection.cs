@@ -63,7 +63,7 @@ internal sealed class WriteConnection : IDisposable
         _deleteSnapshots = new(() => Prepare(Schema.DeleteSnapshots, ReadConnection.SnapshotParameters), false);
     }
 
-    /// <summary>False when SQLite itself has rolled back, as it may after disk full and the like.</summary>
+    /// <summary>Whether a transaction is open. SQLite may roll back automatically, such as on a full disk.</summary>
     private bool InTransaction => raw.sqlite3_get_autocommit(_connection.Handle) == 0;
 
     public static WriteConnection Open(string path, SqliteSettings settings)
@@ -75,7 +75,8 @@ internal sealed class WriteConnection : IDisposable
             if (connection.Scalar("PRAGMA journal_mode = WAL") is not "wal" and var mode)
             {
                 throw new NotSupportedException(
-                    $"{path} cannot have a write-ahead log, only {mode}: its file system has no shared memory."
+                    $"failed to enable write-ahead logging for {path} (journal mode is {mode}): the file system does "
+                        + "not support shared memory."
                 );
             }
 

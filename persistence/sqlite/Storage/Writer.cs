@@ -28,7 +28,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
     /// <summary>Raised on the writer thread when events may have been added, after their jobs have completed.</summary>
     public event Action? Written;
 
-    /// <summary>Once true the file exists with its tables, and may be read.</summary>
+    /// <summary>Whether the file and its tables have been created and can be read.</summary>
     public bool HasOpened => _hasOpened;
 
     /// <inheritdoc cref="SqliteDatabase.WriteFailure"/>
