@@ -118,12 +118,12 @@ internal sealed class NodeReload(
     {
         if (credentials is not null && !credentials.IsSameAs(facts.Credentials))
         {
-            yield return $"{next.Tls!.Certificate}, which counts until {Day(credentials.Certificate)}: this host joins "
-                + "the cluster again with it";
+            yield return $"{next.Tls!.Certificate}, valid until {Day(credentials.Certificate)} (this host rejoins the "
+                + "cluster with the new certificate)";
         }
 
         if (next.ApiTcp is { } api && api.Certificate.Thumbprint != facts.Settings.ApiTcp?.Certificate.Thumbprint)
-            yield return $"the certificate of ipvland.api.tcp, which counts until {Day(api.Certificate)}";
+            yield return $"the certificate of ipvland.api.tcp, valid until {Day(api.Certificate)}";
     }
 
     /// <summary>Logs the result and returns the text for <c>systemctl status</c>.</summary>
@@ -131,16 +131,16 @@ internal sealed class NodeReload(
     {
         var log = facts.Node.System.Log;
         foreach (var problem in result.Problems)
-            log.Error("the configuration is not taken: {Problem}", problem);
+            log.Error("configuration reload failed: {Problem}", problem);
         foreach (var taken in result.Taken)
-            log.Info("counts from now on: {Setting}", taken);
+            log.Info("configuration change applied: {Setting}", taken);
         if (result.Problems.Count > 0)
-            return $"The configuration was not taken, and nothing has changed: {string.Join(" ", result.Problems)}";
+            return $"Reload failed; the configuration is unchanged: {string.Join(" ", result.Problems)}";
         if (result.Waiting.Count == 0)
             return "";
         var waiting = string.Join(", ", result.Waiting);
-        log.Warning("changed, and counts from the next start of ipvland: {Settings}", waiting);
-        return $"Restart it for {waiting}";
+        log.Warning("restart ipvland to apply these changed settings: {Settings}", waiting);
+        return $"Restart required to apply {waiting}";
     }
 
     private static string Value(string setting, Akka.Configuration.Config config) =>

@@ -28,7 +28,7 @@ if (args is ["certs", .. var words])
 
 var config = new Option<string?>("--config")
 {
-    Description = "Configuration file (HOCON), laid over the shipped defaults.",
+    Description = "Configuration file (HOCON) that overrides the defaults.",
     HelpName = "FILE",
 };
 var data = new Option<string?>("--data")
@@ -43,14 +43,14 @@ var socket = new Option<string?>("--socket")
 };
 var root = new RootCommand(
     """
-    Runs an ipvlan node in the foreground, until SIGTERM or SIGINT. What it put into the kernel stays when it stops.
+    Run an ipvlan node in the foreground until SIGTERM or SIGINT. Links and routes remain in place when it stops.
 
     Examples:
-      ipvland                                    a single host with everything at its defaults
+      ipvland                                    run a single host with the default settings
       ipvland --config /etc/ipvland/ipvland.conf --data /srv/ipvland
-      ipvland journal ls                         look into the journal, with the node up or down
-      ipvland certs --out /root/certs h1 h2 h3   a CA and a certificate for each host
-      ipvland token --file /etc/ipvland/tokens ops    a token for the API over TCP
+      ipvland journal ls                         inspect the journal, even if the node is stopped
+      ipvland certs --out /root/certs h1 h2 h3   create a CA and a certificate for each host
+      ipvland token --file /etc/ipvland/tokens ops    create a token for the TCP API
     """
 )
 {
@@ -59,9 +59,9 @@ var root = new RootCommand(
     socket,
     new Command(
         "journal",
-        "Manage the journal: ls, show, replay, verify, backup, restore, export, import. See ipvland journal --help."
+        "Manage the journal: ls, show, replay, verify, backup, restore, export, import. See 'ipvland journal --help'."
     ),
-    new Command("certs", "Make a CA and certificates with which hosts know each other. See ipvland certs --help."),
+    new Command("certs", "Create a CA and TLS certificates for hosts and clients. See 'ipvland certs --help'."),
     ConfigCheck.Build(),
     UninstallCommand.Build(),
     TokenCommand.Build(),

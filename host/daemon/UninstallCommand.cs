@@ -26,22 +26,20 @@ public static class UninstallCommand
         var data = new Option<string?>("--data")
         {
             Description =
-                "Data directory of the node (else the configured one); its journal says which containers have "
-                + "links of ours",
+                "Data directory whose journal lists the containers to clean up (default: the configured directory)",
             HelpName = "DIR",
         };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Say what would be removed, and remove nothing." };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Only show what would be removed." };
         var format = new Option<string>("--format")
         {
-            Description = "table or json",
+            Description = "Output format: table or json",
             HelpName = "FORMAT",
             DefaultValueFactory = _ => "table",
         };
         format.AcceptOnlyFromAmong("table", "json");
         var command = new Command(
             "uninstall",
-            "Remove from the kernel everything that ipvland made, and nothing else. The node must be stopped; the "
-                + "journal stays."
+            "Remove all kernel objects that ipvland created. Stop ipvland first. The journal is kept."
         )
         {
             data,
@@ -87,7 +85,8 @@ public static class UninstallCommand
             if (!json && !dryRun && File.Exists(Path.Combine(data, JournalCommand.FileName)))
             {
                 output.WriteLine(
-                    $"The journal is still in {data}: a node started on it brings everything back. Delete it to forget."
+                    $"The journal is still in {data}, so starting ipvland re-creates everything. Delete that directory "
+                        + "to discard this host's state permanently."
                 );
             }
 
@@ -105,7 +104,7 @@ public static class UninstallCommand
         foreach (var op in ops)
             output.WriteLine(KernelText.Of(op));
         if (ops.IsEmpty)
-            output.WriteLine("Nothing of ipvland's is in this kernel.");
+            output.WriteLine("Nothing to remove: the kernel has no ipvland objects.");
         else if (!dryRun)
             output.WriteLine($"{ops.Length - left} of {ops.Length} removed.");
     }
@@ -125,7 +124,7 @@ public static class UninstallCommand
         {
             error.WriteLine(
                 $"ipvland uninstall: the journal in {data} cannot be read ({e.Message}), so only namespaces under "
-                    + $"{string.Join(" and ", NamedNamespaces)} are searched for links of ours."
+                    + $"{string.Join(" and ", NamedNamespaces)} are searched for ipvland's links."
             );
         }
 

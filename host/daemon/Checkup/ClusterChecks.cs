@@ -31,7 +31,7 @@ internal static class ClusterChecks
             yield return Finding.Warning(
                 "tls",
                 $"anyone who can reach {settings.Bind}:{settings.Port} can join the cluster",
-                "make certificates (ipvland certs), set ipvland.security.tls on every host, and remove "
+                "Create certificates with 'ipvland certs', set ipvland.security.tls on every host, and remove "
                     + "insecure-remoting."
             );
         }
@@ -40,9 +40,9 @@ internal static class ClusterChecks
         {
             yield return Finding.Error(
                 "bind",
-                $"ipvland.cluster.bind is {settings.Bind}, where no other host reaches this one, but seeds on "
-                    + "other hosts are named",
-                "set ipvland.cluster.bind to this host's address in their network."
+                $"ipvland.cluster.bind is the loopback address {settings.Bind}, so the seeds on other hosts cannot "
+                    + "reach this host",
+                "Set ipvland.cluster.bind to an address that the other hosts can reach."
             );
         }
     }
@@ -57,12 +57,12 @@ internal static class ClusterChecks
                 .Select(t =>
                     Finding.Warning(
                         "seeds",
-                        $"seed {t.Seed} does not answer: {t.Why}",
-                        "start ipvland there, check the firewall between them (TCP), or remove it from "
+                        $"seed {t.Seed} is unreachable: {t.Why}",
+                        "Start ipvland on that host, allow its TCP port in the firewall, or remove it from "
                             + "ipvland.cluster.seeds."
                     )
                 ),
-            .. tried.Where(t => t.Why is null).Select(t => Finding.Fine("seeds", $"seed {t.Seed} answers")),
+            .. tried.Where(t => t.Why is null).Select(t => Finding.Fine("seeds", $"seed {t.Seed} is reachable")),
         ];
     }
 
@@ -77,11 +77,12 @@ internal static class ClusterChecks
             [
                 Finding.Error(
                     "database",
-                    $"{journal.Name}, in which the registry journals, cannot be used from here: {why}",
-                    "bring it back, or correct ipvland.registry.connection-string; containers run on meanwhile."
+                    $"the registry database ({journal.Name}) is unavailable from this host: {why}",
+                    "Restore access to the database, or correct ipvland.registry.connection-string. Running containers "
+                        + "are not affected."
                 ),
             ]
-            : [Finding.Fine("database", $"{journal.Name} answers")];
+            : [Finding.Fine("database", $"{journal.Name} is reachable")];
     }
 
     public static IEnumerable<DoctorFinding> Members(ReadModels models)
@@ -89,7 +90,7 @@ internal static class ClusterChecks
         var hosts = models.Catalogue.Current.Hosts;
         foreach (var same in hosts.GroupBy(h => h.Value.Name, StringComparer.Ordinal).Where(g => g.Count() > 1))
         {
-            var text = $"{same.Count()} hosts are called {same.Key}, so parent@{same.Key} means all of them";
+            var text = $"{same.Count()} hosts are named {same.Key}, so parent@{same.Key} applies to all of them";
             var gone = same.Where(h => !models.Cluster.Current.Members.Any(m => m.Host == h.Key && m.Reachable))
                 .Select(h => h.Key.ToString())
                 .ToList();
@@ -97,12 +98,11 @@ internal static class ClusterChecks
                 "names",
                 text,
                 gone.Count == 0
-                    ? "give each its own ipvland.host.name."
-                    : "if these are hosts of their own, give each its own ipvland.host.name. If one was "
-                        + "reinstalled, or lost its "
-                        + $"data directory, ipvlanctl cluster forget {gone[0]}, which cannot be reached: what it "
-                        + "had, and its "
-                        + $"containers may still use, goes to the {same.Key} that is there."
+                    ? "Set a unique ipvland.host.name on each host."
+                    : "If these are different machines, set a unique ipvland.host.name on each. If one was reinstalled "
+                        + "or lost its data directory, remove its old, unreachable identity with 'ipvlanctl cluster "
+                        + $"forget {gone[0]}'. Its address blocks, which containers may still use, then move to the "
+                        + $"running {same.Key}."
             );
         }
     }
@@ -123,9 +123,9 @@ internal static class ClusterChecks
         yield return Finding.Warning(
             "tls",
             $"{hosts.Count} of {models.Cluster.Current.Members.Length} hosts ({string.Join(", ", hosts)}) have "
-                + "certificates without a role: whoever holds such a one, also a client, may do whatever a host may",
-            $"ipvland certs --renew --out DIR {string.Join(' ', hosts)}; copy each to its host, run ipvlanctl reload "
-                + "there, and then set ipvland.security.tls.require-role = true on all."
+                + "certificates without a role. Any such certificate, even a client's, grants full host privileges",
+            $"Run 'ipvland certs --renew --out DIR {string.Join(' ', hosts)}', copy each certificate to its host, and "
+                + "run 'ipvlanctl reload' there. Then set ipvland.security.tls.require-role = true on every host."
         );
     }
 
@@ -150,14 +150,14 @@ internal static class ClusterChecks
         yield return offset.IsBeyond(MuchTime)
             ? Finding.Warning(
                 "clock",
-                $"this host's clock is {way}: a certificate may count on one of them and not on the other, and "
-                    + "their logs cannot be compared",
-                "let NTP set both (timedatectl on each says which of them nobody sets); correcting a clock changes "
-                    + "nothing here."
+                $"this host's clock is {way}. A certificate may be valid on only one of the two hosts, and their log "
+                    + "timestamps cannot be compared",
+                "Enable NTP on both hosts. 'timedatectl' shows whether a clock is synchronized. It is safe to correct "
+                    + "the clock while ipvland runs."
             )
             : Finding.Fine(
                 "clock",
-                $"this host's clock is that of {name}, to {Span(offset.Ahead.Duration() + (offset.RoundTrip / 2))}"
+                $"this host's clock is within {Span(offset.Ahead.Duration() + (offset.RoundTrip / 2))} of {name}'s"
             );
     }
 
@@ -172,26 +172,24 @@ internal static class ClusterChecks
 
     private static DoctorFinding Api(ApiTcp api, DateTime now)
     {
-        const string Advice = "renew the file of ipvland.api.tcp.certificate, and run ipvlanctl reload.";
+        const string Advice = "Renew the certificate in ipvland.api.tcp.certificate, then run 'ipvlanctl reload'.";
         var left = api.Certificate.NotAfter - now;
         return left < TimeSpan.Zero
                 ? Finding.Error(
                     "api",
-                    $"the certificate that the API shows on {api.Bind}:{api.Port} expired on "
-                        + $"{api.Certificate.NotAfter:yyyy-MM-dd}: clients refuse it",
+                    $"the API certificate for {api.Bind}:{api.Port} expired on {api.Certificate.NotAfter:yyyy-MM-dd}, "
+                        + "so clients reject it",
                     Advice
                 )
             : left < FewDays
                 ? Finding.Warning(
                     "api",
-                    $"the certificate that the API shows on {api.Bind}:{api.Port} is valid for another "
-                        + $"{(int)left.TotalDays} days",
+                    $"the API certificate for {api.Bind}:{api.Port} is valid for another {(int)left.TotalDays} days",
                     Advice
                 )
             : Finding.Fine(
                 "api",
-                $"the certificate that the API shows on {api.Bind}:{api.Port} is valid for another "
-                    + $"{(int)left.TotalDays} days"
+                $"the API certificate for {api.Bind}:{api.Port} is valid for another {(int)left.TotalDays} days"
             );
     }
 
@@ -208,12 +206,12 @@ internal static class ClusterChecks
                 return Finding.Warning(
                     "tls",
                     text,
-                    "renew it (ipvland certs --renew), copy it here, and run ipvlanctl reload."
+                    "Renew it with 'ipvland certs --renew', copy it to this host, and run 'ipvlanctl reload'."
                 );
             }
 
             return (File.GetUnixFileMode(files.Key) & NotOwner) != 0
-                ? Finding.Warning("tls", $"{files.Key} can be read by others than its owner", $"chmod 600 {files.Key}")
+                ? Finding.Warning("tls", $"{files.Key} is accessible to other users", $"Run 'chmod 600 {files.Key}'.")
                 : Finding.Fine("tls", text);
         }
         catch (CredentialsException e)
@@ -221,8 +219,8 @@ internal static class ClusterChecks
             return Finding.Error(
                 "tls",
                 e.Message,
-                "this host is cut off from the others once its connections end: renew the files, and run "
-                    + "ipvlanctl reload."
+                "Renew the TLS files and run 'ipvlanctl reload'. Otherwise this host cannot reconnect to the cluster "
+                    + "after its current connections close."
             );
         }
     }
@@ -243,7 +241,7 @@ internal static class ClusterChecks
         }
         catch (OperationCanceledException)
         {
-            return $"nothing within {SeedPatience.TotalSeconds} s";
+            return $"timed out after {SeedPatience.TotalSeconds} s";
         }
     }
 

@@ -15,6 +15,6 @@ internal static class DockerChecks
         select Finding.Warning(
             "docker",
             $"endpoint {endpoint.Name} of network {network}: {note}",
-            "leave -p out; where the host itself must reach its containers, make the network with -o host_access=true."
+            "Omit -p. If the host must reach its containers, create the network with '-o host_access=true'."
         );
 }

@@ -19,7 +19,7 @@ internal static class Doctor
 {
     private static readonly DoctorFinding KernelWorks = Finding.Fine(
         "kernel",
-        "ipvlan, 802.1q and dummy links can be made"
+        "ipvlan, 802.1q and dummy links are supported"
     );
 
     /// <summary>Refreshes and lists the health conditions, and tests the paths to other hosts.</summary>
@@ -51,9 +51,9 @@ internal static class Doctor
         return Report([
             Finding.Warning(
                 "node",
-                "no node was asked: only the machine, the configuration and the journal were looked at",
-                "systemctl start ipvland; if it does not stay, journalctl -u ipvland says why; with a node: "
-                    + "ipvlanctl doctor."
+                "the daemon was not queried. Only the machine, configuration and journal were checked",
+                "Start it with 'systemctl start ipvland', then run 'ipvlanctl doctor'. If it fails to start, see "
+                    + "'journalctl -u ipvland'."
             ),
             .. journal,
             .. await Host(settings, view, kernel.Observe([])),
@@ -95,7 +95,7 @@ internal static class Doctor
                     Finding.Error(
                         "journal",
                         $"{path} cannot be read: {e.Message}",
-                        "ipvlanctl journal verify says more; put back a backup if there is one."
+                        "Run 'ipvlanctl journal verify' for details. Restore a backup if you have one."
                     ),
                 ]
             );
@@ -111,7 +111,7 @@ internal static class Doctor
             :
             [
                 .. abilities.Problems.Select(p =>
-                    Finding.Error("kernel", "this kernel lacks something that networks need", p)
+                    Finding.Error("kernel", "a required kernel feature is missing", p)
                 ),
             ];
 

@@ -21,14 +21,14 @@ internal static class DoctorCommand
         var data = new Option<string?>("--data") { Description = "Data directory of the node.", HelpName = "DIR" };
         var format = new Option<string>("--format")
         {
-            Description = "table or json",
+            Description = "Output format: table or json",
             HelpName = "FORMAT",
             DefaultValueFactory = _ => "table",
         };
         format.AcceptOnlyFromAmong("table", "json");
         var command = new Command(
             "doctor",
-            "Look for what keeps a node from running here. With a node: ipvlanctl doctor."
+            "Diagnose why ipvland cannot run on this host. If it is running, use 'ipvlanctl doctor'."
         )
         {
             config,
@@ -70,7 +70,7 @@ internal static class DoctorCommand
         }
         catch (ConfigException e)
         {
-            return new(false, [Finding.Error("config", e.Message, "with this ipvland does not start.")]);
+            return new(false, [Finding.Error("config", e.Message, "ipvland cannot start until this is fixed.")]);
         }
     }
 

@@ -15,9 +15,9 @@ internal static class KubernetesChecks
             yield break;
         yield return Finding.Warning(
             "kubernetes",
-            "this machine is a node of Kubernetes, and no NetworkPolicy is enforced in networks of ipvland: ipvlan "
-                + "passes packets below the host's firewall",
-            "keep pods apart by networks of their own, or by -o ipvlan_flag=private and rules on the router."
+            "this is a Kubernetes node, but NetworkPolicy is not enforced on ipvland networks because ipvlan traffic "
+                + "bypasses the host's firewall",
+            "Isolate pods with separate networks, or with '-o ipvlan_flag=private' and firewall rules on the router."
         );
     }
 }

@@ -32,16 +32,17 @@ internal static class LinkChecks
                 {
                     Finding.Error(
                         "parent",
-                        $"parent {parent.Key} of {Names(networks)} is not there",
-                        "make it, or plug the device in: endpoints and routes come back by themselves."
+                        $"parent {parent.Key} of {Names(networks)} does not exist",
+                        "Create the link or reconnect the device. Routes and endpoints are restored automatically, "
+                            + "except that Docker containers must be restarted."
                     ),
                 };
-            foreach (
-                var finding in findings.DefaultIfEmpty(Finding.Fine("parent", $"{parent.Key}: up, and nobody else's"))
-            )
-            {
+            var passed = Finding.Fine(
+                "parent",
+                $"{parent.Key} is up, with no conflicting links on the host (links inside containers are not checked)"
+            );
+            foreach (var finding in findings.DefaultIfEmpty(passed))
                 yield return finding;
-            }
         }
     }
 
@@ -57,7 +58,7 @@ internal static class LinkChecks
             yield return Finding.Error(
                 "parent",
                 $"parent {link.Name} of {Names(networks)} is down: the kernel has removed its routes",
-                $"ip link set {link.Name} up; the routes come back by themselves."
+                $"Run 'ip link set {link.Name} up'. The routes are restored automatically."
             );
         }
         else if (!link.Running)
@@ -65,7 +66,7 @@ internal static class LinkChecks
             yield return Finding.Error(
                 "parent",
                 $"parent {link.Name} of {Names(networks)} has no carrier",
-                "look at the cable, or at the other end."
+                "Check the cable and the switch port or peer device."
             );
         }
 
@@ -73,8 +74,8 @@ internal static class LinkChecks
         {
             yield return Finding.Error(
                 "parent",
-                $"parent {link.Name} of {Names(networks)} belongs to {master.Name}, which takes its packets first",
-                $"{ParentRules.InPlaceOf(link.Name, master)}, or ip link set {link.Name} nomaster."
+                $"parent {link.Name} of {Names(networks)} is a port of {master.Name}, which intercepts its packets",
+                $"Either {ParentRules.InPlaceOf(link.Name, master)}, or run 'ip link set {link.Name} nomaster'."
             );
         }
 
@@ -82,9 +83,9 @@ internal static class LinkChecks
         {
             yield return Finding.Error(
                 "parent",
-                $"{other.Name} is a {other.Kind} on {link.Name}, and a link cannot have both: {Names(networks)} "
-                    + "cannot be joined",
-                $"ip link del {other.Name}, or take another parent."
+                $"{other.Name} is a {other.Kind} link on {link.Name}. A parent cannot have both {other.Kind} and "
+                    + $"ipvlan links, so {Names(networks)} cannot be joined",
+                $"Run 'ip link del {other.Name}', or use another parent."
             );
         }
 
@@ -96,9 +97,9 @@ internal static class LinkChecks
         {
             yield return Finding.Warning(
                 "parent",
-                $"{other.Name} is another program's ipvlan link on {link.Name}: a link made in another mode "
-                    + "silently switches all of them",
-                $"let only one tool use {link.Name}, or agree on mode and flag."
+                $"{other.Name} is another program's ipvlan link on {link.Name}. Creating a link in a different mode "
+                    + "silently changes the mode of all links on that parent",
+                $"Use {link.Name} with only one program, or configure the same ipvlan mode and flag in both."
             );
         }
 
@@ -106,10 +107,10 @@ internal static class LinkChecks
         {
             yield return Finding.Error(
                 "mtu",
-                $"network {network.Spec!.Name} has mtu {network.Spec.Settings.Mtu}, its parent {link.Name} only "
-                    + $"{link.Mtu}: larger packets are lost",
-                $"ip link set {link.Name} mtu {network.Spec.Settings.Mtu}, if the switch carries it; or make the "
-                    + "network with a smaller one."
+                $"network {network.Spec!.Name} has MTU {network.Spec.Settings.Mtu}, but its parent {link.Name} has MTU "
+                    + $"{link.Mtu}, so larger packets are dropped",
+                $"Run 'ip link set {link.Name} mtu {network.Spec.Settings.Mtu}' if the switch supports it, or "
+                    + "re-create the network with a smaller MTU."
             );
         }
 
@@ -162,10 +163,11 @@ internal static class LinkChecks
         {
             yield return Finding.Warning(
                 "default-route",
-                $"this host's IPv4 default route is by {ways[0]}, and none by {parent}: containers of "
-                    + $"{Names(routed)} reach by IPv4 only what a route of {parent} leads to",
-                $"where {parent} has a router: ip route add default via ROUTER dev {parent} metric 1000 (the host "
-                    + "itself keeps its own); else make the network with another parent, or with -o default_route=no."
+                $"this host's IPv4 default route uses {ways[0]}, not {parent}, so containers in {Names(routed)} can "
+                    + $"only reach IPv4 destinations that have a route on {parent}",
+                $"If {parent} has a router, run 'ip route add default via ROUTER dev {parent} metric 1000'. The host "
+                    + "keeps using its current default route. Otherwise re-create the network with another parent or "
+                    + "with '-o default_route=no'."
             );
         }
     }
@@ -192,9 +194,9 @@ internal static class LinkChecks
                 {
                     yield return Finding.Error(
                         "overlap",
-                        $"subnet {subnet.Prefix} of network {network.Spec.Name} overlaps {address.Prefix}, which "
-                            + $"is connected on {link.Name}: one of them cannot be reached",
-                        "give one of them other addresses."
+                        $"subnet {subnet.Prefix} of network {network.Spec.Name} overlaps {address.Prefix} on "
+                            + $"{link.Name}, so one of them is unreachable",
+                        "Change the network's subnet or the link's address."
                     );
                 }
             }

@@ -53,7 +53,7 @@ internal static class MachineChecks
             ? Finding.Error(
                 "disk",
                 $"{data} has {free >> 20} MiB left",
-                "free some space: when it is full nothing can be journaled, and every change is refused."
+                "Free some disk space. When the disk is full, journal writes fail and all changes are rejected."
             )
             : Finding.Fine("disk", $"{data} has {free >> 20} MiB left");
     }
@@ -75,21 +75,21 @@ internal static class MachineChecks
         {
             yield return Finding.Error(
                 "journal",
-                $"{data} lies on a {type} at {where}: a reboot takes the journal, and with it the host's identity",
-                "set ipvland.data to a directory on a disk."
+                $"{data} is on a {type} at {where}, so the journal and the host's identity are lost on reboot",
+                "Set ipvland.data to a directory on persistent storage."
             );
         }
         else if (Remote.Contains(type))
         {
             yield return Finding.Warning(
                 "journal",
-                $"{data} lies on {type} at {where}, whose locks and fsyncs are not as reliable as a disk's",
-                "set ipvland.data to a directory on a local disk; the registry's journal may be PostgreSQL's."
+                $"{data} is on {type} at {where}, where file locks and fsync are less reliable than on a local disk",
+                "Set ipvland.data to a directory on a local disk. To store the registry remotely, use PostgreSQL."
             );
         }
         else
         {
-            yield return Finding.Fine("journal", $"{data} lies on {type}");
+            yield return Finding.Fine("journal", $"{data} is on {type}");
         }
     }
 
@@ -111,11 +111,11 @@ internal static class MachineChecks
                             or "ManageForeignRoutes=false"
                 );
             yield return told
-                ? Finding.Fine("systemd-networkd", "it leaves routes of others alone")
+                ? Finding.Fine("systemd-networkd", "systemd-networkd is configured to keep foreign routes")
                 : Finding.Warning(
                     "systemd-networkd",
-                    "it deletes ipvland's routes when it restarts; they come back within a second",
-                    $"say ManageForeignRoutes=no under [Network] in {Conf}."
+                    "systemd-networkd deletes ipvland's routes when it restarts. They are restored within a second",
+                    $"Set ManageForeignRoutes=no under [Network] in {Conf}."
                 );
         }
 
@@ -126,11 +126,11 @@ internal static class MachineChecks
                 .SelectMany(machine.Lines)
                 .Any(l => l.Contains("unmanaged-devices", StringComparison.Ordinal));
             yield return told
-                ? Finding.Fine("NetworkManager", "it is told which devices to leave alone")
+                ? Finding.Fine("NetworkManager", "NetworkManager has unmanaged-devices configured")
                 : Finding.Warning(
                     "NetworkManager",
-                    "it manages new links, ipvland's included",
-                    "say unmanaged-devices=interface-name:di-*;driver:ipvlan under [keyfile] in "
+                    "NetworkManager manages all new links, including ipvland's",
+                    "Set unmanaged-devices=interface-name:di-*;driver:ipvlan under [keyfile] in "
                         + "/etc/NetworkManager/conf.d/ipvland.conf."
                 );
         }
@@ -145,8 +145,8 @@ internal static class MachineChecks
             yield break;
         yield return Finding.Warning(
             "clock",
-            "systemd-timesyncd has not set this host's clock yet",
-            "timedatectl timesync-status says why: a clock that is far off makes certificates seem expired or "
+            "systemd-timesyncd has not synchronized this host's clock yet",
+            "Run 'timedatectl timesync-status' for details. A large clock error makes certificates appear expired or "
                 + "not yet valid."
         );
     }
@@ -164,9 +164,9 @@ internal static class MachineChecks
         {
             yield return Finding.Warning(
                 "ipv6-routes",
-                $"Linux {release} keeps at most {max} IPv6 routes, ours and its own",
-                $"sysctl net.ipv6.route.max_size={Number(FewIpv6Routes * 8)}, or Linux 6.3 or later, which has no "
-                    + "such limit."
+                $"Linux {release} is limited to {max} IPv6 routes, including those that the kernel creates",
+                $"Run 'sysctl net.ipv6.route.max_size={Number(FewIpv6Routes * 8)}', or upgrade to Linux 6.3 or later, "
+                    + "which has no such limit."
             );
         }
     }
@@ -192,9 +192,9 @@ internal static class MachineChecks
             yield break;
         yield return Finding.Warning(
             "neighbours",
-            $"{entries} of {limit} {family} neighbours are in use, and the table has been full {overflows} times since "
-                + "the machine started; the kernel then says \"neighbour table overflow\" and drops packets",
-            $"sysctl net.{key}.neigh.default.gc_thresh3={Number(limit * 8)}"
+            $"{entries} of {limit} {family} neighbour entries are in use, and the table has overflowed {overflows} "
+                + "times since boot. When it is full, the kernel logs \"neighbour table overflow\" and drops packets",
+            $"Run 'sysctl net.{key}.neigh.default.gc_thresh3={Number(limit * 8)}'."
         );
     }
 
@@ -224,11 +224,11 @@ internal static class MachineChecks
         {
             yield return Finding.Warning(
                 "rp_filter",
-                $"net.ipv4.conf.{scope}.rp_filter = 1, which new containers inherit: one in several networks "
-                    + $"({string.Join(", ", several.Take(3))}{(several.Count > 3 ? ", ..." : "")}) drops packets "
-                    + "that come through another network than that of its default route",
-                "sysctl net.ipv4.conf.all.rp_filter=2 before they start, or docker run --sysctl "
-                    + "net.ipv4.conf.all.rp_filter=2."
+                $"new containers inherit net.ipv4.conf.{scope}.rp_filter = 1. Containers in several networks "
+                    + $"({string.Join(", ", several.Take(3))}{(several.Count > 3 ? ", ..." : "")}) then drop routed "
+                    + "packets that do not arrive on the network of their default route",
+                "Run 'sysctl net.ipv4.conf.all.rp_filter=2' before starting the containers, or use 'docker run "
+                    + "--sysctl net.ipv4.conf.all.rp_filter=2'."
             );
         }
     }
@@ -250,9 +250,9 @@ internal static class MachineChecks
 
         yield return Finding.Warning(
             "cloud",
-            $"this machine is {cloud}'s, whose network drops packets of addresses that it has not assigned",
-            "give the containers' subnets to the provider: secondary or alias addresses for l2, routes with this "
-                + "machine as next hop and no source check for l3."
+            $"this machine's cloud provider ({cloud}) drops traffic for addresses that it did not assign",
+            "Register the container subnets with the provider. For l2, add secondary or alias addresses. For l3, add "
+                + "routes with this machine as the next hop and disable the source address check."
         );
     }
 
@@ -266,9 +266,9 @@ internal static class MachineChecks
             {
                 yield return Finding.Error(
                     "ipv6",
-                    $"IPv6 is switched off on {link} (net.ipv6.conf.{scope}.disable_ipv6 = 1), and a network of it "
+                    $"IPv6 is disabled on {link} (net.ipv6.conf.{scope}.disable_ipv6 = 1), but a network on that link "
                         + "has an IPv6 subnet",
-                    $"sysctl net.ipv6.conf.{scope}.disable_ipv6=0"
+                    $"Run 'sysctl net.ipv6.conf.{scope}.disable_ipv6=0'."
                 );
                 yield break;
             }

@@ -48,10 +48,10 @@ internal static class PathChecks
         {
             yield return Finding.Error(
                 "path-mtu",
-                $"{end.Link} can send packets of up to {end.Mtu} bytes, but to {end.Host} ({end.Address}) none "
-                    + $"larger than {largest} arrived: larger ones are lost",
-                $"let the switch or the tunnel between carry {end.Mtu}, or take less on every host: ip link set "
-                    + $"{end.Link} mtu {largest}, or -o mtu={largest} for a network."
+                $"{end.Link} has MTU {end.Mtu}, but the largest packet that reached {end.Host} ({end.Address}) was "
+                    + $"{largest} bytes. Larger packets are dropped",
+                $"Raise the MTU of the switch or tunnel between the hosts to {end.Mtu}. Alternatively, run 'ip link "
+                    + $"set {end.Link} mtu {largest}' on every host, or create the network with '-o mtu={largest}'."
             );
         }
 
@@ -59,8 +59,8 @@ internal static class PathChecks
         {
             yield return Finding.Fine(
                 "path-mtu",
-                $"packets of {link.Key.Mtu} bytes reach "
-                    + $"{string.Join(", ", link.Select(r => r.End.Host).Distinct())} by {link.Key.Link}"
+                $"packets of {link.Key.Mtu} bytes reach {string.Join(", ", link.Select(r => r.End.Host).Distinct())} "
+                    + $"over {link.Key.Link}"
             );
         }
 
@@ -68,8 +68,7 @@ internal static class PathChecks
         {
             yield return Finding.Warning(
                 "path-mtu",
-                $"{end.Host} ({end.Address}) answers no ping, so it is unknown whether packets of {end.Mtu} "
-                    + "bytes reach it",
+                $"{end.Host} ({end.Address}) does not respond to ping, so the path MTU of {end.Mtu} cannot be verified",
                 "Allow ICMP echo between the hosts to test the path."
             );
         }

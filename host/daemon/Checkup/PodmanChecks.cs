@@ -26,8 +26,8 @@ internal static class PodmanChecks
         {
             yield return Finding.Warning(
                 "podman",
-                $"network {name} was made by Podman here, which does not have it any more",
-                $"ipvlanctl network rm {name}, unless others use it."
+                $"network {name} was created by Podman on this host, but no longer exists in Podman",
+                $"If nothing else uses it, run 'ipvlanctl network rm {name}'."
             );
         }
 
@@ -35,8 +35,8 @@ internal static class PodmanChecks
         {
             yield return Finding.Warning(
                 "podman",
-                $"{file} sets {Setting} without the folder of ipvland, so Podman does not find it",
-                $"add \"{Folders[0]}\" there, or \"{Folders[1]}\" if ipvland was installed from source."
+                $"{Setting} in {file} omits ipvland's directory, so Podman cannot find the plugin",
+                $"Add \"{Folders[0]}\" to the list, or \"{Folders[1]}\" if ipvland was installed from source."
             );
         }
     }

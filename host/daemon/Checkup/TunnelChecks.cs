@@ -56,28 +56,29 @@ internal static class TunnelChecks
             {
                 yield return Finding.Error(
                     Check,
-                    $"the tunnel to {name} loses or spoils TCP packets of full size; small ones and pings pass",
-                    $"the network card here or there does it: {offload}, on both hosts. If that does not help, the way "
-                        + "between them loses large packets: see path-mtu there."
+                    $"the tunnel to {name} drops or corrupts full-size TCP packets, although small packets and pings "
+                        + "pass",
+                    $"The likely cause is NIC offloading. Run '{offload}' on both hosts. If that does not help, the "
+                        + "path drops large packets: see the path-mtu check on the other host."
                 );
             }
             else if (carries == TunnelCarries.PingsOnly)
             {
                 yield return Finding.Error(
                     Check,
-                    $"pings pass through the tunnel to {name}, but no TCP connection opens",
-                    $"let TCP port {self.Port} in by {Ownership.TunnelBridge} in the firewall of {peer.Name}, which "
-                        + "only this check needs. If containers cannot connect either, the network card spoils "
-                        + $"checksums: {offload}, on both hosts."
+                    $"pings pass through the tunnel to {name}, but TCP connections fail",
+                    $"Allow incoming TCP port {self.Port} on {Ownership.TunnelBridge} in the firewall of {peer.Name} "
+                        + "(needed only for this check). If containers cannot connect either, the NIC is corrupting "
+                        + $"checksums: run '{offload}' on both hosts."
                 );
             }
             else if (carries == TunnelCarries.Nothing)
             {
                 yield return Finding.Error(
                     Check,
-                    $"nothing comes back through the tunnel to {name}",
-                    $"let UDP port {self.Port} pass between {self.Address} and {peer.Address}, both ways, in the "
-                        + "firewalls of both hosts and of the routers between them."
+                    $"no response through the tunnel to {name}",
+                    $"Allow UDP port {self.Port} in both directions between {self.Address} and {peer.Address}, on both "
+                        + "hosts and on the routers between them."
                 );
             }
         }
@@ -86,8 +87,8 @@ internal static class TunnelChecks
         if (fine.Count == 0)
             yield break;
         var names = string.Join(", ", fine.Order(StringComparer.Ordinal));
-        var rest = all > tried.Count ? $"; {tried.Count} of {all} tunnels were tried" : "";
-        yield return Finding.Fine(Check, $"TCP packets of full size pass through the tunnel to {names}{rest}");
+        var rest = all > tried.Count ? $"; {tried.Count} of {all} tunnels were tested" : "";
+        yield return Finding.Fine(Check, $"full-size TCP packets pass through the tunnel to {names}{rest}");
     }
 
     /// <summary>Returns the reachable tunnel peers. The cluster checks report unreachable ones.</summary>

@@ -33,25 +33,25 @@ internal static class InstallCommand
     {
         var plugins = new Option<string>("--bin")
         {
-            Description = "Where the runtime looks for plugins",
+            Description = "CNI plugin directory of the container runtime",
             HelpName = "DIR",
             DefaultValueFactory = _ => "/opt/cni/bin",
         };
         var given = new Option<string?>("--networks")
         {
-            Description = "Install the network configurations in this directory, too, if there are any",
+            Description = "Also install any network configurations found in this directory",
             HelpName = "DIR",
         };
         var configurations = new Option<string>("--conf")
         {
-            Description = "Where the runtime looks for network configurations",
+            Description = "CNI configuration directory of the container runtime",
             HelpName = "DIR",
             DefaultValueFactory = _ => "/etc/cni/net.d",
         };
         var command = new Command(
             "install-cni",
-            "Install the CNI plugin for the container runtimes of this host. Each file is replaced as a whole, so this "
-                + "can be repeated, also while containers start."
+            "Install the CNI plugin for this host's container runtimes. Files are replaced atomically, so it is safe "
+                + "to run again, even while containers are starting."
         )
         {
             plugins,
@@ -136,14 +136,16 @@ internal static class InstallCommand
             if (json.RootElement.ValueKind != JsonValueKind.Object || !json.RootElement.TryGetProperty(key, out _))
             {
                 throw new ConfigException(
-                    $"{file} has no \"{key}\", so no runtime could use it; a file with \"plugins\" ends in .conflist, "
-                        + "one with a single plugin in .conf."
+                    $"{file} is missing the required field \"{key}\". Use the extension .conflist for a file with "
+                        + "\"plugins\", and .conf for a single plugin."
                 );
             }
         }
         catch (JsonException e)
         {
-            throw new ConfigException($"{file} is no JSON: {e.Message}");
+            throw new ConfigException(
+                $"{file} is not valid JSON (line {e.LineNumber + 1}, column {e.BytePositionInLine + 1})."
+            );
         }
     }
 
@@ -156,7 +158,7 @@ internal static class InstallCommand
             && File.ReadAllBytes(target).SequenceEqual(bytes)
         )
         {
-            output.WriteLine($"{target} is there already");
+            output.WriteLine($"{target} is up to date");
             return;
         }
 

@@ -32,8 +32,7 @@ public sealed record ApiTcp(
         {
             return Others.FirstOrDefault(tcp.IsSet) is { } alone
                 ? throw new ConfigException(
-                    $"{Key}.{alone} is set, but {Key}.bind is not, so that nothing would listen: set bind, or take "
-                        + $"{alone} out."
+                    $"{Key}.{alone} is set, but {Key}.bind is not. Set bind to enable the TCP API, or remove {alone}."
                 )
                 : null;
         }
@@ -42,16 +41,16 @@ public sealed record ApiTcp(
         if (!tcp.IsSet("certificate") || !tcp.IsSet("key"))
         {
             throw new ConfigException(
-                $"{Key}.bind = {bind} without {Key}.certificate and {Key}.key: the API never listens without TLS; "
-                    + "ipvland certs makes such files."
+                $"{Key}.bind = {bind} requires {Key}.certificate and {Key}.key, because the TCP API always uses TLS. "
+                    + "Create them with 'ipvland certs'."
             );
         }
 
         if (!tcp.IsSet("tokens") && !tcp.IsSet("client-ca"))
         {
             throw new ConfigException(
-                $"{Key}.bind = {bind} without {Key}.tokens or {Key}.client-ca: nobody could be let in; ipvland "
-                    + "token makes tokens."
+                $"{Key}.bind = {bind} requires {Key}.tokens or {Key}.client-ca to authenticate clients. Create a token "
+                    + "with 'ipvland token'."
             );
         }
 
@@ -93,7 +92,7 @@ public sealed record ApiTcp(
                         or CredentialsException
             )
         {
-            throw new ConfigException($"{key} cannot be used: {e.Message}");
+            throw new ConfigException($"{key} cannot be loaded: {e.Message}");
         }
     }
 }

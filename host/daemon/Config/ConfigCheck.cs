@@ -15,13 +15,13 @@ internal static partial class ConfigCheck
     {
         var file = new Argument<string?>("FILE")
         {
-            Description = "The configuration [default: /etc/ipvland/ipvland.conf].",
+            Description = "Configuration file [default: /etc/ipvland/ipvland.conf].",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var command = new Command(
             "check-config",
-            "Name every error of a configuration, or show the settings in force and where each comes from. Example: "
-                + "ipvland check-config /etc/ipvland/ipvland.conf"
+            "List all configuration errors, or show the effective settings and their sources. Example: ipvland "
+                + "check-config /etc/ipvland/ipvland.conf"
         )
         {
             file,

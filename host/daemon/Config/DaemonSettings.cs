@@ -123,34 +123,33 @@ public sealed record DaemonSettings(
         if (!IPAddress.IsLoopback(Bind) && Tls is null && !isInsecure)
         {
             throw new ConfigException(
-                $"ipvland.cluster.bind = {Bind} is beyond loopback, where anyone who can reach the port could "
-                    + "join: set ipvland.security.tls (ipvland certs makes the files), or "
-                    + "ipvland.security.insecure-remoting = true on a network that you trust."
+                $"ipvland.cluster.bind = {Bind} is not a loopback address, so anyone who can reach the port could join "
+                    + "the cluster. Create certificates with 'ipvland certs' and set ipvland.security.tls, or set "
+                    + "ipvland.security.insecure-remoting = true on a trusted network."
             );
         }
 
         if (Tls is not null && isInsecure)
         {
             throw new ConfigException(
-                "ipvland.security has tls and insecure-remoting = true, which contradict each other: take one "
-                    + "of them out."
+                "ipvland.security sets both tls and insecure-remoting = true. Remove one of them."
             );
         }
 
         if (Port == 0 && Seeds.Count > 0)
         {
             throw new ConfigException(
-                "ipvland.cluster.port = 0 with seeds: others could not find this host again after a restart; "
-                    + "set a port."
+                "ipvland.cluster.port = 0 cannot be used with seeds, because other hosts could not find this host "
+                    + "after a restart. Set a fixed port."
             );
         }
 
         if (Web.Port > 0 && !IPAddress.IsLoopback(Web.Address) && Tls is null)
         {
             throw new ConfigException(
-                $"ipvland.web.bind = {Web.Address} is beyond loopback, where anyone who can reach the port could "
-                    + "read: set ipvland.security.tls, so that only those with a certificate of the cluster's CA "
-                    + "can, or bind to 127.0.0.1."
+                $"ipvland.web.bind = {Web.Address} is not a loopback address, so anyone who can reach the port could "
+                    + "read the status page and metrics. Set ipvland.security.tls to require a certificate from the "
+                    + "cluster's CA, or bind to 127.0.0.1."
             );
         }
 
@@ -158,15 +157,16 @@ public sealed record DaemonSettings(
         if (Seeds.Count > MaxSeeds)
         {
             throw new ConfigException(
-                $"ipvland.cluster.seeds has {Seeds.Count} hosts, and may have {MaxSeeds}: a "
-                    + "few that are always there are enough, since the others are found by them."
+                $"ipvland.cluster.seeds has {Seeds.Count} hosts, but the limit is {MaxSeeds}. List only a few "
+                    + "permanent hosts. The others are discovered through them."
             );
         }
 
         foreach (var seed in Seeds.Where(s => !IsSeed(s)))
         {
             throw new ConfigException(
-                $"ipvland.cluster.seeds has {seed}, which is not ADDRESS:PORT (10.0.0.1:4053, [fd00::1]:4053)."
+                $"ipvland.cluster.seeds: invalid seed '{seed}'. Use ADDRESS:PORT, such as 10.0.0.1:4053 or "
+                    + "[fd00::1]:4053."
             );
         }
     }
@@ -186,7 +186,7 @@ public sealed record DaemonSettings(
     {
         const string Key = "registry";
         if (cluster.Text(Key) != "auto")
-            return cluster.Switch(Key) ?? throw cluster.Wrong(Key, "is none of auto, true, false.");
+            return cluster.Switch(Key) ?? throw cluster.Wrong(Key, "must be auto, true or false (in lower case).");
         var self = new IPEndPoint(cluster.Address("bind"), cluster.Port("port"));
         var places = cluster.List("seeds").Select(s => IPEndPoint.TryParse(s, out var seed) ? seed : null).ToList();
         return places.Count == 0
@@ -204,8 +204,8 @@ public sealed record DaemonSettings(
                     SubnetPool.TryParse(text, out var pool)
                         ? pool.Value
                         : throw new ConfigException(
-                            $"ipvland.{Key} has {text}, no prefix with a length for its subnets: write it like "
-                                + "10.64.0.0/12 size 18."
+                            $"ipvland.{Key}: invalid pool '{text}'. Specify a prefix and a subnet length, such as "
+                                + "'10.64.0.0/12 size 18'."
                         )
                 ),
         ];
@@ -216,7 +216,7 @@ public sealed record DaemonSettings(
         const string Key = "bgp.table";
         var table = (uint)ipvland.Number(Key, 0, int.MaxValue);
         return BlockAnnouncements.IsTableOfKernel(table)
-            ? throw ipvland.Wrong(Key, "is one of the kernel's own (253 to 255): take another, or 0 for none.")
+            ? throw ipvland.Wrong(Key, "is reserved by the kernel (253 to 255). Use another table, or 0 for none.")
             : table;
     }
 
@@ -241,7 +241,7 @@ public sealed record DaemonSettings(
             Uri.TryCreate(ipvland.Text(Key), UriKind.Absolute, out var uri)
             && uri is { Scheme: "http" or "https", Query: "", Fragment: "" }
             ? uri
-            : throw ipvland.Wrong(Key, "is no URL of an OTLP/HTTP collector (http://127.0.0.1:4318).");
+            : throw ipvland.Wrong(Key, "must be the URL of an OTLP/HTTP collector, such as http://127.0.0.1:4318.");
     }
 
     /// <summary>Resolves <c>auto</c> to true if the cluster port requires certificates.</summary>
@@ -250,6 +250,6 @@ public sealed record DaemonSettings(
         const string Key = "client.enabled";
         return ipvland.Text(Key) == "auto"
             ? ipvland.IsSet("security.tls.ca")
-            : ipvland.Switch(Key) ?? throw ipvland.Wrong(Key, "is none of auto, true, false.");
+            : ipvland.Switch(Key) ?? throw ipvland.Wrong(Key, "must be auto, true or false (in lower case).");
     }
 }

@@ -18,7 +18,7 @@ internal static class DatabasePassword
         if (connection.Length == 0)
         {
             throw new ConfigException(
-                $"{Setting} is set, but {Connection} is not: set that, too, or take this one out."
+                $"{Setting} is set, but {Connection} is not. Set both or neither."
             );
         }
 
@@ -26,7 +26,7 @@ internal static class DatabasePassword
             return connection; // Validation rejects the connection string later.
         return With(connection, Read(registry.Text(Key)))
             ?? throw new ConfigException(
-                $"{Setting} is set, and {Connection} has a password, too: take one of them out."
+                $"{Setting} is set, but {Connection} also contains a password. Remove one of them."
             );
     }
 
@@ -46,11 +46,11 @@ internal static class DatabasePassword
         {
             return File.ReadAllText(file).TrimEnd('\r', '\n') is { Length: > 0 } password
                 ? password
-                : throw new ConfigException($"{Setting}: {file} is to have the database's password, and is empty.");
+                : throw new ConfigException($"{Setting}: {file} is empty. It must contain the database password.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new ConfigException($"{Setting}: the database's password cannot be read: {e.Message}");
+            throw new ConfigException($"{Setting}: failed to read the database password: {e.Message}");
         }
     }
 }

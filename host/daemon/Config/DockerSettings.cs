@@ -34,13 +34,14 @@ public sealed record DockerSettings(string Enabled, string Socket, string Api, b
                 {
                     true => On,
                     false => No,
-                    null => throw docker.Wrong("enabled", $"is none of {On}, {No}, {Auto}."),
+                    null => throw docker.Wrong("enabled", $"must be {On}, {No} or {Auto} (in lower case)."),
                 };
         var api = docker.IsSet("api") ? docker.Socket("api") : "";
         var settings = new DockerSettings(enabled, docker.Socket("socket"), api, docker.IsOn("auto-create"));
         return settings.AutoCreate && settings.Api.Length == 0
             ? throw new ConfigException(
-                "ipvland.docker.auto-create = on needs ipvland.docker.api, Docker's own socket (/run/docker.sock)."
+                "ipvland.docker.auto-create = on requires ipvland.docker.api. Set it to Docker's API socket, usually "
+                    + "/run/docker.sock."
             )
             : settings;
     }

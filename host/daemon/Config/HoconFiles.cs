@@ -67,11 +67,11 @@ public static class HoconFiles
     {
         if (Settings.Contains(setting.Path))
             return null;
-        return $"{file}:{setting.Line}: there is no setting {setting.Path}; "
+        return $"{file}:{setting.Line}: unknown setting {setting.Path}. "
             + (
                 Settings.Contains($"{Root}.{setting.Path}")
-                    ? $"it is called {Root}.{setting.Path}."
-                    : $"{ReferenceFile} has all of them."
+                    ? $"Did you mean {Root}.{setting.Path}?"
+                    : $"See {ReferenceFile} for all settings."
             );
     }
 
@@ -129,8 +129,8 @@ public static class HoconFiles
         )
         {
             throw new ConfigException(
-                $"the environment has {name}, and there is no such setting: it is named like one of "
-                    + $"{ReferenceFile}, as {EnvironmentPrefix}CLUSTER_PORT is for {Root}.cluster.port."
+                $"environment variable {name} does not match any setting in {ReferenceFile}. For example, "
+                    + $"{EnvironmentPrefix}CLUSTER_PORT sets {Root}.cluster.port."
             );
         }
     }

@@ -49,7 +49,7 @@ internal sealed class HoconReader
 
         return reader.Peek() == End
             ? [.. reader._settings.Values.Select(reader.Resolve)]
-            : throw reader.Wrong($"'{reader.Peek()}' closes nothing that is open: take it out, or open it before");
+            : throw reader.Wrong($"unmatched '{reader.Peek()}'. Remove it, or add the opening bracket");
     }
 
     /// <param name="opened">The line of the opening brace, or null if the fields extend to the end of the file.</param>
@@ -87,7 +87,7 @@ internal sealed class HoconReader
         if (Peek() is '=' or ':')
             _at++;
         else if (Peek() != '{' || isMore)
-            throw Wrong($"behind {name} there is no value: write {name} = VALUE");
+            throw Wrong($"{name} has no value. Use '{name} = VALUE'");
         SkipBlanks();
         var line = _line;
         if (Take('{'))
@@ -125,8 +125,8 @@ internal sealed class HoconReader
 
         return key.ToString() switch
         {
-            "include" => throw Wrong("it includes another file, which is not supported: write its settings here"),
-            "" => throw Wrong($"'{Peek()}' is no name of a setting"),
+            "include" => throw Wrong("'include' is not supported. Copy the included settings into this file"),
+            "" => throw Wrong($"expected a setting name, but found '{Peek()}'"),
             var found => found,
         };
     }
@@ -145,7 +145,7 @@ internal sealed class HoconReader
                     _at++;
                     return items;
                 case '{' or '[':
-                    throw Wrong($"{name} is a list of texts, and has a bracket in it");
+                    throw Wrong($"{name} must be a list of strings, without nested lists or objects");
                 default:
                     items.Add(Value(name));
                     break;
@@ -169,7 +169,7 @@ internal sealed class HoconReader
                 case '/' when IsComment():
                     return value.ToString(0, kept);
                 case '{' or '[':
-                    throw Wrong($"{name} has a bracket behind its value: put the value in quotes");
+                    throw Wrong($"unexpected bracket in the value of {name}. Put the value in quotes");
                 case '$' when _text.AsSpan(_at).StartsWith("${"):
                     value.Append(Reference());
                     kept = value.Length;
@@ -282,7 +282,7 @@ internal sealed class HoconReader
                 _at += 4;
                 return (char)code;
             default:
-                throw Wrong($"'\\{Peek()}' is no character: write a backslash as \\\\");
+                throw Wrong($"invalid escape sequence '\\{Peek()}'. Write a backslash as \\\\");
         }
     }
 
@@ -320,8 +320,7 @@ internal sealed class HoconReader
 
     private static HoconException Unended(int opened) =>
         new(
-            $"the file ends within what begins in line {opened}: a bracket or a quote is missing, or the rest of the "
-                + "file",
+            $"the bracket or quote opened on line {opened} is not closed, or the file is truncated",
             opened
         );
 

@@ -62,15 +62,15 @@ public sealed record RegistryJournal(string Kind, string Connection)
             if (Connection.Length > 0)
             {
                 throw new ConfigException(
-                    "ipvland.registry.connection-string is set, but ipvland.registry.journal is sqlite, which is a "
-                        + "file of this host: set journal = postgresql, or take the connection string out."
+                    "ipvland.registry.connection-string is set, but ipvland.registry.journal is sqlite, which uses a "
+                        + "local file. Set journal = postgresql, or remove the connection string."
                 );
             }
         }
         else if (runsHere && PostgresPersistence.ProblemOf(Connection) is { } problem)
         {
             throw new ConfigException(
-                $"ipvland.registry.connection-string cannot be used: {problem}. An example: "
+                $"ipvland.registry.connection-string is invalid: {problem}. Example: "
                     + "Host=db1;Database=ipvland;Username=ipvland;Password=..."
             );
         }

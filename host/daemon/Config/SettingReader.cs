@@ -23,12 +23,12 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
         && value >= min
         && value <= max
             ? value
-            : throw Wrong(key, $"is not a number from {min} to {max}.");
+            : throw Wrong(key, $"must be a number from {min} to {max}.");
 
     public IPAddress Address(string key) =>
         IPAddress.TryParse(Text(key), out var address) ? address : throw Wrong(key, "is not an IP address.");
 
-    public bool IsOn(string key) => Switch(key) ?? throw Wrong(key, "is neither true nor false.");
+    public bool IsOn(string key) => Switch(key) ?? throw Wrong(key, "must be true or false (in lower case).");
 
     /// <returns>The value, or null if it is not a Boolean.</returns>
     public bool? Switch(string key) =>
@@ -42,7 +42,7 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
     /// <returns>The allowed value that matches the setting, ignoring case.</returns>
     public string Word(string key, params string[] words) =>
         words.FirstOrDefault(w => w.Equals(Text(key), StringComparison.OrdinalIgnoreCase))
-        ?? throw Wrong(key, $"is none of {string.Join(", ", words)}.");
+        ?? throw Wrong(key, $"must be one of {string.Join(", ", words)}.");
 
     public TimeSpan Time(string key)
     {
@@ -52,7 +52,7 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
         }
         catch (Exception e) when (e is FormatException or OverflowException or ArgumentException)
         {
-            throw Wrong(key, "is no time: write it like 30s, 500ms or 5m.");
+            throw Wrong(key, "must be a duration, such as 30s, 500ms or 5m.");
         }
     }
 
@@ -62,7 +62,7 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
     public TimeSpan Time(string key, TimeSpan min, TimeSpan max) =>
         Time(key) is var time && time >= min && time <= max
             ? time
-            : throw Wrong(key, $"is not between {min.TotalSeconds:0.###} s and {max.TotalSeconds:0.###} s.");
+            : throw Wrong(key, $"must be between {min.TotalSeconds:0.###} s and {max.TotalSeconds:0.###} s.");
 
     /// <summary>
     /// Reads a list or a comma-separated string. Environment variables can only hold strings, which Akka would read as
@@ -78,13 +78,12 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
     {
         const int MaxSocketPath = 107; // The size of sun_path without the terminating NUL.
         if ((given ?? Text(key)) is not { Length: > 0 } typed)
-            throw Wrong(key, "is empty: name the path of a socket.");
+            throw Wrong(key, "is empty. Specify a socket path.");
         var path = Path.GetFullPath(typed);
         return path.Length <= MaxSocketPath
             ? path
             : throw new ConfigException(
-                $"{name}.{key} = {path} is longer than {MaxSocketPath} bytes, which a socket path may have: take a "
-                    + "shorter one."
+                $"{name}.{key} = {path} exceeds the socket path limit of {MaxSocketPath} bytes. Use a shorter path."
             );
     }
 

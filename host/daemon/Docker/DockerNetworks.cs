@@ -102,7 +102,7 @@ internal sealed class DockerNetworks(ReadModels models, DockerApi api, string so
         catch (HttpRequestException e) when (e.StatusCode is not null)
         {
             if (_told.GetValueOrDefault(name) != e.Message)
-                log.Warning("Docker's network {Name}: {Cause}", name, e.Message);
+                log.Warning("Failed to synchronize Docker network {Name}: {Cause}", name, e.Message);
             _told[name] = e.Message;
         }
     }

@@ -42,8 +42,7 @@ internal sealed class DockerPlugin
         if (body.Length == 0 && !WithoutBody.Contains(method.Split('.')[^1]))
         {
             return DockerJson.Failure(
-                $"ipvland was started anew while Docker waited for {method}, and Docker repeats it without saying "
-                    + "what it is about: do it again."
+                $"ipvland restarted during {method}, and Docker resent the request without its body. Retry the command."
             );
         }
 
@@ -59,7 +58,10 @@ internal sealed class DockerPlugin
         }
         catch (JsonException e)
         {
-            return DockerJson.Failure($"{method}: the request cannot be read: {e.Message}");
+            return DockerJson.Failure(
+                $"{method}: invalid JSON request at {e.Path ?? "$"} (line {(e.LineNumber ?? 0) + 1}, column "
+                    + $"{(e.BytePositionInLine ?? 0) + 1})."
+            );
         }
         catch (RefusedException e)
         {
@@ -89,6 +91,6 @@ internal static class Asking
         {
             T granted => granted,
             Refused refused => throw new RefusedException(refused),
-            var other => throw new InvalidOperationException($"unexpected answer {other.GetType().Name}"),
+            var other => throw new InvalidOperationException($"unexpected reply {other.GetType().Name}"),
         };
 }

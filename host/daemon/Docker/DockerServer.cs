@@ -59,15 +59,15 @@ internal static class DockerServer
             when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
         {
             answer = DockerJson.Failure(
-                $"{method}: the request is larger than {MaxBody} bytes, more than any needs: give "
-                    + "the container or network fewer options, labels and ports."
+                $"{method}: the request exceeds the limit of {MaxBody} bytes. Use fewer options, labels or ports on "
+                    + "the container or network."
             );
         }
 
         context.Response.StatusCode = answer is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
         context.Response.ContentType = ContentType;
         await context.Response.WriteAsync(
-            (answer ?? DockerJson.Failure($"ipvland has no {method}.")).ToJsonString(),
+            (answer ?? DockerJson.Failure($"ipvland does not implement {method}.")).ToJsonString(),
             CancellationToken.None
         );
     }

@@ -120,7 +120,7 @@ internal sealed class DockerWatch : IAsyncDisposable
                 _log.Log(
                     IsPassing(e) ? LogLevel.InfoLevel : LogLevel.ErrorLevel,
                     e,
-                    "what dockerd has was not compared with what is here; it will be"
+                    "failed to reconcile networks and endpoints with dockerd; will retry"
                 );
             }
 

@@ -92,8 +92,8 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
                 ? asked
                 : throw Refuse(
                     RefusalCodes.SubnetInvalid,
-                    $"--subnet {asked} is no subnet of network {name}, which has {string.Join(", ", subnets)}: "
-                        + "take one of these."
+                    $"--subnet {asked} is not a subnet of network {name}. Use one of its subnets: "
+                        + $"{string.Join(", ", subnets)}."
                 );
         }
 
@@ -105,8 +105,8 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
             ? free[0]
             : throw Refuse(
                 RefusalCodes.SubnetTaken,
-                $"Docker takes no subnet of network {name} by itself, as this host has routes to it: say --subnet "
-                    + $"{subnets[0]} as well."
+                $"Docker cannot select a subnet of network {name} automatically, because this host already has routes "
+                    + $"to it. Add '--subnet {subnets[0]}'."
             );
     }
 
@@ -120,7 +120,7 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
     private async Task<JsonObject> RequestAddress(AddressCall call)
     {
         if (!PoolId.TryParse(call.PoolID, out var pool))
-            throw Refuse(RefusalCodes.NetworkUnknown, $"{call.PoolID} is no pool of ipvland's.");
+            throw Refuse(RefusalCodes.NetworkUnknown, $"{call.PoolID} is not an ipvland address pool.");
         Ip? wanted =
             string.IsNullOrEmpty(call.Address) ? null
             : Ip.TryParse(call.Address, out var ip) ? ip
@@ -148,8 +148,8 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
         {
             throw Refuse(
                 RefusalCodes.NetworkUnknown,
-                $"ipvland has no network with {pool.Subnet}, and gives addresses to no other driver's: say -d "
-                    + "ipvland as well, or take another --ipam-driver."
+                $"no ipvland network has subnet {pool.Subnet}, and the ipvland IPAM driver does not support other "
+                    + "network drivers. Add '-d ipvland', or use another --ipam-driver."
             );
         }
 
@@ -163,8 +163,8 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
             ? wanted ?? subnet.Gateway ?? subnet.FirstUsable
             : throw Refuse(
                 RefusalCodes.GatewayInvalid,
-                $"--gateway {wanted}: subnet {subnet.Prefix} of the network has the gateway {subnet.Gateway}; "
-                    + "leave it out."
+                $"--gateway {wanted} conflicts with the existing gateway {subnet.Gateway} of subnet {subnet.Prefix}. "
+                    + "Omit --gateway."
             );
 
     private static Ip First(Prefix subnet) =>
@@ -212,7 +212,7 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
     private static Prefix Read(string text) =>
         Prefix.TryParse(text, out var prefix)
             ? prefix
-            : throw Refuse(RefusalCodes.SubnetInvalid, $"{text} is not a prefix, like 192.168.1.0/24.");
+            : throw Refuse(RefusalCodes.SubnetInvalid, $"invalid subnet {text}. Use CIDR, such as 192.168.1.0/24.");
 
     private static RefusedException Refuse(string code, string text) => new(new Refused(new Refusal(code, text)));
 }

@@ -98,8 +98,8 @@ internal sealed class NetworkDriver(
         {
             throw Refuse(
                 RefusalCodes.OptionInvalid,
-                "swarm tells its nodes neither -o nor --subnet of a network: say them on each node by docker network "
-                    + "create --config-only, and make the swarm's network with --config-from."
+                "swarm does not pass -o or --subnet to its nodes. Set them on each node with 'docker network create "
+                    + "--config-only', then create the swarm network with --config-from."
             );
         }
 
@@ -107,8 +107,8 @@ internal sealed class NetworkDriver(
         {
             throw Refuse(
                 RefusalCodes.OptionInvalid,
-                "host_access: the host itself needs an address of the network, of which Docker's own IPAM would "
-                    + "know nothing: add --ipam-driver ipvland."
+                "host_access allocates an address for the host, which Docker's default IPAM driver cannot track. Add "
+                    + "'--ipam-driver ipvland'."
             );
         }
 
@@ -133,7 +133,7 @@ internal sealed class NetworkDriver(
     private static Prefix PoolOf(IpamData data) =>
         Prefix.TryParse(data.Pool, out var pool) && !pool.IsDefault
             ? pool
-            : throw Refuse(RefusalCodes.NoFamily, "ipv4 pool is empty: take an IPAM driver that gives addresses.");
+            : throw Refuse(RefusalCodes.NoFamily, "ipv4 pool is empty: use an IPAM driver that allocates addresses.");
 
     private NetworkRequest Request(string name, RuntimeNetwork asked, IpamData[] data)
     {
@@ -176,9 +176,9 @@ internal sealed class NetworkDriver(
         return pools.Find(Prefix.Parse(data.Pool!))
             ?? throw Refuse(
                 RefusalCodes.NotReady,
-                "ipvland does not know of what network this subnet is: with --ipam-opt network=NAME say -o "
-                    + "network=NAME as well; if you have, or named none, ipvland was started anew while Docker was "
-                    + "making this network: create it again."
+                $"cannot determine which network subnet {data.Pool} belongs to. If you used '--ipam-opt network=NAME', "
+                    + "also pass '-o network=NAME'. Otherwise ipvland restarted while Docker was creating the network: "
+                    + "retry the command."
             );
     }
 
@@ -238,7 +238,7 @@ internal sealed class NetworkDriver(
             "no" => false,
             var other => throw Refuse(
                 RefusalCodes.OptionInvalid,
-                $"--driver-opt {NetworkOptions.DefaultRoute.Key}={other} is neither yes nor no."
+                $"--driver-opt {NetworkOptions.DefaultRoute.Key}={other} must be yes or no."
             ),
         };
 
@@ -246,8 +246,8 @@ internal sealed class NetworkDriver(
     /// Explains an address conflict. This plugin reserves its addresses, so another IPAM chose this one.
     /// </summary>
     private static string OfDockersOwn(string network) =>
-        "It was chosen by Docker's own IPAM, which knows this host alone: make the Docker network with "
-        + $"--ipam-driver ipvland --ipam-opt network={network}, or say --ip with an address that is free.";
+        "The address was chosen by Docker's default IPAM driver, which is unaware of other hosts. Create the Docker "
+        + $"network with '--ipam-driver ipvland --ipam-opt network={network}', or pass a free address with --ip.";
 
     private async Task<JsonObject> DeleteEndpoint(EndpointCall call)
     {

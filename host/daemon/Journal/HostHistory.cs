@@ -54,7 +54,7 @@ public sealed class HostHistory(string path) : IHistory
             recorded.PersistenceId,
             recorded.SequenceNr,
             recorded.Name,
-            recorded.Event is { } known ? JournalText.Facts(known) : "this version cannot read it",
+            recorded.Event is { } known ? JournalText.Facts(known) : "this version cannot read the event",
             recorded.Event is { } whole ? JournalJson.WriteLine(whole) : "{}"
         )
         {

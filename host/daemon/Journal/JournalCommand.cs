@@ -19,14 +19,14 @@ public sealed class JournalCommand
 
     private readonly Option<string?> _data = new("--data")
     {
-        Description = $"Data directory of the node (else the configured one); the journal is {FileName} in it",
+        Description = $"Data directory that contains {FileName} (default: the configured directory)",
         HelpName = "DIR",
         Recursive = true,
     };
 
     private readonly Option<string> _format = new Option<string>("--format")
     {
-        Description = "table or json",
+        Description = "Output format: table or json",
         HelpName = "FORMAT",
         DefaultValueFactory = _ => "table",
         Recursive = true,
@@ -35,8 +35,7 @@ public sealed class JournalCommand
     private readonly Argument<string> _id = new("ID")
     {
         Description =
-            "Persistence id as journal ls shows it, or enough of its beginning; or the name of a network or "
-            + "an endpoint",
+            "Persistence ID from 'journal ls', a unique prefix of one, or a network or endpoint name",
     };
 
     private readonly ProgressLine _progress;
@@ -82,8 +81,9 @@ public sealed class JournalCommand
     {
         var root = new RootCommand(
             """
-            Read the node's journal, its daemon up or down. Example: ipvland journal show endpoint-5f2a --data /var/lib/ipvland
-            Where the registry is in PostgreSQL, its events and those of networks are there: ipvland journal export --config FILE.
+            Inspect and manage the node's event journal. Reading works whether or not ipvland is running.
+            If the registry uses PostgreSQL, read registry and network events with 'journal export --config FILE'.
+            Example: ipvland journal show endpoint-5f2a --data /var/lib/ipvland
             """
         )
         {
@@ -109,13 +109,12 @@ public sealed class JournalCommand
         var by = new Option<string?>("--by")
         {
             Description =
-                "Instead, all changes that NAME has asked for: a user, token, certificate or container, or a part "
-                + "of its name",
+                "List the changes requested by this user, token, certificate or container (partial names match)",
             HelpName = "NAME",
         };
         var command = new Command(
             "ls",
-            "List all persistence ids, or what somebody has changed. Example: ipvland journal ls --by ops"
+            "List all persistence IDs, or the changes made by one caller. Example: ipvland journal ls --by ops"
         )
         {
             by,
@@ -134,11 +133,11 @@ public sealed class JournalCommand
     {
         var from = new Option<long>("--from")
         {
-            Description = "The first event to show",
+            Description = "Sequence number of the first event to show",
             HelpName = "N",
             DefaultValueFactory = _ => 1,
         };
-        var command = new Command("show", "Show the events of one id. Example: ipvland journal show db_net --from 10")
+        var command = new Command("show", "Show the events of one ID. Example: ipvland journal show db_net --from 10")
         {
             _id,
             from,
@@ -157,10 +156,10 @@ public sealed class JournalCommand
 
     private Command Replay()
     {
-        var to = new Option<long?>("--to") { Description = "The last event to take in (else all are)", HelpName = "N" };
+        var to = new Option<long?>("--to") { Description = "Last event to replay (default: all)", HelpName = "N" };
         var command = new Command(
             "replay",
-            "Show what an actor was after its first events. Example: ipvland journal replay host --to 3"
+            "Replay the events of one ID and show the resulting state. Example: ipvland journal replay host --to 3"
         )
         {
             _id,
@@ -178,7 +177,7 @@ public sealed class JournalCommand
     {
         var command = new Command(
             "verify",
-            "Check every event, alone and against the others; 1 if there is a problem. Example: ipvland journal verify"
+            "Check that all events are valid and consistent. Exits with 1 on problems. Example: ipvland journal verify"
         );
         command.SetAction(parsed =>
         {
@@ -191,10 +190,10 @@ public sealed class JournalCommand
 
     private Command Backup()
     {
-        var file = new Argument<string>("FILE") { Description = "The copy; must not exist" };
+        var file = new Argument<string>("FILE") { Description = "Backup file to create; must not exist" };
         var command = new Command(
             "backup",
-            "Copy the journal as it is now. Example: ipvland journal backup /root/journal-monday.db"
+            "Create a point-in-time backup of the journal. Example: ipvland journal backup /root/journal-monday.db"
         )
         {
             file,
@@ -209,7 +208,7 @@ public sealed class JournalCommand
 
     private Command Restore()
     {
-        var file = new Argument<string>("FILE") { Description = "A file written by journal backup" };
+        var file = new Argument<string>("FILE") { Description = "A file written by 'journal backup'" };
         var command = new Command(
             "restore",
             "Replace the journal of a stopped node with a backup, keeping the current journal aside. Example: "
@@ -243,8 +242,8 @@ public sealed class JournalCommand
     private static string Elsewhere(string id) =>
         id.StartsWith(PersistenceIds.Registry, StringComparison.Ordinal)
         || id.StartsWith("network", StringComparison.Ordinal)
-            ? " Where the registry is in PostgreSQL, its events and those of networks are there, and journal "
-                + "export --config FILE writes them to a file."
+            ? " If the registry uses PostgreSQL, registry and network events are stored there. Export them with "
+                + "'ipvland journal export --config FILE'."
             : "";
 
     private JournalPrinter Printer(ParseResult parsed)
@@ -278,11 +277,11 @@ public sealed class JournalCommand
         }
         catch (UnreadableEventException e)
         {
-            return Refuse($"{e.Message} Run journal verify.");
+            return Refuse($"{e.Message} Run 'ipvland journal verify'.");
         }
         catch (SqliteException e)
         {
-            return Refuse($"the journal cannot be read: {e.Message} Run journal verify.");
+            return Refuse($"the journal cannot be read: {e.Message} Run 'ipvland journal verify'.");
         }
     }
 

@@ -66,7 +66,7 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
         {
             Line(
                 $"{report.File}: {report.Events} events of {report.Ids} "
-                    + $"ids{(report.AlreadyThere > 0 ? $", {report.AlreadyThere} of which were there already" : "")}"
+                    + $"ids{(report.AlreadyThere > 0 ? $", {report.AlreadyThere} of which already existed" : "")}"
             );
         }
     }
@@ -101,7 +101,7 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
         foreach (var note in report.Notes)
             Line($"note     {note}");
         var problems = report.Checks.Sum(c => c.Problems.Length);
-        Line($"{(problems == 0 ? "The journal is sound." : $"{problems} problem(s) found.")}");
+        Line($"{(problems == 0 ? "No problems found." : $"{problems} problem(s) found.")}");
     }
 
     public void Print(JournalBackup backup)

@@ -17,22 +17,22 @@ internal sealed class TransferCommands(
 {
     private readonly Option<string?> _config = new("--config")
     {
-        Description = "The node's configuration; where its registry is in PostgreSQL, that is the journal",
+        Description = "Configuration file. If it stores the registry in PostgreSQL, that database is used",
         HelpName = "FILE",
     };
 
     private readonly Option<bool> _registry = new("--registry")
     {
-        Description = "Only the registry and its networks, and nothing of this host",
+        Description = "Export only registry and network events, not this host's events",
     };
 
     public Command Export()
     {
-        var file = new Argument<string>("FILE") { Description = "The export; must not exist" };
+        var file = new Argument<string>("FILE") { Description = "Export file to create; must not exist" };
         var command = new Command(
             "export",
-            "Write events to a file that import takes; --registry wants ipvland stopped. Example: ipvland journal "
-                + "export --registry /root/registry.jsonl"
+            "Export events to a file for 'journal import'. Stop ipvland before using --registry. Example: ipvland "
+                + "journal export --registry /root/registry.jsonl"
         )
         {
             file,
@@ -68,10 +68,10 @@ internal sealed class TransferCommands(
 
     public Command Import()
     {
-        var file = new Argument<string>("FILE") { Description = "What export has written" };
+        var file = new Argument<string>("FILE") { Description = "A file written by 'journal export'" };
         var command = new Command(
             "import",
-            "Take in an export, with every ipvland stopped that uses the journal. Example: ipvland journal import "
+            "Import exported events. First stop every ipvland that uses the journal. Example: ipvland journal import "
                 + "--config /etc/ipvland/ipvland.conf /root/registry.jsonl"
         )
         {
@@ -114,8 +114,8 @@ internal sealed class TransferCommands(
         if (ExportFile.Read(file).FirstOrDefault(e => !ExportedEvent.IsOfRegistry(e.PersistenceId)) is { } other)
         {
             throw new IOException(
-                $"{file} has events of a host ({other.PersistenceId}), which stay in that host's own file: export "
-                    + "it again with --registry."
+                $"{file} contains host events ({other.PersistenceId}), which cannot be imported into the registry "
+                    + "database. Export again with --registry."
             );
         }
     }

@@ -45,7 +45,7 @@ internal sealed class FileStatus
         var error = Marshal.GetLastPInvokeError();
         return error == NoSuchFile
             ? null
-            : throw new IOException($"{path} cannot be looked at: {Marshal.GetPInvokeErrorMessage(error)}");
+            : throw new IOException($"failed to stat {path}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 
     [DllImport("libc", EntryPoint = "statx", SetLastError = true)]

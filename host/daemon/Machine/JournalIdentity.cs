@@ -25,7 +25,7 @@ internal static class JournalIdentity
 
     private static string FileOf(string path)
     {
-        var file = FileStatus.Of(path) ?? throw new IOException($"{path} is gone.");
+        var file = FileStatus.Of(path) ?? throw new IOException($"{path} no longer exists.");
         return file.Born is { } born
             ? FormattableString.Invariant($"inode {file.Inode} born {born.Seconds}.{born.Nanoseconds:D9}")
             : FormattableString.Invariant($"inode {file.Inode} device {file.Device.Major}:{file.Device.Minor}");

@@ -18,8 +18,8 @@ internal static class MacvlanInstead
         if (IsWanted)
         {
             log.Warning(
-                "{Variable}=macvlan is set: this node makes macvlan links instead of ipvlan links. Take it out of "
-                    + "ipvland's environment and restart it.",
+                "{Variable}=macvlan is set, so this node creates macvlan links instead of ipvlan links. Unset the "
+                    + "variable and restart ipvland.",
                 Variable
             );
         }

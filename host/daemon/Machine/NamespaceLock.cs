@@ -37,18 +37,18 @@ internal static class NamespaceLock
         {
             socket.Dispose();
             throw new InvalidOperationException(
-                "another ipvland runs in this network namespace: stop it first, or run this one in a namespace "
-                    + "of its own."
+                "another ipvland is running in this network namespace. Stop it first, or use a separate network "
+                    + "namespace."
             );
         }
 
         if (!socket.IsBound)
         {
             Console.Error.WriteLine(
-                $"ipvland: warning: the socket @{name} is held by "
-                    + $"{(holder is null ? "a program that does not answer" : $"user {holder}")}, so that a second "
-                    + "ipvland in this network namespace would not be noticed: end that program (ss -xlp names it) "
-                    + "and restart ipvland."
+                $"ipvland: warning: the lock socket @{name} is held by "
+                    + $"{(holder is null ? "an unresponsive process" : $"user {holder}")}, so a second ipvland in this "
+                    + "network namespace would not be detected. Find the process with 'ss -xlp', stop it, and restart "
+                    + "ipvland."
             );
         }
 

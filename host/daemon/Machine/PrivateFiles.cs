@@ -32,7 +32,7 @@ internal static class PrivateFiles
             try
             {
                 entry.UnixFileMode &= ~Others;
-                said.Add($"{entry.FullName} could be read by others; now only its owner can.");
+                said.Add($"{entry.FullName} was accessible to other users and is now restricted to its owner.");
             }
             catch (FileNotFoundException)
             {
@@ -40,7 +40,9 @@ internal static class PrivateFiles
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                said.Add($"{entry.FullName} can be read by others ({e.Message}): chmod go= {entry.FullName}");
+                said.Add(
+                    $"failed to restrict {entry.FullName} to its owner ({e.Message}). Run 'chmod go= {entry.FullName}'."
+                );
             }
         }
 

@@ -25,7 +25,7 @@ public sealed record SocketGroup(uint? Number)
         var (name, found) = (section.Text(key), Find(section.Text(key)));
         return found != 0
             ? new((uint)Marshal.ReadInt32(found, NumberAt))
-            : throw section.Wrong(key, $"is no group on this machine; groupadd --system {name} makes it.");
+            : throw section.Wrong(key, $"is not an existing group. Create it with 'groupadd --system {name}'.");
     }
 
     /// <exception cref="IOException">The socket's group cannot be changed.</exception>
@@ -34,7 +34,7 @@ public sealed record SocketGroup(uint? Number)
         if (Number is { } group && ChangeOwner(socket, SameOwner, group) != 0)
         {
             var why = Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());
-            throw new IOException($"{socket} cannot be given to the group that may use it: {why}");
+            throw new IOException($"failed to change the group of {socket}: {why}");
         }
 
         File.SetUnixFileMode(socket, Number is null ? OnlyRoot : Members);

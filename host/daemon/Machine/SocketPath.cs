@@ -31,8 +31,7 @@ internal static class SocketPath
         if (FileStatus.Of(path) is { IsSocket: false })
         {
             throw new ConfigException(
-                $"{path} is to be a socket of ipvland's, and something else is there: name another path, or remove "
-                    + "what is there."
+                $"{path} already exists and is not a socket. Remove it, or configure another socket path."
             );
         }
 

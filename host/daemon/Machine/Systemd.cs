@@ -52,7 +52,7 @@ internal static class Systemd
         }
         catch (SocketException e)
         {
-            Console.Error.WriteLine($"ipvland: systemd could not be told at {path}: {e.Message}");
+            Console.Error.WriteLine($"ipvland: failed to notify systemd at {path}: {e.Message}");
         }
     }
 }

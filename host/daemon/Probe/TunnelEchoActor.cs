@@ -54,7 +54,7 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
         catch (SocketException e)
         {
             listener.Dispose(); // the next report tries again
-            Context.GetLogger().Debug("{Address} cannot be listened at: {Why}", inside, e.Message);
+            Context.GetLogger().Debug("failed to listen on {Address}: {Why}", inside, e.Message);
         }
     }
 

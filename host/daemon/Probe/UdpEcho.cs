@@ -51,9 +51,9 @@ public sealed class UdpEcho : IEcho
         catch (SocketException e)
         {
             throw new IOException(
-                $"UDP port {port} cannot be used ({e.Message}): routes to a host that dies stay until it is "
-                    + "forgotten. Free the port, or set ipvland.cluster.probe.port to another one, the same on "
-                    + "every host.",
+                $"failed to bind UDP probe port {port} ({e.Message}), so routes to a failed host remain until you run "
+                    + "'ipvlanctl cluster forget'. Free the port, or change ipvland.cluster.probe.port to the same new "
+                    + "value on every host.",
                 e
             );
         }

@@ -30,17 +30,17 @@ public static class CertificatesCommand
     {
         var folder = new Option<string>("--out")
         {
-            Description = "Directory for the files; made if it is missing",
+            Description = "Output directory; created if it does not exist",
             HelpName = "DIR",
             Required = true,
         };
         var days = new Option<int>("--days")
         {
-            Description = "How long a certificate counts",
+            Description = "Certificate lifetime in days",
             HelpName = "N",
             DefaultValueFactory = _ => 730,
         };
-        var renew = new Option<bool>("--renew") { Description = "Replace the certificates and keys of these names" };
+        var renew = new Option<bool>("--renew") { Description = "Replace existing certificates and keys" };
         var role = new Option<string>("--role")
         {
             Description =
@@ -53,12 +53,12 @@ public static class CertificatesCommand
         var networks = NetworkPatterns.Option();
         var hosts = new Argument<string[]>("NAME")
         {
-            Description = "Names of hosts, as in ipvland.host.name; or of services and people",
+            Description = "Host names (as in ipvland.host.name), or names of services or users",
             Arity = ArgumentArity.OneOrMore,
         };
         var root = new RootCommand(
             """
-            Make a CA and certificates with which the hosts of a cluster know each other, and those who use its API.
+            Create a CA and the TLS certificates that authenticate cluster hosts and API clients.
 
             Examples:
               ipvland certs --out /root/certs h1 h2 h3
@@ -127,15 +127,15 @@ public static class CertificatesCommand
         )
         {
             throw new ArgumentException(
-                $"'{host}' cannot be a host's name here: letters, digits, dots and dashes, at most 63, and not "
-                    + $"'{AuthorityName}'."
+                $"invalid name '{host}'. Use at most 63 letters, digits, dots and hyphens. The name '{AuthorityName}' "
+                    + "is reserved."
             );
         }
 
         if (wanted.Validity < TimeSpan.FromDays(1))
             throw new ArgumentException("--days must be 1 or more.");
         if (wanted is { Networks: not null, Role: null or CertificateRole.Host })
-            throw new ArgumentException("--networks is for clients: a host has all networks. Add --role client.");
+            throw new ArgumentException("--networks cannot restrict a host certificate. Add '--role client'.");
         if (wanted is { Networks: not null, Role: CertificateRole.Admin })
             throw new ArgumentException("--networks cannot restrict --role admin. Use '--role client' instead.");
 
@@ -146,7 +146,7 @@ public static class CertificatesCommand
         {
             if (File.Exists(Certificate(folder, host)) && !wanted.IsRenewal)
             {
-                output.WriteLine($"{Certificate(folder, host)} is there already (--renew replaces it)");
+                output.WriteLine($"{Certificate(folder, host)} already exists (use --renew to replace it)");
                 continue;
             }
 
@@ -167,14 +167,15 @@ public static class CertificatesCommand
         }
 
         output.WriteLine(wanted.Role is null or CertificateRole.Host ? ForHost(hosts[0]) : ForHolder(hosts[0]));
-        output.WriteLine($"\nKeep {AuthorityName}.key where no host can read it: whoever has it can join the cluster.");
+        output.WriteLine($"\nDo not store {AuthorityName}.key on the hosts. Anyone who has it can join the cluster.");
         return 0;
     }
 
     private static string ForHost(string host) =>
         $$"""
 
-            Copy to host {{host}}: {{AuthorityName}}.pem, {{host}}.pem and {{host}}.key (0600, root), for example into /etc/ipvland; its configuration:
+            Copy {{AuthorityName}}.pem, {{host}}.pem and {{host}}.key (mode 0600, owner root) to host {{host}},
+            for example into /etc/ipvland. Then add this to its configuration:
 
                 ipvland.security.tls {
                   ca = "/etc/ipvland/{{AuthorityName}}.pem"
@@ -186,8 +187,8 @@ public static class CertificatesCommand
     private static string ForHolder(string name) =>
         $"""
 
-            Give to {name}: {AuthorityName}.pem, {name}.pem and {name}.key, by a way that nobody else can read. They are what a
-            service gives to MeshCredentials.Load of the client package, and what curl takes as --cacert, --cert and --key.
+            Send {AuthorityName}.pem, {name}.pem and {name}.key to {name} over a secure channel.
+            Pass them to MeshCredentials.Load in the client package, or to curl as --cacert, --cert and --key.
             """;
 
     private static X509Certificate2 Authority(string folder, DateTimeOffset now, TextWriter output)

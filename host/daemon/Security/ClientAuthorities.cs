@@ -15,7 +15,7 @@ public sealed record ClientAuthorities(X509Certificate2Collection Authorities)
         authorities.ImportFromPemFile(file);
         return authorities.Count > 0
             ? new(authorities)
-            : throw new CredentialsException($"{file} holds no certificate in PEM.");
+            : throw new CredentialsException($"{file} contains no PEM certificate.");
     }
 
     public bool Signed(X509Certificate2 certificate)

@@ -23,22 +23,22 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
         if (!own.MayBeHost)
         {
             throw new CredentialsException(
-                $"{files.Certificate} is for the {own.Role.ToString().ToLowerInvariant()} {own.Name}, and this is a "
-                    + "host: make one for it (ipvland certs --role host)."
+                $"{files.Certificate} was issued to the {own.Role.ToString().ToLowerInvariant()} {own.Name}, but a "
+                    + "host certificate is required. Create one with 'ipvland certs --role host'."
             );
         }
 
         if (files.Host.Length > 0 && !own.IsOfHost(files.Host))
         {
             throw new CredentialsException(
-                $"{files.Certificate} is for host {own.Name}, and this one is called {files.Host}: take the "
-                    + $"certificate of {files.Host} (ipvland certs makes it), or set ipvland.host.name = {own.Name}."
+                $"{files.Certificate} is for host {own.Name}, but this host is named {files.Host}. Create a "
+                    + $"certificate for {files.Host} with 'ipvland certs', or set ipvland.host.name = {own.Name}."
             );
         }
 
         var credentials = new HostCredentials(read.Certificate, read.Authorities) { RequiresRole = files.RequiresRole };
         return credentials.Judge(read.Certificate) is { } why
-            ? throw new CredentialsException($"other hosts would refuse {files.Certificate}: {why}")
+            ? throw new CredentialsException($"other hosts would reject {files.Certificate}: {why}")
             : credentials;
     }
 

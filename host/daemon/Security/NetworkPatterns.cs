@@ -21,7 +21,8 @@ internal static class NetworkPatterns
         var option = new Option<string?>("--networks")
         {
             Description =
-                "It may change these networks alone, and not the cluster: names with * for anything, as team-a-*,lab",
+                "Allow changes only to these networks, and none to the cluster. Comma-separated names with wildcards, "
+                + "such as 'team-a-*,lab'",
             HelpName = "PATTERNS",
         };
         option.Validators.Add(result =>
@@ -29,8 +30,8 @@ internal static class NetworkPatterns
             if (result.Tokens is [{ Value: var text }] && Read(text) is null)
             {
                 result.AddError(
-                    $"--networks: '{text}' is no list of network names with * or ? in them and commas between, as "
-                        + "team-a-*,lab"
+                    $"--networks: invalid value '{text}'. Use comma-separated network names with optional * and ? "
+                        + "wildcards, such as 'team-a-*,lab'."
                 );
             }
         });

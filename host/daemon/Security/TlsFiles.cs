@@ -26,15 +26,15 @@ public sealed record TlsFiles(string Authorities, string Certificate, string Key
             if (path.Length == 0)
             {
                 throw new ConfigException(
-                    $"ipvland.security.tls.{key} is not set, but others of tls are: set ca, certificate and key, "
-                        + "or none of them."
+                    $"ipvland.security.tls.{key} is not set, but other TLS files are. Set all of ca, certificate and "
+                        + "key, or none of them."
                 );
             }
 
             if (!File.Exists(path))
             {
                 throw new ConfigException(
-                    $"ipvland.security.tls.{key} = {path}: there is no such file; ipvland certs makes them."
+                    $"ipvland.security.tls.{key} = {path}: file not found. Create it with 'ipvland certs'."
                 );
             }
         }

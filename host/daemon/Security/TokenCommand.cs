@@ -16,11 +16,11 @@ public static class TokenCommand
 
     public static Command Build()
     {
-        var name = new Argument<string>("NAME") { Description = "Whose it is; for people" };
+        var name = new Argument<string>("NAME") { Description = "Name of the user or service that holds the token" };
         name.Validators.Add(result =>
         {
             if (result.Tokens.Any(t => t.Value.Length == 0 || t.Value[0] == '#' || t.Value.Any(char.IsWhiteSpace)))
-                result.AddError("NAME: one word, not beginning with '#'");
+                result.AddError("NAME must be a single word that does not start with '#'");
         });
         var role = new Option<string>("--role")
         {
@@ -31,19 +31,19 @@ public static class TokenCommand
         role.AcceptOnlyFromAmong("read", "client", "admin");
         var file = new Option<string?>("--file")
         {
-            Description = "Add the line to this file, as in ipvland.api.tcp.tokens; else it is printed too",
+            Description = "Append the entry to this token file (ipvland.api.tcp.tokens) instead of printing it",
             HelpName = "FILE",
         };
         var days = new Option<int?>("--days")
         {
-            Description = "It expires after so many days (else never)",
+            Description = "Token lifetime in days (default: never expires)",
             HelpName = "N",
         };
         days.Validators.Add(CheckDays);
         var networks = NetworkPatterns.Option();
         var command = new Command(
             "token",
-            "Make a token for the API over TCP. Example: ipvland token --role admin --file /etc/ipvland/tokens ops"
+            "Create a token for the TCP API. Example: ipvland token --role admin --file /etc/ipvland/tokens ops"
         )
         {
             name,

@@ -99,7 +99,7 @@ public sealed class TokenFile
             return new(
                 version,
                 tokens.ToImmutable(),
-                $"{path} may be written by others than its owner: chmod 600 {path}"
+                $"{path} is writable by other users. Run 'chmod 600 {path}'."
             );
         }
 
@@ -114,9 +114,9 @@ public sealed class TokenFile
                 return new(
                     version,
                     [],
-                    $"{path}, line {number} is not NAME, a role (read, client or admin) and a SHA-256 in hex, "
-                        + "optionally followed by until=2027-01-31 or networks=team-a-*,lab. Generate the line with "
-                        + "'ipvland token'."
+                    $"{path}, line {number} is invalid. Expected a name, a role (read, client or admin) and a SHA-256 "
+                        + "in hex, optionally followed by until=2027-01-31 or networks=team-a-*,lab. Generate the line "
+                        + "with 'ipvland token'."
                 );
             }
 

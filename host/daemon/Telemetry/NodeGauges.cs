@@ -52,20 +52,20 @@ internal sealed class NodeGauges : IDisposable
             "ipvland.networks",
             Networks,
             "{network}",
-            "Networks of the cluster: attached to this host, or waiting for something."
+            "Cluster networks that are attached to this host or waiting to be attached."
         );
-        _meter.CreateObservableGauge("ipvland.endpoints", Endpoints, "{endpoint}", "Endpoints of this host.");
+        _meter.CreateObservableGauge("ipvland.endpoints", Endpoints, "{endpoint}", "Endpoints on this host.");
         _meter.CreateObservableGauge(
             "ipvland.blocks",
             Blocks,
             "{block}",
-            "Blocks that this host owns, loans included."
+            "Address blocks owned by this host, including loans from other hosts."
         );
         _meter.CreateObservableGauge(
             "ipvland.addresses",
             Addresses,
             "{address}",
-            "Addresses of this host's blocks that are not free."
+            "Addresses in this host's blocks that are in use, in cooldown or lent to another host."
         );
     }
 
@@ -75,32 +75,32 @@ internal sealed class NodeGauges : IDisposable
             "ipvland.routes",
             Routes,
             "{route}",
-            "Routes that this host tells, and what became of those that it was told."
+            "Routes advertised by this host or received from other hosts, by state."
         );
         _meter.CreateObservableGauge(
             "ipvland.routes.paths",
             Paths,
             "{route}",
-            "Routes to other hosts by how packets get there: natively, in a tunnel, or by a router that knows the way."
+            "Routes to other hosts, by forwarding path: direct, through a tunnel or through a router."
         );
         _meter.CreateObservableCounter(
             "ipvland.routes.rejected",
             Rejected,
             "{route}",
-            "Routes and route messages that were rejected since the start."
+            "Routes and route messages rejected since startup."
         );
         _meter.CreateObservableGauge(
             "ipvland.hops.dead",
             () => ReadModels.Peers.Current.Dead.Count,
             "{hop}",
-            "Next hops that answer neither by daemon nor by kernel: their routes are withdrawn."
+            "Next hops whose daemon and kernel both fail to respond to probes. Their routes are withdrawn."
         );
-        _meter.CreateObservableGauge("ipvland.peers", Peers, "{host}", "Other hosts of the cluster.");
+        _meter.CreateObservableGauge("ipvland.peers", Peers, "{host}", "Other hosts in the cluster, by state.");
         _meter.CreateObservableGauge(
             "ipvland.gossip.age",
             GossipAges,
             "s",
-            "How long a host has not been heard; 0 while it is heard."
+            "Time since contact with a host was lost, or 0 while it is reachable."
         );
     }
 
@@ -116,19 +116,19 @@ internal sealed class NodeGauges : IDisposable
             "ipvland.problems",
             () => NodeProblems.Of(ReadModels).Count(),
             "{problem}",
-            "What an operator has to see to; ipvlanctl status says it in words."
+            "Problems that need operator attention. Run 'ipvlanctl status' for details."
         );
         _meter.CreateObservableGauge(
             "ipvland.fenced",
             () => ReadModels.Fence is null ? 0 : 1,
             "1",
-            "1: this host may give out no new address."
+            "1 if this host is fenced and cannot allocate new addresses, otherwise 0."
         );
         _meter.CreateObservableGauge(
             "ipvland.registry.known",
             () => ReadModels.Cluster.Current.Registry is null || !ReadModels.Registration.Current.IsServed ? 0 : 1,
             "1",
-            "1: a member runs the registry, and it can write."
+            "1 if the registry is running on a cluster member and can write, otherwise 0."
         );
         _meter.CreateObservableGauge(
             "ipvland.database.away",
@@ -137,25 +137,25 @@ internal sealed class NodeGauges : IDisposable
                     ? Math.Max(0.001, (DateTimeOffset.UtcNow - since).TotalSeconds)
                     : 0,
             "s",
-            "How long the registry's database has not answered, on hosts that may run the registry; 0: it answers."
+            "Time the registry database has been unreachable, or 0. Measured on hosts that may run the registry."
         );
         _meter.CreateObservableGauge(
             "ipvland.kernel.refused",
             () => ReadModels.Kernel.Current.Failed.Length,
             "{operation}",
-            "Operations of the last pass that the kernel refused: it differs from the journal by them."
+            "Kernel operations that failed in the last reconciliation, leaving the kernel out of sync with the journal."
         );
         _meter.CreateObservableGauge(
             "ipvland.start.duration",
             () => _facts.ReadySeconds,
             "s",
-            "From the start of the process to the opening of its APIs, replay included."
+            "Time from process start until the APIs were ready, including journal replay."
         );
         _meter.CreateObservableGauge(
             "ipvland.clock.offset",
             Clock,
             "s",
-            "How far the clock of the registry's host is ahead of this one's."
+            "Offset of the registry host's clock from this host's. Positive if the registry host is ahead."
         );
         if (_facts.Settings.Tls is { } files)
         {
@@ -163,7 +163,7 @@ internal sealed class NodeGauges : IDisposable
                 "ipvland.certificate.left",
                 () => Left(files),
                 "s",
-                "Until this host's certificate ends; negative when it has."
+                "Time until this host's certificate expires. Negative if it has expired."
             );
         }
     }
@@ -174,37 +174,37 @@ internal sealed class NodeGauges : IDisposable
             "ipvland.journal.commits",
             () => _journal.Counters.Commits,
             "{commit}",
-            "Transactions, an fsync each."
+            "Journal transactions committed, each with one fsync."
         );
         _meter.CreateObservableCounter(
             "ipvland.journal.rows",
             () => _journal.Counters.Rows,
             "{row}",
-            "Rows that they wrote."
+            "Rows written to the journal."
         );
         _meter.CreateObservableCounter(
             "ipvland.journal.failures",
             () => _journal.Counters.Failures + ReadModels.Database.Current.Failures,
             "{write}",
-            "Writes that failed, the registry's to its database among them: nothing of them was acknowledged."
+            "Failed journal writes, including writes to the registry database. Failed writes are never acknowledged."
         );
         _meter.CreateObservableGauge(
             "ipvland.journal.events",
             () => SqliteJournalFile.MaxOrdering(_facts.Settings.JournalPath),
             "{event}",
-            "All that its journal's file ever got."
+            "Total number of events ever written to this host's journal."
         );
         _meter.CreateObservableGauge(
             "ipvland.journal.size",
             () => SizeOf(_facts.Settings.JournalPath),
             "By",
-            "The journal's file and its write-ahead log."
+            "Size of the journal file and its write-ahead log."
         );
         _meter.CreateObservableGauge(
             "ipvland.disk.free",
             () => new DriveInfo(_facts.Settings.Data).AvailableFreeSpace,
             "By",
-            "Left where the journal lies."
+            "Free space on the journal's file system."
         );
     }
 
