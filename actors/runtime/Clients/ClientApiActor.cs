@@ -32,7 +32,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
                 Receive(request);
                 break;
             case Unreadable unreadable:
-                _log.Warning("{Client} asked what cannot be read: {Why}", Sender.Path, unreadable.Why);
+                _log.Warning("invalid request from {Client}: {Why}", Sender.Path, unreadable.Why);
                 Sender.Tell(ClientReplies.Refused(new(RefusalCodes.RequestInvalid, unreadable.Why)));
                 break;
             default:
@@ -62,8 +62,8 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
                 default,
                 new(
                     RefusalCodes.RequestUnknown,
-                    $"the client needs a node of level {request.Needs}, and host {node.HostName} has "
-                        + $"{ClientProtocol.NodeLevel}: bring ipvland up to date there."
+                    $"the client requires API level {request.Needs}, but host {node.HostName} supports only level "
+                        + $"{ClientProtocol.NodeLevel}. Upgrade ipvland on that host."
                 )
             );
         }
@@ -87,8 +87,8 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
             ClientReplies.Refused(
                 new(
                     RefusalCodes.HostUnreachable,
-                    $"host {node.ReadModels.Catalogue.Current.HostName(host)} cannot be reached from "
-                        + $"{node.HostName} now: ipvlanctl cluster status shows why; ask again when it is back."
+                    $"host {node.ReadModels.Catalogue.Current.HostName(host)} is unreachable from {node.HostName}. "
+                        + "Check 'ipvlanctl cluster status', and retry when it is reachable."
                 )
             )
         );
@@ -104,8 +104,8 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
                 : ClientReplies.Refused(
                     new(
                         RefusalCodes.RequestInvalid,
-                        $"the answer has {reply.CalculateSize()} bytes, more than {ClientProtocol.MaxBytes}: "
-                            + $"ipvlanctl on host {node.HostName} shows it."
+                        $"the response is too large ({reply.CalculateSize()} bytes, limit {ClientProtocol.MaxBytes}). "
+                            + $"Use ipvlanctl on host {node.HostName} to view the result."
                     )
                 );
         }

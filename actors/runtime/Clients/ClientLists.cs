@@ -31,8 +31,8 @@ internal static class ClientLists
             _ => ClientReplies.Refused(
                 new(
                     RefusalCodes.RequestUnknown,
-                    $"host {node.HostName} does not know what it was asked: the client is newer than its ipvland; "
-                        + "bring that up to date."
+                    $"host {node.HostName} does not support this request because its ipvland is older than the client. "
+                        + "Upgrade ipvland on that host."
                 )
             ),
         };
@@ -45,8 +45,8 @@ internal static class ClientLists
             return ClientReplies.Refused(
                 new(
                     RefusalCodes.RequestUnknown,
-                    $"host {node.HostName} has no list of kind {list.Kind}: the client is newer than its ipvland; "
-                        + "bring that up to date."
+                    $"host {node.HostName} does not support list kind {list.Kind} because its ipvland is older than "
+                        + "the client. Upgrade ipvland on that host."
                 )
             );
         }

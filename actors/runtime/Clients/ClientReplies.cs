@@ -29,7 +29,7 @@ internal static class ClientReplies
                 Named = new() { Id = reply.Network.Value, Name = reply.Name },
             },
             EndpointReply reply => new() { Endpoint = Of(reply.Endpoint, models) },
-            _ => throw new InvalidOperationException($"unexpected answer {answer.GetType().Name}"),
+            _ => throw new InvalidOperationException($"unexpected reply type {answer.GetType().Name}"),
         };
 
     public static Wire.Reply Of(WatchReply reply, NodeContext node)

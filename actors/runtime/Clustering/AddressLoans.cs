@@ -67,8 +67,9 @@ internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IH
             loan.Epoch,
             new(
                 RefusalCodes.HostUnreachable,
-                $"address {loan.Address} lies in a block of host {loan.From}, which cannot be reached to lend it: "
-                    + "bring that host back, take another address, or, if it is dead, ipvlanctl cluster forget it."
+                $"cannot allocate address {loan.Address}: its block belongs to host {loan.From}, which is unreachable. "
+                    + "Bring that host online or choose another address. If the host is permanently gone, run "
+                    + $"'ipvlanctl cluster forget {loan.From}'."
             )
         );
 }

@@ -7,8 +7,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Passes catalogues from the feed to the host. One that would make the host forget something is held back until the
-/// registry has merged the host's report.
+/// Passes catalogues from the feed to the host. A catalogue that lacks state known to this host is held back until
+/// the registry has merged the host's report.
 /// </summary>
 /// <remarks>
 /// <see cref="FeedsActor"/> and <see cref="ClusterNodeActor"/> share it under a lock. An actor would add a hop to the
@@ -48,7 +48,7 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
         }
     }
 
-    /// <summary>Called once per registration.</summary>
+    /// <summary>Returns whether the registry must merge this host's report. Called once per registration.</summary>
     public bool NeedsMerge()
     {
         lock (_lock)
@@ -90,7 +90,7 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
         host.Routes.Tell(update);
     }
 
-    /// <summary>A grant can arrive before its catalogue, so a finding counts only if the last check had it.</summary>
+    /// <summary>Requires a mismatch in two consecutive checks, as a grant can arrive before its catalogue.</summary>
     private bool HasUnexplainedState()
     {
         if (_delivered is null)

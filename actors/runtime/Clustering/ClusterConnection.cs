@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
@@ -76,7 +77,7 @@ internal sealed class ClusterConnection(
         _opening.PipeTo(
             supervisor,
             success: cluster => new ClusterOpened(cluster, ""),
-            failure: e => new ClusterOpened(null, e.GetBaseException().Message)
+            failure: e => new ClusterOpened(null, DescribeFailure(e))
         );
     }
 
@@ -85,13 +86,13 @@ internal sealed class ClusterConnection(
         _opening = null;
         if (opened.Cluster is not { } cluster)
         {
-            OpenLater($"the connection to the cluster cannot be opened: {opened.Why}");
+            OpenLater($"failed to open the cluster connection: {opened.Why}");
             return;
         }
 
         Cluster = cluster;
         cluster.System.WhenTerminated.PipeTo(supervisor, success: () => new ClusterEnded(cluster));
-        log.Info("the connection to the cluster is open at {Address}", ExtensionOf(cluster).SelfAddress);
+        log.Info("listening for cluster connections on {Address}", ExtensionOf(cluster).SelfAddress);
     }
 
     /// <summary>Closes the connection and retries later, since either side may have been fixed by then.</summary>
@@ -108,7 +109,7 @@ internal sealed class ClusterConnection(
     public void Renew()
     {
         if (IsOpen)
-            Close("this host has another certificate or CA: joining again with it.", isWelcome: true);
+            Close("this host's certificate or CA has changed. Rejoining the cluster.", isWelcome: true);
         else if (timers.IsTimerActive(Reconnect.Instance))
             timers.StartSingleTimer(Reconnect.Instance, Reconnect.Instance, TimeSpan.Zero);
     }
@@ -146,11 +147,11 @@ internal sealed class ClusterConnection(
         Cluster = null;
         if (!HasLeft)
         {
-            OpenLater(_closing ?? "the connection to the cluster has ended; the log says why.");
+            OpenLater(_closing ?? "the cluster connection closed unexpectedly. See the ipvland log for the cause.");
             return;
         }
 
-        status.Trouble = "this host has left the cluster: restart ipvland to join it again.";
+        status.Trouble = "this host has left the cluster. Restart ipvland to rejoin.";
         log.Warning("{Trouble}", status.Trouble);
     }
 
@@ -167,10 +168,27 @@ internal sealed class ClusterConnection(
 
     private void OpenLater(string trouble)
     {
-        log.Warning("{Trouble} Trying again in {BackOff}", trouble, _backOff);
+        log.Warning("{Trouble} Reconnecting in {BackOff}", trouble, _backOff);
         status.Trouble = trouble;
         timers.StartSingleTimer(Reconnect.Instance, Reconnect.Instance, _backOff);
         _backOff = _backOff * 2 < LastBackOff ? _backOff * 2 : LastBackOff;
+    }
+
+    /// <summary>Includes the socket error, which Akka omits from the message of a bind failure.</summary>
+    private static string DescribeFailure(Exception failure)
+    {
+        var message = failure
+            .GetBaseException()
+            .Message.Replace(" See InnerException for details.", "", StringComparison.Ordinal);
+        var cause = failure;
+        while (cause is not SocketException && cause.InnerException is { } inner)
+            cause = inner;
+        if (cause is not SocketException)
+            return message;
+
+        var detail = message == cause.Message ? "" : $" ({cause.Message})";
+        return $"{message.TrimEnd('.')}{detail}. Check that ipvland.cluster.bind is an address of this host and that "
+            + "ipvland.cluster.port is not in use.";
     }
 
     private static Cluster ExtensionOf(ClusterSystem cluster) => Akka.Cluster.Cluster.Get(cluster.System);

@@ -38,8 +38,8 @@ internal sealed class ClusterNodeActor(
     private static readonly RegistryRefused NoMember = new(
         new(
             RefusalCodes.RegistryUnreachable,
-            "this host is no member of the cluster yet, so the registry cannot be asked: see ipvlanctl cluster "
-                + "status, then ask again."
+            "cannot contact the registry because this host has not joined the cluster yet. Check "
+                + "'ipvlanctl cluster status', then retry."
         )
     );
 
@@ -161,9 +161,9 @@ internal sealed class ClusterNodeActor(
         change switch
         {
             ClusterEvent.MemberStatusChange c => $"member {c.Member.Address.HostPort()} is {c.Member.Status}",
-            ClusterEvent.UnreachableMember c => $"member {c.Member.Address.HostPort()} is out of reach",
-            ClusterEvent.ReachableMember c => $"member {c.Member.Address.HostPort()} can be reached again",
-            _ => $"membership: {change.GetType().Name}",
+            ClusterEvent.UnreachableMember c => $"member {c.Member.Address.HostPort()} is unreachable",
+            ClusterEvent.ReachableMember c => $"member {c.Member.Address.HostPort()} is reachable again",
+            _ => $"membership event: {change.GetType().Name}",
         };
 
     private void WaitNoMore()
@@ -201,8 +201,8 @@ internal sealed class ClusterNodeActor(
         if (MemberRoles.RegistryOf(_cluster.State) is null && new ClusterDirectory(Context.System).DownLost(lost))
         {
             _log.Warning(
-                "host {Host} counts as a member no more, as it is said to be gone for good; its blocks wait for "
-                    + "the registry",
+                "marked host {Host} as down for 'ipvlanctl cluster forget'. Its address blocks cannot be released "
+                    + "until the registry is available",
                 lost
             );
         }

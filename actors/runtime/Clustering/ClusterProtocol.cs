@@ -39,16 +39,16 @@ public sealed record RegisterHostRequest(
     /// <summary>The cluster that <see cref="Seen"/> belongs to, or default if it is unknown.</summary>
     public Guid Cluster { get; init; }
 
-    /// <summary>The host knows something that the catalogue lacks. The registry merges its report first.</summary>
+    /// <summary>The host has state that the catalogue lacks. The registry merges its report first.</summary>
     public bool NeedsMerge { get; init; }
 }
 
 /// <summary>
-/// Restores a removed network: see <see cref="RecoverNetwork"/>. Answered by <see cref="NetworkGranted"/>.
+/// Restores a removed network: see <see cref="RecoverNetwork"/>. The reply is <see cref="NetworkGranted"/>.
 /// </summary>
 public sealed record RecoverNetworkRequest(Stamp Stamp, NetworkId Removed, NetworkId Network) : IRegistryRequest;
 
-/// <summary>Answered by <see cref="NetworkGranted"/>.</summary>
+/// <summary>Creates a network. The reply is <see cref="NetworkGranted"/>.</summary>
 public sealed record CreateNetworkRequest(
     Stamp Stamp,
     NetworkId Network,
@@ -60,10 +60,10 @@ public sealed record CreateNetworkRequest(
     public DefaultPools Pools { get; init; } = DefaultPools.Standard;
 }
 
-/// <summary>Answered by <see cref="NetworkGone"/> once every host that owned a block has surrendered it.</summary>
+/// <summary>Removes a network. The reply is <see cref="NetworkGone"/> once all its blocks are released.</summary>
 public sealed record RemoveNetworkRequest(Stamp Stamp, NetworkId Network) : IRegistryRequest;
 
-/// <summary>Answered by <see cref="BlockGranted"/>.</summary>
+/// <summary>Requests an address block. The reply is <see cref="BlockGranted"/>.</summary>
 /// <param name="Seen">The highest epoch that the host ever held in this network.</param>
 public sealed record ClaimBlockRequest(Stamp Stamp, NetworkId Network, Prefix Subnet, Ip? Wanted, long Seen = 0)
     : IRegistryRequest;
@@ -153,7 +153,7 @@ public sealed record BlocksSurrendered(NetworkId Network, HostId Host, Refusal? 
 }
 
 /// <summary>
-/// The registry asks the owner of the block around an address to lend it to another host. Answered by
+/// Asks the host whose block contains an address to lend that address to another host. The reply is
 /// <see cref="AddressLoan"/>.
 /// </summary>
 public sealed record LendRequest(NetworkId Network, Ip Address, HostId To, long Epoch) : IClusterMessage;
@@ -162,11 +162,11 @@ public sealed record LendRequest(NetworkId Network, Ip Address, HostId To, long 
 public sealed record AddressLoan(NetworkId Network, Ip Address, long Epoch, Refusal? Refusal) : IClusterMessage;
 
 /// <summary>
-/// Requests a host's report for recovery: the catalogue that it has, and what it holds itself.
-/// Part by part, since a large message would hold up heartbeats on the same connection. Answered by
+/// Requests a host's report for recovery: its copy of the catalogue, and the blocks and addresses it holds.
+/// It is sent in parts, because a large message would delay heartbeats on the same connection. The reply is
 /// <see cref="HostReportPart"/>.
 /// </summary>
-/// <param name="Part">Counted from 0.</param>
+/// <param name="Part">The zero-based index of the requested part.</param>
 public sealed record HostReportRequest(int Part) : IClusterMessage
 {
     /// <summary>False if the caller runs version 0.9 or older, which reads only a catalogue.</summary>
@@ -182,5 +182,5 @@ public sealed record HostReportPart(HostId Host, FeedPart Part) : IClusterMessag
 /// <summary>The full catalogue, used within a host and as a reply. Hosts replicate it as a feed.</summary>
 public sealed record CatalogueUpdate(Catalogue Catalogue) : IClusterMessage;
 
-/// <summary>Answered by <see cref="CatalogueUpdate"/>.</summary>
+/// <summary>Requests the full catalogue. The reply is <see cref="CatalogueUpdate"/>.</summary>
 public sealed record CatalogueRequest : IClusterMessage;

@@ -52,7 +52,7 @@ public sealed class ClusterSerializer(ExtendedActorSystem system) : SerializerWi
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            throw new SerializationException($"{form.Type.Name} cannot be sent: {e.Message.TrimEnd('.')}.", e);
+            throw new SerializationException($"failed to serialize {form.Type.Name}: {e.Message.TrimEnd('.')}.", e);
         }
     }
 
@@ -61,7 +61,7 @@ public sealed class ClusterSerializer(ExtendedActorSystem system) : SerializerWi
         if (!WireForm.ByManifest.TryGetValue(manifest ?? "", out var form))
         {
             throw new SerializationException(
-                $"'{manifest}' is no message that this version knows: the sender may be newer."
+                $"unknown message manifest '{manifest}'. The sender may be running a newer version."
             );
         }
 
@@ -72,7 +72,7 @@ public sealed class ClusterSerializer(ExtendedActorSystem system) : SerializerWi
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             throw new SerializationException(
-                $"{form.Type.Name} of {bytes?.Length ?? 0} bytes cannot be read: {e.Message.TrimEnd('.')}.",
+                $"failed to deserialize {form.Type.Name} ({bytes?.Length ?? 0} bytes): {e.Message.TrimEnd('.')}.",
                 e
             );
         }
@@ -84,13 +84,13 @@ public sealed class ClusterSerializer(ExtendedActorSystem system) : SerializerWi
         WireForm.ByType.TryGetValue(message.GetType(), out var form)
             ? form
             : throw new SerializationException(
-                $"{message.GetType()} has no form on the wire: give it a row in {nameof(WireForm)}."
+                $"no wire format is registered for {message.GetType()}. Add one to {nameof(WireForm)}."
             );
 
     private static byte[] Fitting(byte[] bytes) =>
         bytes.Length <= MaxBytes
             ? bytes
-            : throw new SerializationException($"{bytes.Length} bytes are more than {MaxBytes}");
+            : throw new SerializationException($"message is too large ({bytes.Length} bytes, limit {MaxBytes})");
 
     private static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 }

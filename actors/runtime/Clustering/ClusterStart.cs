@@ -63,8 +63,8 @@ internal sealed class ClusterStart(
         if (found.Database.Length == 0)
         {
             log.Warning(
-                "the registry's database cannot be asked which one it is, so nobody knows whether it is that of "
-                    + "the other hosts: {Why}",
+                "failed to read the ID of the registry's database, so this host cannot verify that the other hosts use "
+                    + "the same database: {Why}",
                 found.Why
             );
             database!.AskLater();
@@ -77,7 +77,7 @@ internal sealed class ClusterStart(
         else if (found.Database.Length > 0)
         {
             _lateDatabase = found.Database;
-            connection.Close("the registry's database has been reached: joining again, as one that names it.");
+            connection.Close("the registry's database is now reachable. Rejoining to advertise the database ID.");
         }
     }
 
@@ -85,8 +85,8 @@ internal sealed class ClusterStart(
     {
         _other = other;
         connection.Close(
-            $"{other.Address.HostPort()} is a member of this host's cluster where more of it is than here: "
-                + "joining there.",
+            $"the cluster has split, and the partition containing {other.Address.HostPort()} takes precedence. Joining "
+                + "that partition.",
             isWelcome: true
         );
     }

@@ -12,7 +12,7 @@ namespace IpvlanActors.Runtime.Clustering;
 /// </summary>
 internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
 {
-    private const string Unmerged = "this host sees another cluster. Run 'ipvlanctl status' for details.";
+    private const string Unmerged = "this host has detected another cluster. Run 'ipvlanctl status' for details.";
 
     private string? _search;
 

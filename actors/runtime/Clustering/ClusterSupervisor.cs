@@ -100,15 +100,15 @@ public sealed class ClusterSupervisor(
                 break;
             case Knocked { Seed: { } seed } knocked when _connection.IsOpen && IsStillOutside(knocked):
                 _connection.Abort(
-                    $"{seed.HostPort()} takes connections, but nobody has let this host into the cluster for "
-                        + $"{_seeds.Patience.TotalSeconds:0} s: see what ipvlanctl doctor says of certificates and "
-                        + "seeds."
+                    $"joining the cluster timed out after {_seeds.Patience.TotalSeconds:0} s, although seed "
+                        + $"{seed.HostPort()} accepts TCP connections. Run 'ipvlanctl doctor' to check the "
+                        + "certificates and seeds."
                 );
                 break;
             case CastOut cast when _connection.IsOpen && Sender.Equals(_connection.Cluster!.Node):
                 _connection.Close(
-                    $"{cast.By.HostPort()} has removed this host from the cluster, as one that was gone for good: "
-                        + "joining again."
+                    $"{cast.By.HostPort()} considered this host permanently down and removed it from the cluster. "
+                        + "Rejoining."
                 );
                 break;
             case Knocked or CastOut or ClusterEnded:
@@ -211,7 +211,7 @@ public sealed class ClusterSupervisor(
                 break;
             case Removed:
                 _connection.Abort(
-                    "the others did not reach this host, and do not count it as a member any more: joining again."
+                    "this host was removed from the cluster because the other members could not reach it. Rejoining."
                 );
                 break;
         }

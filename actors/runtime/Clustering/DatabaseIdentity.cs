@@ -36,8 +36,8 @@ internal sealed class DatabaseIdentity(
         if (isStart)
         {
             status.Trouble ??=
-                "the registry's database has not said yet which one it is: this host joins the others as soon as it "
-                + $"has, or after {Timeout.TotalSeconds:0} s.";
+                "waiting for the registry's database to return its ID. This host will join the cluster when the "
+                + $"database responds, or after at most {Timeout.TotalSeconds:0} s.";
         }
 
         ask(hasRoutes ? TimeoutWithRoutes : Timeout)

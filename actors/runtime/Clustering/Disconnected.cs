@@ -6,16 +6,20 @@ namespace IpvlanActors.Runtime.Clustering;
 internal static class Disconnected
 {
     public static RegistryRefused HasLeft { get; } =
-        Refuse("this host has left the cluster: restart ipvland to join it again.");
+        Refuse("this host has left the cluster. Restart ipvland to rejoin.");
 
     public static RegistryRefused ForgetLater { get; } =
         Refuse(
-            "this host is no member of its cluster now. It waits for that one no longer; forget it again when the "
-                + "registry is back, which then takes its blocks from it."
+            "this host is not connected to its cluster. It has stopped waiting for the specified host, but cannot "
+                + "release that host's address blocks. Run 'ipvlanctl cluster forget' again when the registry is "
+                + "available."
         );
 
     public static RegistryRefused Because(string? trouble) =>
-        Refuse($"this host is in no cluster now: {trouble} Ask again when ipvlanctl status shows no such problem.");
+        Refuse(
+            $"this host is not connected to a cluster: {trouble} Retry when 'ipvlanctl status' no longer reports this "
+                + "problem."
+        );
 
     private static RegistryRefused Refuse(string text) => new(new Refusal(RefusalCodes.RegistryUnreachable, text));
 }

@@ -39,7 +39,7 @@ internal sealed class FeedCopies(
             replicator.Tell(Dsl.Subscribe(GossipedDigestKey.Of(feed), self));
     }
 
-    /// <summary>Drops the feeds of all other hosts, so that departed hosts do not accumulate.</summary>
+    /// <summary>Drops the feeds of hosts that do not match, so that departed hosts do not accumulate.</summary>
     public void FollowOnly(Func<HostId, bool> hosts)
     {
         foreach (var feed in _copies.Keys.Where(f => f.Host is { } host && !hosts(host)).ToList())

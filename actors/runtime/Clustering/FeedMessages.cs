@@ -14,8 +14,8 @@ public sealed record FeedTold(FeedPart Part) : IClusterMessage
     public override int GetHashCode() => Part.GetHashCode();
 }
 
-/// <summary>Answered by <see cref="FeedTold"/>s if there is anything newer than <paramref name="Have"/>.</summary>
-/// <param name="Seen">As in <see cref="FeedReader.Seen"/>; null: an older version asks.</param>
+/// <summary>Requests changes newer than <paramref name="Have"/>, which arrive as <see cref="FeedTold"/>.</summary>
+/// <param name="Seen">See <see cref="FeedReader.Seen"/>. Null if the caller runs an older version.</param>
 public sealed record FeedRequest(FeedId Feed, FeedMark Have, FeedMark? Seen) : IClusterMessage;
 
 /// <summary>

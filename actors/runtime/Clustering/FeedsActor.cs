@@ -182,8 +182,8 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
         {
             _log.Error(
                 e,
-                "the registry's catalogue {Version} cannot be read, so what was known stays: the registry's host "
-                    + "may run a newer version; upgrade this one.",
+                "failed to parse catalogue {Version} from the registry, so the previous one remains in use. If the "
+                    + "registry's host runs a newer version, upgrade ipvland on this host.",
                 news.Held.Mark
             );
             _copies.Replace(feed, Feed.Nothing);

@@ -8,7 +8,7 @@ namespace IpvlanActors.Runtime.Clustering;
 /// <summary>Forwards the registry's requests to this host's networks.</summary>
 internal sealed class HostQuestions(NodeContext node, IActorRef networks)
 {
-    private Refusal Late => new(RefusalCodes.NotReady, $"host {node.HostName} did not answer in time; ask again.");
+    private Refusal Late => new(RefusalCodes.NotReady, $"request to host {node.HostName} timed out. Retry shortly.");
 
     public async Task<BlocksSurrendered> Ask(SurrenderRequest surrender)
     {
@@ -64,8 +64,8 @@ internal sealed class HostQuestions(NodeContext node, IActorRef networks)
         return node.ReadModels.UnjournaledIn(network).Any()
             ? new(
                 RefusalCodes.NetworkInUse,
-                $"host {node.HostName} has running containers in the network that are not endpoints yet. "
-                    + "Run 'ipvlanctl status' there."
+                $"host {node.HostName} has running containers on this network whose endpoints have not been recovered "
+                    + "yet. Run 'ipvlanctl status' on that host."
             )
             : null;
     }

@@ -62,12 +62,12 @@ internal sealed class HostRegistration(
         return registry.Decided.Forgotten.Contains(host)
             ? new(
                 RefusalCodes.Fenced,
-                $"host {host} was given up, and has not registered again: it does so by itself when it has met the "
-                    + "cluster; ask again in a few seconds."
+                $"host {host} was removed from the cluster and has not registered again. It registers automatically "
+                    + "after rejoining. Retry in a few seconds."
             )
             : new(
                 RefusalCodes.NotReady,
-                $"host {host} has not registered yet, which it does by itself: ask again in a few seconds."
+                $"host {host} has not registered yet. Registration is automatic, so retry in a few seconds."
             );
     }
 
@@ -108,17 +108,17 @@ internal sealed class HostRegistration(
     private static Refusal Misnamed(RegisterHostRequest request, Address at, PeerCertificate certificate) =>
         new(
             RefusalCodes.Fenced,
-            $"no new address is given out on the host at {at.HostPort()}: it calls itself {request.Name}, and shows "
-                + $"the certificate of host {certificate.Name}. Give it the certificate of {request.Name} (ipvland "
-                + $"certs makes it), or set ipvland.host.name = {certificate.Name} there."
+            $"address allocation is disabled on the host at {at.HostPort()}: its name is {request.Name}, but its "
+                + $"certificate was issued to {certificate.Name}. Create a certificate for {request.Name} with "
+                + $"'ipvland certs' and install it, or set ipvland.host.name = {certificate.Name} on that host."
         );
 
     private static Refusal Copied(RegisterHostRequest request, Address other) =>
         new(
             RefusalCodes.Fenced,
-            $"no new address is given out on {request.Name}: its data directory is a copy of that of the host at "
-                + $"{other.HostPort()}, whose id {request.Stamp.Host} it bears. "
-                + "Stop one of the two. To run the copy as a separate host, give it a new directory with '--data'. "
-                + "If the other host is gone, run 'ipvlanctl cluster forget HOST'."
+            $"address allocation is disabled on {request.Name}: its data directory was copied from the host at "
+                + $"{other.HostPort()}, so both have host ID {request.Stamp.Host}. Stop one of the two. To run the "
+                + "copy as a separate host, give it a new directory with '--data'. If the other host is gone, run "
+                + "'ipvlanctl cluster forget HOST'."
         );
 }

@@ -22,7 +22,7 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
             asker.Tell(
                 Refuse(
                     RefusalCodes.HostUnknown,
-                    $"the registry knows no host {host}: ipvlanctl cluster status shows all."
+                    $"host {host} not found in the registry. Run 'ipvlanctl cluster status' to list the hosts."
                 )
             );
         }
@@ -39,8 +39,8 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
             asker.Tell(
                 Refuse(
                     RefusalCodes.HostAlive,
-                    $"host {host} is a member of the cluster and can be reached, so it is not dead: ipvlanctl "
-                        + "cluster leave there, or stop it first."
+                    $"cannot forget host {host} because it is a reachable cluster member. Run "
+                        + "'ipvlanctl cluster leave' on that host, or stop it first."
                 )
             );
         }
@@ -51,7 +51,7 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
             {
                 node.CrashPoint("host-forget.journaled");
                 registry.Log.Warning(
-                    "host {Host} is given up, asked on host {Asker}: its blocks are taken from it",
+                    "removed host {Host} from the cluster at the request of host {Asker}. Releasing its address blocks",
                     host,
                     stamp.Host
                 );
@@ -93,7 +93,8 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
             ? new HostGone(host)
             : Refuse(
                 RefusalCodes.NotReady,
-                $"host {host} is given up, but not every network has taken its blocks back yet: ask again."
+                $"host {host} was removed from the cluster, but some of its address blocks have not been released yet. "
+                    + "Retry the command."
             );
 
     /// <returns>Whether every network confirmed.</returns>

@@ -32,7 +32,8 @@ internal sealed class LostMembers(Cluster cluster, bool hasResolver, ILoggingAda
         )
         {
             log.Warning(
-                "{Member} is out of reach, and keeps another host from joining again: it is no member until it is back",
+                "marking unreachable member {Member} as down because it prevents another host from rejoining. It will "
+                    + "rejoin when it is reachable again",
                 member.Address
             );
             cluster.Down(member.Address);

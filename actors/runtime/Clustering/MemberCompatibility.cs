@@ -43,17 +43,16 @@ internal static class MemberCompatibility
     {
         if (elder.ProtocolRole != self.ProtocolRole)
         {
-            return $"this host speaks '{self.ProtocolRole ?? "nothing"}' and {elder.Address} in the cluster "
-                + $"'{elder.ProtocolRole ?? "nothing"}' (protocol and registry): "
-                + "all hosts of a cluster need one version of ipvland and one ipvland.registry.journal; make "
-                + "them equal.";
+            return "cluster protocol version or registry storage mismatch: this host uses "
+                + $"'{self.ProtocolRole ?? "none"}', but {elder.Address} uses '{elder.ProtocolRole ?? "none"}'. Use "
+                + "the same ipvland version and ipvland.registry.journal setting on all hosts.";
         }
 
         if (self.Store is { } store && elder.Store is { } other && store != other)
         {
-            return $"ipvland.registry.connection-string leads to database {store} here and to {other} on "
-                + $"{elder.Address}: the registry has one journal, "
-                + "wherever it runs; name the same database on both, or set ipvland.cluster.registry = false here.";
+            return $"ipvland.registry.connection-string points to database {store} on this host, but to {other} on "
+                + $"{elder.Address}. All hosts that can run the registry must share one database. Use the same "
+                + "database on both, or set ipvland.cluster.registry = false on this host.";
         }
 
         return
@@ -61,9 +60,9 @@ internal static class MemberCompatibility
             && self.Roles.Contains(MemberRoles.Registry)
             && elder.Roles.Contains(MemberRoles.Registry)
             && self.Promotion?.Supersedes(elder.Promotion) != true
-            ? $"this host and {elder.Address} both have ipvland.cluster.registry = true with the registry in "
-                + "SQLite, which is on one host: set it to false here, keep the registry in PostgreSQL, or, if "
-                + "that host is gone for good, ipvlanctl cluster forget it on a host that is a member."
+            ? $"this host and {elder.Address} both have ipvland.cluster.registry = true, but a SQLite registry can run "
+                + "on only one host. Set it to false on this host, or store the registry in PostgreSQL. If the other "
+                + "host is permanently gone, run 'ipvlanctl cluster forget HOST' on a cluster member."
             : null;
     }
 }

@@ -81,7 +81,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
                 Sender.Tell(false);
                 break;
             case FormMembership:
-                Form("an operator said so");
+                Form("requested by an operator");
                 Sender.Tell(true);
                 break;
             case Announce announce:
@@ -158,8 +158,8 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         {
             Form(
                 facts.Others.IsEmpty
-                    ? "it is a cluster by itself"
-                    : $"as agreed by those of its {facts.Own.Known.Length} hosts that are up"
+                    ? "this is the only host"
+                    : $"elected by the reachable hosts ({facts.Own.Known.Length} hosts known)"
             );
         }
         else if (step.Join is { } address)
@@ -190,7 +190,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     {
         if (IsJoining(_cluster.SelfAddress.ToString()))
             return;
-        _log.Info("this host forms the cluster's membership: {Why}", why);
+        _log.Info("forming the cluster on this host: {Why}", why);
         _cluster.JoinSeedNodes([_cluster.SelfAddress]);
     }
 

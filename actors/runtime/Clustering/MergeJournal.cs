@@ -6,13 +6,13 @@ using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>Writes what a joining host must store before the other cluster's registry takes over.</summary>
+/// <summary>Persists a joining host's state before the other cluster's registry takes over.</summary>
 internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Makes the other cluster the one that this host remembers, so that it looks for it from now on. The cluster
+    /// Stores the other cluster as this host's cluster, so that future connections join it. The cluster
     /// connection must be closed, or the previous registry could overwrite the change.
     /// </summary>
     /// <returns>The failure, or null on success.</returns>

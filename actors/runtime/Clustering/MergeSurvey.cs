@@ -27,9 +27,9 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
     public static Refusal Unreachable(string address) =>
         new(
             RefusalCodes.HostUnreachable,
-            $"no host report was received from {address}. Check that ipvland runs there with exactly that "
-                + "ipvland.cluster.bind and port, that this host's ipvland.cluster.bind is reachable from there, and "
-                + "that both trust the same CA."
+            $"failed to fetch the cluster state from {address}. Check that ipvland is running there, that the address "
+                + "exactly matches its ipvland.cluster.bind and port, that it can reach this host's "
+                + "ipvland.cluster.bind address, and that both hosts trust the same CA."
         );
 
     /// <summary>Queries only this host and the contact. Returns null if the contact does not respond.</summary>

@@ -137,7 +137,7 @@ internal sealed class NetworkActor
             State.GrantFor(claim) is { } granted
                 ? new BlockGranted(_network, granted.Block, granted.Epoch) { Before = State.OwnerBefore(granted.Block) }
                 : new RegistryRefused(
-                    new(RefusalCodes.NotReady, "what was granted has been given back since: ask again.")
+                    new(RefusalCodes.NotReady, "the address block was released during allocation. Retry the request.")
                 )
         );
     }

@@ -18,7 +18,7 @@ internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node,
     {
         if (HasBegun)
         {
-            asker.Tell(new RegistryRefused(new(RefusalCodes.NetworkRemoving, "the network is being removed already.")));
+            asker.Tell(new RegistryRefused(new(RefusalCodes.NetworkRemoving, "the network is already being removed.")));
             return;
         }
 
@@ -80,7 +80,7 @@ internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node,
     private static Refusal Unreachable(HostId host) =>
         new(
             RefusalCodes.HostUnreachable,
-            $"host {host} owns addresses of the network and cannot be reached, so nobody knows whether they are in "
-                + "use: bring it back, or ipvlanctl cluster forget it."
+            $"cannot verify that the network is unused: host {host} owns some of its addresses and is unreachable. "
+                + $"Bring that host online. If it is permanently gone, run 'ipvlanctl cluster forget {host}'."
         );
 }

@@ -25,7 +25,7 @@ internal sealed record TakeFrom(Stamp Stamp, HostId Host) : INoSerializationVeri
 internal sealed record CheckedClaim(ClaimBlockRequest Request, ImmutableArray<Conflict> Conflicts)
     : INoSerializationVerificationNeeded;
 
-/// <summary>From the registry to a network. Answered by <see cref="NetworkMergeWritten"/>.</summary>
+/// <summary>Tells a network to persist its merge events. The reply is <see cref="NetworkMergeWritten"/>.</summary>
 internal sealed record WriteNetworkMerge(ApplyNetworkMerge Command) : INoSerializationVerificationNeeded;
 
 /// <param name="IsAccepted">False if the network changed after the merge was computed.</param>

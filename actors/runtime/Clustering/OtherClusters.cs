@@ -33,7 +33,7 @@ internal sealed class OtherClusters(
     private StartMerge? _merge;
     private bool _isCommitted;
 
-    /// <summary>This host is its whole cluster, and has no registry while it waits for a merge.</summary>
+    /// <summary>Whether this is its cluster's only host and is waiting for a merge without a registry.</summary>
     public bool IsWaitingAlone =>
         _merge is null
         && _meetings.Values.Any(m => m.Check is { Own.IsAlone: true, MustFollow: false })
@@ -70,7 +70,7 @@ internal sealed class OtherClusters(
                 Finish(surveyed);
                 break;
             case Committed { Failure: { } failure }:
-                log.Error("cannot journal the merge: {Reason}", failure.Text);
+                log.Error("failed to write the cluster merge to the journal: {Reason}", failure.Text);
                 _merge = null;
                 replyTo.Tell(failure);
                 break;
@@ -141,7 +141,7 @@ internal sealed class OtherClusters(
         var (meeting, check) = (result.Meeting, result.Check);
         (meeting.IsSurveying, meeting.SurveyedAt) = (false, Stopwatch.GetTimestamp());
         if (result.Failure is not null && connection.IsOpen)
-            log.Error(result.Failure, "cannot preview a merge with {Address}", result.Address);
+            log.Error(result.Failure, "failed to preview a merge with the cluster at {Address}", result.Address);
         if (_merge is not null || !_meetings.ContainsValue(meeting) || check is { IsSameCluster: true })
             return;
 

@@ -11,7 +11,7 @@ namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
 /// The feeds that this host writes: its next hops, and the catalogue if the registry runs here. A change is sent
-/// straight to every other host, and the feed's digest is gossiped. Lives inside <see cref="FeedsActor"/>.
+/// straight to every other host, and the feed's digest is gossiped. Runs inside <see cref="FeedsActor"/>.
 /// </summary>
 internal sealed class OwnFeeds(HostId self, FeedMembers members, FeedOutbox outbox, IActorRef replicator)
 {
@@ -21,7 +21,7 @@ internal sealed class OwnFeeds(HostId self, FeedMembers members, FeedOutbox outb
     private readonly Dictionary<(FeedId Feed, Address To), FeedTelling> _sent = [];
     private readonly HashSet<FeedId> _changed = [];
 
-    /// <summary>A digest is still to be gossiped.</summary>
+    /// <summary>Whether a changed digest is waiting to be gossiped.</summary>
     public bool HasNews => _changed.Count > 0;
 
     public Feed? Find(FeedId feed) => _feeds.GetValueOrDefault(feed);
@@ -47,7 +47,7 @@ internal sealed class OwnFeeds(HostId self, FeedMembers members, FeedOutbox outb
         }
     }
 
-    /// <returns>Whether it is newer than what was published before.</returns>
+    /// <returns>Whether the catalogue is newer than the last one published.</returns>
     public bool Publish(Catalogue before, Catalogue catalogue)
     {
         if (Find(FeedId.Catalogue) is not { } held)

@@ -21,7 +21,7 @@ internal sealed class RegisteredNetworks(
 {
     /// <summary>Hosts retry this code automatically.</summary>
     private static readonly RegistryRefused MergeInProgress = new(
-        new Refusal(RefusalCodes.RegistryUnreachable, "the registry is merging this host's report. Retry shortly.")
+        new Refusal(RefusalCodes.RegistryUnreachable, "the registry is synchronizing with this host. Retry shortly.")
     );
 
     /// <summary>
@@ -108,7 +108,7 @@ internal sealed class RegisteredNetworks(
         asker.Tell(
             entry is not null
                 ? new NetworkGranted(network, entry.Spec, entry.Created, registry.Version)
-                : Unknown($"network {network} has just been removed: ask again for a new one.")
+                : Unknown($"network {network} was removed while it was being created. Create it again.")
         );
     }
 
@@ -190,7 +190,7 @@ internal sealed class RegisteredNetworks(
         if (Find(network) is { } id)
             actors.Get(id).Tell(request, asker);
         else
-            asker.Tell(Unknown($"the registry knows no network {network}: it has been removed."));
+            asker.Tell(Unknown($"network {network} not found in the registry. It has been removed."));
     }
 
     private static RegistryRefused Unknown(string text) => new(new Refusal(RefusalCodes.NetworkUnknown, text));

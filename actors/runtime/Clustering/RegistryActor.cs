@@ -56,8 +56,8 @@ internal sealed class RegistryActor
             Refuse = Unanswered.ByCluster,
             WhileDown = new(
                 RefusalCodes.RegistryUnreachable,
-                "the registry has failed and is being started again, so nothing was done: see the log of the host "
-                    + "that it runs on (ipvlanctl cluster status), then ask again."
+                "the registry is restarting after a failure. No changes were made. Find its host with "
+                    + "'ipvlanctl cluster status', check the log there, then retry."
             ),
         };
 
@@ -117,7 +117,7 @@ internal sealed class RegistryActor
         {
             case Found found:
                 if (found.Failure is { } failure)
-                    Log.Error(failure, "the journal could not be searched for networks that have lost their names");
+                    Log.Error(failure, "failed to scan the journal for networks that are missing from the registry");
                 _networks.RecoverUnnamed(found.Networks);
                 break;
             case NetworkChanged changed:
@@ -125,7 +125,7 @@ internal sealed class RegistryActor
                 break;
             case NetworkStopped stopped:
                 Log.Error(
-                    "the registry starts again, since the journal of network {Network} could not be read or written",
+                    "restarting the registry: failed to read or write the journal of network {Network}",
                     stopped.Network
                 );
                 Context.Stop(Self);
@@ -215,7 +215,7 @@ internal sealed class RegistryActor
     private void Serve()
     {
         _isReady = true;
-        Log.Info("this is the registry of cluster {Cluster:N}, term {Term}", State.Cluster, State.Term);
+        Log.Info("running the registry for cluster {Cluster:N}, term {Term}", State.Cluster, State.Term);
         _removal.Finish();
         var isUnsettled = _reported.Journals.Any(n =>
             !State.Networks.ContainsKey(n.Key) || !n.Value.State.Contested.IsEmpty

@@ -65,8 +65,8 @@ internal sealed class RegistryGateActor(NodeContext node, Props registry) : Unty
     private static Refusal Refuse(string trouble) =>
         new(
             RefusalCodes.JournalFailed,
-            $"the registry can write nothing, for its {trouble}: nothing was done. Containers run on, and hosts "
-                + "give out addresses of their own blocks. Bring the database back, then ask again."
+            $"the registry's {trouble}. No changes were made. Containers keep running, and hosts still allocate "
+                + "addresses from their own blocks. Bring the database online, then retry."
         );
 
     private sealed record Waiting(IRegistryRequest Request, IActorRef Asker, long Since);

@@ -66,8 +66,8 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         else
             host.Tell(new RegistryHere(IsAllowed: false));
         connection.Close(
-            $"another host has taken the registry over, as {KnownMembers.HostPort(replaced.Seen)} says: "
-                + "joining as a host without it.",
+            $"{KnownMembers.HostPort(replaced.Seen)} reports that another host has taken over the registry. Rejoining "
+                + "without the registry role.",
             isWelcome: true
         );
     }
@@ -106,7 +106,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         }
     }
 
-    /// <summary>A host that gave the registry up before joining learns only now that this was intended.</summary>
+    /// <summary>Records another host's promotion, and hands over the registry role if this host still has it.</summary>
     private void StepDown(Member self, Promotion promotion)
     {
         var hasRegistry = self.HasRole(MemberRoles.Registry);

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>Asks the registry, wherever it runs.</summary>
+/// <summary>Sends requests to the registry, with retries and a timeout.</summary>
 /// <param name="registry">A <see cref="RegistryProxyActor"/>.</param>
 internal sealed class RegistryQuestions(IActorRef registry)
 {
@@ -37,7 +37,7 @@ internal sealed class RegistryQuestions(IActorRef registry)
         }
     }
 
-    /// <summary>A container's start depends on a claim, so claims also outlast a shutdown or a recovery.</summary>
+    /// <summary>Block claims are also retried during shutdown or recovery, as container starts need them.</summary>
     private static bool IsTransient(IRegistryRequest request, IClusterMessage reply) =>
         (reply as RegistryRefused)?.Reason.Code switch
         {
@@ -50,9 +50,9 @@ internal sealed class RegistryQuestions(IActorRef registry)
         new(
             new Refusal(
                 RefusalCodes.RegistryUnreachable,
-                $"the registry did not answer in {timeout.TotalSeconds} s, and if it runs, this may have "
-                    + "taken effect: ipvlanctl cluster status says which host should run it; bring that host "
-                    + "back, then retry. If it is lost for good, run 'ipvlanctl cluster promote' on another host."
+                $"the registry request timed out after {timeout.TotalSeconds} s. If the registry is running, the "
+                    + "request may have taken effect. Find its host with 'ipvlanctl cluster status', bring that host "
+                    + "online, then retry. If it is permanently gone, run 'ipvlanctl cluster promote' on another host."
             )
         );
 }

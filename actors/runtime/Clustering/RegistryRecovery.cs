@@ -22,7 +22,7 @@ internal sealed class RegistryRecovery
     private readonly Dictionary<HostId, HostReport> _reports = [];
     private readonly HashSet<HostId> _declaredLost = [];
 
-    /// <summary>What to do once a host's report has been merged. Until then the host is granted nothing.</summary>
+    /// <summary>Callbacks to run once each host's report is merged. Until then the host gets no blocks.</summary>
     private readonly Dictionary<HostId, Action?> _afterReport = [];
 
     private Action? _afterMerge;
@@ -75,7 +75,7 @@ internal sealed class RegistryRecovery
         _collector.Request(host);
     }
 
-    /// <summary>Keeps a full recovery or an open conflict moving. Called at every registration.</summary>
+    /// <summary>Requests the reports needed for a recovery or an open conflict. Called at every registration.</summary>
     public void Poll(HostId host)
     {
         var isDoubted = _registry.Decided.IsDoubted;
@@ -115,13 +115,13 @@ internal sealed class RegistryRecovery
         switch (@event)
         {
             case RegistryDoubted e:
-                _registry.Log.Error("the registry grants nothing until every host has reported: {Reason}", e.Why);
+                _registry.Log.Error("the registry is suspended until all hosts report their state: {Reason}", e.Why);
                 _reports.Clear();
                 _collector.Clear();
                 break;
             case RegistryTrusted:
                 _registry.Log.Warning(
-                    "every host has reported: the registry grants again, from version {Version}",
+                    "registry recovery complete: all hosts have reported their state. Resuming at version {Version}",
                     _registry.Version
                 );
                 break;
@@ -150,9 +150,9 @@ internal sealed class RegistryRecovery
         return new(
             new Refusal(
                 RefusalCodes.NotReady,
-                "the registry is recovering and grants nothing until every host has reported: "
-                    + $"it waits for {names}; start them, or run 'ipvlanctl cluster forget HOST' for any that "
-                    + "will not return."
+                "the registry is recovering and accepts no changes until all hosts report their state. Waiting for "
+                    + $"{names}. Start those hosts, or run 'ipvlanctl cluster forget HOST' for any that are "
+                    + "permanently gone."
             )
         );
     }
@@ -179,7 +179,7 @@ internal sealed class RegistryRecovery
         foreach (var forgotten in result.RegistryEvents.OfType<HostForgotten>())
             _hosts.DownLost(forgotten.Id);
 
-        // Resolving a conflict takes the reports of all its parties at once, so keep those.
+        // Resolving a conflict requires the reports of all hosts involved, so keep those.
         foreach (var (host, report) in _reports.Where(_ => !_registry.State.IsDoubted).ToList())
         {
             if (!IsParty(host) || (!report.IsLegacy && report.Catalogue.Cluster != _registry.State.Cluster))

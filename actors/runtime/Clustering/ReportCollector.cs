@@ -46,7 +46,7 @@ internal sealed class ReportCollector(IRegistry registry, IHostDirectory hosts)
         }
         catch (SerializationException e)
         {
-            registry.Log.Error("cannot read the report of host {Host}: {Reason}", host, e.Message);
+            registry.Log.Error("failed to parse the state report from host {Host}: {Reason}", host, e.Message);
             return null;
         }
     }

@@ -30,49 +30,50 @@ internal static class SearchText
         var strangers = silent.Where(o => refused(KnownMembers.HostPort(o)) is not null).ToList();
         silent = [.. silent.Except(strangers)];
         var heard = string.Concat(
-            strangers.Select(o => $" It refuses {Names([o], node)}: {refused(KnownMembers.HostPort(o))}")
+            strangers.Select(o => $" Rejected {Names([o], node)}: {refused(KnownMembers.HostPort(o))}")
         );
         if (silent.Count > 0)
-            heard += $" {Names(silent, node)} {(silent.Count == 1 ? "does" : "do")} not answer.";
+            heard += $" No response from {Names(silent, node)}.";
         if (looking.Count > 0)
-            heard += $" {Names(looking, node)} {(looking.Count == 1 ? "looks" : "look")} for it, too.";
+            heard += $" Also waiting to join: {Names(looking, node)}.";
         if (!facts.MayForm)
         {
-            return "this host has never been in a cluster, and looks for one since "
-                + $"{since:yyyy-MM-dd HH:mm:ss}Z.{heard}"
+            return "this host is waiting to join a cluster for the first time (since "
+                + $"{since:yyyy-MM-dd HH:mm:ss}Z).{heard}"
                 + (
                     strangers.Count > 0
                         ? ""
-                        : " Start ipvland on the first host of ipvland.cluster.seeds, which founds it."
+                        : " To create the cluster, start ipvland on the first host in ipvland.cluster.seeds."
                 );
         }
 
         if (facts.IsNew && search.Promised != default && search.Promised != facts.Own.Host)
         {
             return $"this host is waiting for the other hosts to re-form their cluster.{heard} If most of that "
-                + "cluster's hosts are gone for good, run 'ipvlanctl cluster form' on one that remains.";
+                + "cluster's hosts are permanently gone, run 'ipvlanctl cluster form' on a remaining host.";
         }
 
         if (facts.IsNew)
         {
-            return "this host has no cluster history. It founds a cluster once every other seed refuses the "
+            return "this host has never been in a cluster. It will create one once every other seed refuses the "
                 + $"connection or responds as a non-member, or after {ClusterSearch.FoundingDelay.TotalSeconds:0} s "
                 + $"(waiting since {since:yyyy-MM-dd HH:mm:ss}Z).{heard} If no cluster exists yet, run "
-                + "'ipvlanctl cluster form' to found it now.";
+                + "'ipvlanctl cluster form' to create it now.";
         }
 
-        return $"this host looks for its cluster since {since:yyyy-MM-dd HH:mm:ss}Z.{heard} Its containers run on, "
-            + "and it gives out addresses of its own blocks. "
-            + "Bring those hosts up: more than half of the cluster's hosts begin it again. Those that will not "
-            + "come back: ipvlanctl cluster forget them here, or ipvlanctl cluster form here to begin without them.";
+        return $"this host is waiting to rejoin its cluster (since {since:yyyy-MM-dd HH:mm:ss}Z).{heard} Containers "
+            + "keep running, and this host still allocates addresses from its own blocks. Start the missing hosts: "
+            + "re-forming the cluster requires a quorum (more than half of its hosts). If they are permanently gone, "
+            + "run 'ipvlanctl cluster forget HOST' here for each one, or 'ipvlanctl cluster form' to continue without "
+            + "them.";
     }
 
     /// <summary>Explains why a host that is configured to run the registry is waiting to join.</summary>
     /// <param name="other">The registry host that the members report.</param>
     public static string OfRegistry(HostId other, NodeContext node) =>
-        "this host is to run the registry, and joins as soon as the members have noticed that "
-        + $"{KnownMembers.NameOf(other, node.ReadModels)}, which had it, is gone. If that host is still there, this "
-        + "one joins without the registry within half a minute.";
+        "this host will join and run the registry once the cluster detects that the previous registry host, "
+        + $"{KnownMembers.NameOf(other, node.ReadModels)}, is down. If that host is still up, this host will join "
+        + "without the registry role within 30 s.";
 
     private static string Elsewhere((string Address, MembershipReport Report) member, NodeContext node) =>
         $"{Names([member.Address], node)} is in another cluster, which this host has not merged with. Run "

@@ -37,5 +37,5 @@ internal sealed class SilentReconnects(ClusterConnection connection)
     public void EndSearch() => _hosts.Clear();
 
     private void Reconnect(Address silent) =>
-        connection.Abort($"{silent.HostPort()} takes connections, but nothing comes back from it: joining anew.");
+        connection.Abort($"{silent.HostPort()} accepts TCP connections but does not respond. Rejoining the cluster.");
 }

@@ -16,7 +16,7 @@ internal static class ClusterConditions
         if (registration.IsPending || registration.Refusal is { Code: RefusalCodes.RegistryUnreachable })
         {
             if (models.Cluster.Current.Registry is not { } registry)
-                yield break; // OfMembers reports the cause.
+                yield break; // The membership checks below report the cause.
             yield return Error(
                 HealthCodes.RegistryUnavailable,
                 $"the registry at {registry} {(registration.IsPending ? "has not responded yet" : "does not respond")}"
@@ -42,7 +42,8 @@ internal static class ClusterConditions
             yield return Error(
                 HealthCodes.Database,
                 $"the registry's {database.Trouble}",
-                "Bring the database back. Until then, containers keep running and hosts allocate from their own blocks."
+                "Bring the database online. Until then, containers keep running and hosts allocate addresses from "
+                    + "their own blocks."
             );
         }
 
@@ -53,7 +54,7 @@ internal static class ClusterConditions
             yield return Error(
                 HealthCodes.DatabaseLostCommits,
                 $"the registry's database has lost commits ({lost})",
-                "Keep all hosts running: the registry collects their reports before it writes again."
+                "Keep all hosts running. The registry must collect their state before it accepts changes again."
             );
         }
     }
@@ -64,7 +65,7 @@ internal static class ClusterConditions
         {
             yield return Error(
                 HealthCodes.RegistryReplaced,
-                "ipvland.cluster.registry = true is set on this host, but another host has taken the registry over",
+                "ipvland.cluster.registry = true is set on this host, but another host has taken over the registry",
                 "Set it to false and restart ipvland. To move the registry here instead, run 'ipvlanctl cluster "
                     + "promote'."
             );
@@ -79,9 +80,10 @@ internal static class ClusterConditions
         {
             yield return Error(
                 HealthCodes.RegistryMissing,
-                "no member of the cluster runs the registry: networks cannot be created",
-                "Start the host that was promoted last or, if none was, has ipvland.cluster.registry = true. If it is "
-                    + "lost, run 'ipvlanctl cluster promote' on one host."
+                "no cluster member is running the registry, so networks cannot be created",
+                "Start the registry's host: the most recently promoted host or, if there is none, the host with "
+                    + "ipvland.cluster.registry = true. If it is permanently gone, run 'ipvlanctl cluster promote' on "
+                    + "one other host."
             );
         }
 
@@ -89,8 +91,9 @@ internal static class ClusterConditions
         {
             yield return Error(
                 HealthCodes.HostDuplicated,
-                $"the member at {member.Address} has the id of host {NodeProblems.Name(member, models)} at "
-                    + $"{member.Elder}, so its data directory is a copy of that host's, and it is ignored",
+                $"the member at {member.Address} is ignored because it has the same host ID as "
+                    + $"{NodeProblems.Name(member, models)} at {member.Elder}. Its data directory was copied from that "
+                    + "host",
                 $"Stop ipvland at {member.Address}."
             );
         }
@@ -100,7 +103,7 @@ internal static class ClusterConditions
             var name = NodeProblems.Name(member, models);
             yield return Error(
                 HealthCodes.HostUnreachable,
-                $"host {name} at {member.Address} is unreachable; its routes stay while its next hops respond",
+                $"host {name} at {member.Address} is unreachable. Its routes are kept while its next hops respond",
                 $"Check that host. If it is permanently gone, run 'ipvlanctl cluster forget {name}'."
             );
         }

@@ -14,7 +14,7 @@ internal static class NetworkConditions
         foreach (var problem in report.Problems)
             yield return Error(HealthCodes.Link, problem.Text);
         foreach (var (_, fault) in report.Failed)
-            yield return Error(HealthCodes.KernelRefused, $"the kernel refused: {fault.Text}");
+            yield return Error(HealthCodes.KernelRefused, $"kernel operation failed: {fault.Text}");
     }
 
     private static IEnumerable<HealthCondition> OfAddresses(ReadModels models)
@@ -25,9 +25,9 @@ internal static class NetworkConditions
             {
                 yield return Error(
                     HealthCodes.BlockLost,
-                    $"fenced: {block} of network {network.Spec!.Name} was taken from this host: endpoints "
-                        + $"{string.Join(", ", network.HoldersIn(block))} have lost their links",
-                    "Remove them and join again."
+                    $"fenced: this host no longer owns block {block} of network {network.Spec!.Name}, so endpoints "
+                        + $"{string.Join(", ", network.HoldersIn(block))} were disconnected",
+                    "Remove those endpoints and reconnect their containers."
                 );
             }
 
@@ -36,9 +36,9 @@ internal static class NetworkConditions
                 var by = models.Answering.Current.TryGetValue((id, address), out var mac) ? $" ({mac})" : "";
                 yield return Error(
                     HealthCodes.AddressInUse,
-                    $"another machine{by} answers for {address} of network {network.Spec!.Name}, so it stays "
+                    $"address {address} of network {network.Spec!.Name} is in use by another machine{by}, so it stays "
                         + $"reserved. Its block previously belonged to {models.Catalogue.Current.HostName(lent.To)}",
-                    "Remove the container that still runs there, or let it join again."
+                    "Remove the container that still uses the address on that host, or reconnect it to the network."
                 );
             }
         }
@@ -51,7 +51,7 @@ internal static class NetworkConditions
         foreach (var (network, why) in models.Waiting.Current)
         {
             var name = models.Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec.Name ?? network.Short;
-            yield return Error(HealthCodes.NetworkWaiting, $"network {name} waits: {why.Text}");
+            yield return Error(HealthCodes.NetworkWaiting, $"network {name} is not ready on this host: {why.Text}");
         }
     }
 }

@@ -20,8 +20,8 @@ internal static class RouteConditions
             yield return Error(
                 HealthCodes.NextHopDead,
                 $"next hop {hop.Address} of host {models.Catalogue.Current.HostName(owner)} "
-                    + $"{(hop.IsBeyond ? "by tunnel" : $"on {hop.Link}")} is dead "
-                    + $"(neither its daemon nor its kernel responds), so {count} routes are withdrawn",
+                    + $"{(hop.IsBeyond ? "via the tunnel" : $"on {hop.Link}")} is dead (neither its daemon nor its "
+                    + $"kernel responds), so {count} routes are withdrawn",
                 $"Check that host, its link, and {(hop.IsBeyond ? "the routers" : "the switch")} in between."
             );
         }
@@ -43,7 +43,7 @@ internal static class RouteConditions
             {
                 yield return Error(
                     HealthCodes.RouteShadowed,
-                    $"block {block} is this host's, but {other}",
+                    $"block {block} belongs to this host, but {other}",
                     "If BIRD or FRR learnt it from a router, another host still announces the block: stop BIRD or "
                         + "FRR there, or start ipvland there. Otherwise delete that route."
                 );

@@ -21,7 +21,7 @@ internal static class SafetyConditions
         {
             yield return Error(
                 HealthCodes.ReconcileFailed,
-                $"the kernel's state cannot be compared with the journal ({cause}), so drift is not repaired",
+                $"failed to compare the kernel's state with the journal ({cause}), so drift is not being repaired",
                 "See 'journalctl -u ipvland'. The node retries automatically."
             );
         }
@@ -36,8 +36,8 @@ internal static class SafetyConditions
     public static HealthCondition ProbeFailed(string network, string cause) =>
         Error(
             HealthCodes.AddressProbeFailed,
-            $"the address probe for network {network} cannot run ({cause}), so this host does not take over "
-                + "addresses that another host owned before",
+            $"duplicate address detection cannot run on network {network} ({cause}), so this host will not reuse "
+                + "addresses previously owned by another host",
             "Make sure that the parent link is up and that ipvland may use AF_PACKET and CAP_NET_RAW, then retry."
         );
 }

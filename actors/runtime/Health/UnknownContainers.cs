@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime.Health;
 
-/// <summary>Containers that run on although the journal does not know them, and what becomes of them.</summary>
+/// <summary>Reports running containers that are missing from the journal, with recovery advice.</summary>
 internal static class UnknownContainers
 {
     private const int Shown = 10;
@@ -16,9 +16,9 @@ internal static class UnknownContainers
             var link = $"link {stray.Slave.Link.Name} with {string.Join(", ", stray.Slave.Addresses)}";
             yield return HealthCondition.Error(
                 HealthCodes.ContainerUnknown,
-                $"the container at {stray.Sandbox.Path} has {link}, which this node's journal does not know: "
-                    + "its data directory was lost, or restored from an older backup. The container keeps running, "
-                    + "and this host does not allocate its address",
+                $"the container at {stray.Sandbox.Path} has {link}, which is missing from this node's journal. The "
+                    + "data directory was lost or restored from an older backup. The container keeps running, and this "
+                    + "host will not allocate its address",
                 WayOut(stray, models)
             );
         }
@@ -27,7 +27,7 @@ internal static class UnknownContainers
         {
             yield return HealthCondition.Error(
                 HealthCodes.ContainerUnknown,
-                $"{strays.Length - Shown} more containers are running that this node's journal does not know."
+                $"{strays.Length - Shown} more running containers are missing from this node's journal."
             );
         }
     }
@@ -35,20 +35,21 @@ internal static class UnknownContainers
     private static string WayOut(StrayLink stray, ReadModels models)
     {
         if (models.Adoptions.Current.GetValueOrDefault(stray.Endpoint) is { } refusal)
-            return $"It becomes an endpoint again by itself when this is over: {refusal.Text}";
+            return $"Its endpoint will be recovered automatically once this problem is resolved: {refusal.Text}";
         if (models.View.Current.Networks.ContainsKey(stray.Network))
-            return "It is just becoming an endpoint again.";
+            return "Its endpoint is being recovered.";
         if (models.Catalogue.Current.Networks.ContainsKey(stray.Network))
-            return "It becomes an endpoint again by itself when its network is attached here.";
+            return "Its endpoint will be recovered automatically once its network is set up on this host.";
         if (models.Catalogue.Current.KeyOf(stray.Network) != stray.Network)
-            return "Its link carries another ID of a unified network and cannot be adopted. Re-create the container.";
+            return "Its endpoint cannot be recovered because its link is marked with a different ID of a merged "
+                + "network. Re-create the container.";
         if (models.Catalogue.Current.Tombstones.IsRemoved(stray.Network))
             return $"Its network was removed. Restore it with 'ipvlanctl network recover {stray.Network.Short}'.";
         var gone =
-            $"Its network {stray.Network.Short} does not exist any more: join the container to another network, "
-            + $"then ip -n {KernelText.NameOf(stray.Sandbox)} link del {stray.Slave.Link.Name}.";
+            $"Its network {stray.Network.Short} no longer exists. Connect the container to another network, then run "
+            + $"'ip -n {KernelText.NameOf(stray.Sandbox)} link del {stray.Slave.Link.Name}'.";
         return models.Compared.Current.Version > 0
             ? gone
-            : "It becomes an endpoint again by itself when the registry has told of its network.";
+            : "Its endpoint will be recovered automatically once this host receives its network from the registry.";
     }
 }

@@ -76,7 +76,7 @@ internal sealed class PeerWatchActor(NodeContext node, KernelLanes lanes, ProbeS
                 break;
             case Status.Failure failure:
                 _looking = false;
-                _log.Warning(failure.Cause, "the kernel's neighbours cannot be read");
+                _log.Warning(failure.Cause, "failed to read the kernel's neighbour table");
                 break;
             default:
                 Unhandled(message);
@@ -147,7 +147,7 @@ internal sealed class PeerWatchActor(NodeContext node, KernelLanes lanes, ProbeS
         catch (IOException e)
         {
             if (_problem.Length == 0)
-                _log.Error(e, "hops to peers cannot be probed");
+                _log.Error(e, "failed to open the socket for probing next hops");
             _problem = e.Message;
         }
 
@@ -171,13 +171,13 @@ internal sealed class PeerWatchActor(NodeContext node, KernelLanes lanes, ProbeS
         foreach (var hop in now.Dead.Except(before.Dead))
         {
             _log.Warning(
-                "next hop {Hop} is dead: neither its daemon nor its kernel answers; its routes are withdrawn",
+                "next hop {Hop} is dead: neither its daemon nor its kernel responds. Withdrawing its routes",
                 hop
             );
         }
 
         foreach (var hop in before.Dead.Except(now.Dead))
-            _log.Info("next hop {Hop} is dead no more", hop);
+            _log.Info("next hop {Hop} is no longer considered dead", hop);
         foreach (var (host, health) in now.Peers)
         {
             if (before.StateOf(host) != health.State)

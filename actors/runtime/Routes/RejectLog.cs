@@ -55,7 +55,7 @@ internal sealed class RejectLog(EventStream events, ILoggingAdapter log)
                 refused.From,
                 $"{refused.Feed} {refused.Mark}",
                 refused.Why.ToString().ToLowerInvariant(),
-                "it is not what the feed's writer says"
+                "the update could not be verified against the data published by the originating host"
             )
         );
 
@@ -64,7 +64,8 @@ internal sealed class RejectLog(EventStream events, ILoggingAdapter log)
         if (_unsaid > 0)
         {
             log.Warning(
-                "and {Count} more routes or route messages rejected: ipvlanctl route ls shows those that still are",
+                "{Count} more routes or route updates were rejected. Run 'ipvlanctl route ls' to see the currently "
+                    + "rejected routes",
                 _unsaid
             );
         }

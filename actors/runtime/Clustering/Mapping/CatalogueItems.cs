@@ -122,7 +122,7 @@ internal static class CatalogueItems
             if (networks.TryGetValue(id, out var network))
                 networks = networks.SetItem(id, network with { Blocks = owners });
             else if (owners.Count > 0)
-                throw new SerializationException($"blocks of network {id} without the network");
+                throw new SerializationException($"the catalogue contains blocks of unknown network {id}");
         }
 
         return catalogue with

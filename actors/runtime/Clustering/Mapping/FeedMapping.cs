@@ -37,7 +37,7 @@ internal static class FeedMapping
     public static FeedTold ToDomain(Wire.FeedPart p)
     {
         if (p.Count is 0 or > int.MaxValue || p.Number >= p.Count)
-            throw new SerializationException($"{p.Number} of {p.Count} is no part");
+            throw new SerializationException($"invalid part number {p.Number} of {p.Count}");
         var changes = ImmutableArray.CreateBuilder<FeedChange>(p.Puts.Count + p.Drops.Count);
         foreach (var item in p.Puts)
             changes.Add(new(item.Key.ToOctets(), item.Value.ToOctets()));
@@ -117,7 +117,7 @@ internal static class FeedMapping
     {
         var digest = Present(proto, "digest");
         if (digest.Count > int.MaxValue)
-            throw new SerializationException($"{digest.Count} items are more than {int.MaxValue}");
+            throw new SerializationException($"item count must be at most {int.MaxValue}, got {digest.Count}");
         return new(
             new(Incarnation(digest.Incarnation), Counter(digest.Version, "version")),
             (int)digest.Count,
@@ -126,15 +126,15 @@ internal static class FeedMapping
     }
 
     private static long Incarnation(long number) =>
-        number >= -1 ? number : throw new SerializationException($"incarnation is {number}, which is below -1");
+        number >= -1 ? number : throw new SerializationException($"incarnation must be at least -1, got {number}");
 
     private static ByteString Hash(ByteString bytes) =>
         bytes.Length == HashBytes
             ? bytes
-            : throw new SerializationException($"a hash has {HashBytes} bytes, not {bytes.Length}");
+            : throw new SerializationException($"hash must be {HashBytes} bytes, got {bytes.Length}");
 
     private static string Name(string feed) =>
         feed.Length is > 0 and <= MaxName
             ? feed
-            : throw new SerializationException($"the name of a feed has 1 to {MaxName} characters, not {feed.Length}");
+            : throw new SerializationException($"feed name must be 1 to {MaxName} characters, got {feed.Length}");
 }

@@ -55,7 +55,7 @@ internal static class HopItems
     private static HopKey KeyOf(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length != NetworkBytes + 1 || bytes[^1] is not (4 or 6))
-            throw new SerializationException($"{Convert.ToHexStringLower(bytes)} is no key of a next hop");
+            throw new SerializationException($"invalid next hop key {Convert.ToHexStringLower(bytes)}");
         return new(ByteString.CopyFrom(bytes[..^1]).ToNetworkId(), bytes[^1] == 4 ? IpFamily.V4 : IpFamily.V6);
     }
 

@@ -93,7 +93,7 @@ internal static class SpecMapping
         );
 
     private static int AtMost(uint number, int max, string what) =>
-        number <= max ? (int)number : throw new SerializationException($"{what} is {number}, which is above {max}");
+        number <= max ? (int)number : throw new SerializationException($"{what} must be at most {max}, got {number}");
 
     private static IEnumerable<Wire.Pair> Pairs(ImmutableSortedDictionary<string, string> pairs) =>
         pairs.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => new Wire.Pair { Key = p.Key, Value = p.Value });

@@ -58,7 +58,7 @@ internal static class StateMapping
         new() { Part = checked((uint)m.Part), Detailed = m.IsDetailed };
 
     public static HostReportRequest ToDomain(Wire.HostReportRequest p) =>
-        new(p.Part <= int.MaxValue ? (int)p.Part : throw new SerializationException($"{p.Part} is no part"))
+        new(p.Part <= int.MaxValue ? (int)p.Part : throw new SerializationException($"invalid part number {p.Part}"))
         {
             IsDetailed = p.Detailed,
         };

@@ -51,11 +51,11 @@ internal static class ValuesMapping
         instance == default ? ByteString.Empty : new HostId(instance).ToBytes();
 
     public static Guid ToGuid(this ByteString bytes) =>
-        bytes.IsEmpty ? default : new Guid(Id(bytes, "life"), bigEndian: true);
+        bytes.IsEmpty ? default : new Guid(Id(bytes, "cluster, host or instance"), bigEndian: true);
 
     public static ByteString ToBytes(this NetworkId network) =>
         network == default
-            ? throw new SerializationException("there is no network id")
+            ? throw new SerializationException("missing network ID")
             : ByteString.CopyFrom(Convert.FromHexString(network.Value));
 
     public static NetworkId ToNetworkId(this ByteString bytes) =>
@@ -94,10 +94,10 @@ internal static class ValuesMapping
     public static Prefix ToPrefix(this ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length is not (5 or 17))
-            throw new SerializationException($"a prefix has 5 or 17 bytes, not {bytes.Length}");
+            throw new SerializationException($"prefix must be 5 or 17 bytes, got {bytes.Length}");
         var (first, length) = (ReadAddress(bytes[..^1]), bytes[^1]);
         if (length > first.BitWidth)
-            throw new SerializationException($"{first}/{length} is longer than {first.BitWidth}");
+            throw new SerializationException($"prefix length of {first}/{length} must be at most {first.BitWidth}");
         var prefix = Prefix.Of(first, length);
         return prefix.First == first ? prefix : throw new SerializationException($"{first}/{length} has host bits set");
     }
@@ -116,21 +116,21 @@ internal static class ValuesMapping
             && milliseconds <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
         return inRange
             ? DateTimeOffset.FromUnixTimeMilliseconds(milliseconds)
-            : throw new SerializationException($"{milliseconds} ms is no time");
+            : throw new SerializationException($"timestamp {milliseconds} ms is out of range");
     }
 
     /// <summary>Validates a version, epoch or incarnation.</summary>
     public static long Counter(long number, string what) =>
-        number >= 0 ? number : throw new SerializationException($"{what} is {number}, which is below 0");
+        number >= 0 ? number : throw new SerializationException($"{what} must not be negative, got {number}");
 
     public static T Present<T>(T? proto, string what)
-        where T : class => proto ?? throw new SerializationException($"there is no {what}");
+        where T : class => proto ?? throw new SerializationException($"missing {what}");
 
     public static string NotEmpty(string text, string what) =>
-        text.Length > 0 ? text : throw new SerializationException($"there is no {what}");
+        text.Length > 0 ? text : throw new SerializationException($"missing {what}");
 
     public static RepeatedField<T> NotEmpty<T>(RepeatedField<T> items, string what) =>
-        items.Count > 0 ? items : throw new SerializationException($"there are no {what}");
+        items.Count > 0 ? items : throw new SerializationException($"missing {what}");
 
     /// <summary>Converts a wire number to the byte-sized domain enum with the same value.</summary>
     public static T Known<T>(int number)
@@ -139,7 +139,7 @@ internal static class ValuesMapping
         var value = (T)Enum.ToObject(typeof(T), number);
         return number is >= 0 and <= byte.MaxValue && Enum.IsDefined(value)
             ? value
-            : throw new SerializationException($"{number} is no {typeof(T).Name} that this version knows");
+            : throw new SerializationException($"unknown {typeof(T).Name} value {number}");
     }
 
     /// <summary>Requires sorted, unique keys, which keep the encoding deterministic.</summary>
@@ -165,16 +165,16 @@ internal static class ValuesMapping
 
     private static int Write(Ip address, Span<byte> bytes) =>
         address.Family == default
-            ? throw new SerializationException("there is no address")
+            ? throw new SerializationException("missing address")
             : address.WriteNetworkBytes(bytes);
 
     private static Ip ReadAddress(ReadOnlySpan<byte> bytes) =>
         bytes.Length is 4 or 16
             ? Ip.FromNetworkBytes(bytes)
-            : throw new SerializationException($"an address has 4 or 16 bytes, not {bytes.Length}");
+            : throw new SerializationException($"address must be 4 or 16 bytes, got {bytes.Length}");
 
     private static ReadOnlySpan<byte> Id(ByteString bytes, string what) =>
         bytes.Length == IdBytes
             ? bytes.Span
-            : throw new SerializationException($"a {what} id has {IdBytes} bytes, not {bytes.Length}");
+            : throw new SerializationException($"{what} ID must be {IdBytes} bytes, got {bytes.Length}");
 }
