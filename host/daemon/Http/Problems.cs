@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Akka.Event;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
@@ -88,7 +87,7 @@ internal static class Problems
 }
 
 /// <summary>Reports malformed requests as client errors and all other exceptions as server errors.</summary>
-internal sealed partial class ProblemMiddleware(RequestDelegate next, ILoggingAdapter log)
+internal sealed class ProblemMiddleware(RequestDelegate next, ILoggingAdapter log)
 {
     public async Task InvokeAsync(HttpContext context)
     {
@@ -105,7 +104,7 @@ internal sealed partial class ProblemMiddleware(RequestDelegate next, ILoggingAd
         }
         catch (Exception e) when (!context.Response.HasStarted && e is BadHttpRequestException or JsonException)
         {
-            await Unreadable(e).ExecuteAsync(context);
+            await InvalidRequest(context.Request, e).ExecuteAsync(context);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
@@ -131,52 +130,43 @@ internal sealed partial class ProblemMiddleware(RequestDelegate next, ILoggingAd
         {
             StatusCodes.Status404NotFound => Problems.From(
                 RefusalCodes.RequestUnknown,
-                $"this node has no {request.Method} {request.Path}: ipvlanctl version shows whether it is older "
-                    + "than the tool; GET /v1/openapi.json has all that there is."
+                $"API route {request.Method} {request.Path} not found. Run 'ipvlanctl version' to check "
+                    + "whether the daemon is older than the client. 'GET /v1/openapi.json' lists all routes."
             ),
             StatusCodes.Status405MethodNotAllowed => Problems.From(
                 RefusalCodes.RequestUnknown,
-                $"{request.Path} takes no {request.Method}, only {context.Response.Headers.Allow}.",
+                $"{request.Path} does not support {request.Method}. Allowed methods: {context.Response.Headers.Allow}.",
                 status
             ),
-            StatusCodes.Status415UnsupportedMediaType => Problems.From(
-                RefusalCodes.RequestInvalid,
-                $"Content-Type {request.ContentType ?? "(none)"} is not application/json, which {request.Path} takes.",
-                status
-            ),
+            StatusCodes.Status415UnsupportedMediaType => UnsupportedMediaType(request),
             StatusCodes.Status413PayloadTooLarge => TooLarge(),
             _ => Problems.From(
                 RefusalCodes.RequestInvalid,
-                $"{request.Method} {request.Path} was refused with status {status}.",
+                $"{request.Method} {request.Path} failed with status {status}.",
                 status
             ),
         };
     }
 
-    private static IResult Unreadable(Exception e)
-    {
-        if (e is BadHttpRequestException { StatusCode: StatusCodes.Status413PayloadTooLarge })
-            return TooLarge();
-        var text = (e.InnerException ?? e).Message;
-        if (UnknownField().Match(text) is { Success: true } unknown)
-            text = $"there is no field '{unknown.Groups[1].Value}' in it; GET /v1/openapi.json has all that there are.";
-        return Problems.From(
-            RefusalCodes.RequestInvalid,
-            $"the request cannot be read: {text}",
-            e is BadHttpRequestException { StatusCode: StatusCodes.Status415UnsupportedMediaType } bad
-                ? bad.StatusCode
-                : null
-        );
-    }
+    private static IResult InvalidRequest(HttpRequest request, Exception e) =>
+        (e as BadHttpRequestException)?.StatusCode switch
+        {
+            StatusCodes.Status413PayloadTooLarge => TooLarge(),
+            StatusCodes.Status415UnsupportedMediaType => UnsupportedMediaType(request),
+            _ => Problems.From(RefusalCodes.RequestInvalid, $"invalid request: {RequestErrors.Describe(e)}"),
+        };
 
-    /// <summary>Matches System.Text.Json's unknown-property message, which exposes an internal type name.</summary>
-    [GeneratedRegex("^The JSON property '(.*)' could not be mapped")]
-    private static partial Regex UnknownField();
+    private static IResult UnsupportedMediaType(HttpRequest request) =>
+        Problems.From(
+            RefusalCodes.RequestInvalid,
+            $"unsupported Content-Type {request.ContentType ?? "(none)"}: {request.Path} requires application/json.",
+            StatusCodes.Status415UnsupportedMediaType
+        );
 
     private static IResult TooLarge() =>
         Problems.From(
             RefusalCodes.RequestInvalid,
-            $"the body is larger than {ApiServer.MaxBody} bytes, more than any request needs.",
+            $"the request body exceeds the limit of {ApiServer.MaxBody} bytes.",
             StatusCodes.Status413PayloadTooLarge
         );
 }

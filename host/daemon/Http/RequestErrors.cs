@@ -1,0 +1,71 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+
+namespace IpvlanActors.Daemon.Http;
+
+/// <summary>
+/// Describes malformed requests in terms of the API. The framework's messages name .NET types and handler parameters,
+/// and its exceptions have no error codes, so the cases are recognized by their text.
+/// </summary>
+internal static partial class RequestErrors
+{
+    private const string SchemaHint = "See 'GET /v1/openapi.json' for the schema.";
+
+    public static string Describe(Exception error)
+    {
+        if ((error as JsonException ?? error.InnerException) is JsonException json)
+            return DescribeJson(json);
+        if (InvalidParameter().Match(error.Message) is { Success: true } match)
+            return $"parameter '{match.Groups[1].Value}' has an invalid value '{match.Groups[2].Value}'. {SchemaHint}";
+        if (MissingBody().IsMatch(error.Message))
+            return $"the body is empty or null, but must be a JSON object. {SchemaHint}";
+        return error is BadHttpRequestException { StatusCode: StatusCodes.Status408RequestTimeout }
+            ? "timed out reading the body."
+            : "the HTTP message is incomplete or malformed.";
+    }
+
+    private static string DescribeJson(JsonException error)
+    {
+        // Errors without a position come from the handlers' own validation and already name the field.
+        if (error.LineNumber is not { } line)
+            return error.Message;
+
+        var position = $"line {line + 1}, column {error.BytePositionInLine + 1}";
+        var path = error.Path?.TrimStart('$').TrimStart('.') ?? "";
+        if (error.InnerException is JsonException)
+        {
+            return path.Length == 0
+                ? $"the body is not valid JSON ({position})."
+                : $"the body is not valid JSON near field '{path}' ({position}).";
+        }
+
+        if (UnknownField().Match(error.Message) is { Success: true } unknown)
+            return $"unknown field '{unknown.Groups[1].Value}' ({position}). {SchemaHint}";
+        return path.Length == 0
+            ? $"the body must be a JSON object ({position}). {SchemaHint}"
+            : $"field '{path}' {DescribeMismatch(error)} ({position}). {SchemaHint}";
+    }
+
+    private static string DescribeMismatch(JsonException error) =>
+        TargetType().Match(error.Message).Groups[1].Value switch
+        {
+            "String" => "must be a string",
+            "Boolean" => "must be true or false",
+            "Int64" => "must be a 64-bit integer",
+            "IReadOnlyList" => "must be an array",
+            "IReadOnlyDictionary" => "must be an object",
+            _ => "has the wrong type",
+        };
+
+    [GeneratedRegex("^The JSON property '(.*)' could not be mapped", RegexOptions.Singleline)]
+    private static partial Regex UnknownField();
+
+    [GeneratedRegex(@"^The JSON value could not be converted to (?:System\.Nullable`1\[)?(?:\w+\.)+(\w+)")]
+    private static partial Regex TargetType();
+
+    [GeneratedRegex("^Failed to bind parameter \"[^\"]* (\\w+)\" from \"(.*)\"", RegexOptions.Singleline)]
+    private static partial Regex InvalidParameter();
+
+    [GeneratedRegex("no body was provided|was not provided from body")]
+    private static partial Regex MissingBody();
+}
