@@ -64,18 +64,12 @@ public class CorrectRuntime : Task
     }
 
     private string Explain(int faulty, int right) =>
-        $"The native runtime of {Package} is not one that this build can correct, and linked as it is it may "
-        + "corrupt the "
-        + $"memory of the program. Looked for in {Library}: the faulty comparison {Faulty} (found {faulty} "
-        + "times, expected "
-        + $"once), or the right one {Right} (found {right} times). To do: look up TrailingEpilogueInstructionsCount in "
-        + "src/coreclr/nativeaot/Runtime/unix/UnixNativeCodeManager.cpp of that version of dotnet/runtime. If "
-        + "it compares "
-        + "\"branchTarget < start\", the fault is still there: put the bytes of that comparison into "
-        + "host/CorrectRuntime.cs. "
-        + "If it compares \"<=\", the runtime is sound: put in the bytes of that one. Then ./tests/run native "
-        + "must pass. "
-        + "Or use the runtime that was used until now: the SDK's version decides (global.json).";
+        $"Failed to patch the NativeAOT runtime in {Package}. The unpatched runtime may corrupt memory. "
+        + $"{Library} must contain exactly one match of either the faulty comparison {Faulty} (found {faulty} times) "
+        + $"or the fixed one {Right} (found {right} times). Check TrailingEpilogueInstructionsCount in "
+        + "src/coreclr/nativeaot/Runtime/unix/UnixNativeCodeManager.cpp in that version of dotnet/runtime: "
+        + "\"branchTarget < start\" is the bug, and \"<=\" is the fix. Update the matching byte sequence in "
+        + "host/CorrectRuntime.cs, then run './tests/run native'. Alternatively, pin the previous SDK in global.json.";
 
     /// <summary>Writes the copy only if it differs, because a newer timestamp forces a relink.</summary>
     private void Write(byte[] bytes)

@@ -13,7 +13,7 @@ architecture() {
   case $1 in
     amd64) RID=linux-x64 TRIPLET=x86_64-linux-gnu LOADER=lib64/ld-linux-x86-64.so.2 ;;
     arm64) RID=linux-arm64 TRIPLET=aarch64-linux-gnu LOADER=lib/ld-linux-aarch64.so.1 ;;
-    *) fail "$0: no such architecture: $1; there are $ARCHITECTURES" ;;
+    *) fail "$0: unsupported architecture: $1. Use one of $ARCHITECTURES." ;;
   esac
   ARCH=$1 PROGRAMS=$PWD/out/bin RUN=() CROSS=()
   if [ "$ARCH" != "$THIS_ARCH" ]; then
@@ -40,13 +40,13 @@ debian_packages() {
   mkdir -p "$state"/{lists/partial,cache/archives/partial,files} "$root"
   local apt=(apt-get -qq -o APT::Architecture="$ARCH" -o APT::Architectures::="$ARCH" -o APT::Sandbox::User=
     -o Dir::State="$state" -o Dir::State::status=/dev/null -o Dir::Cache="$state/cache" -o Acquire::Languages=none)
-  quietly "Debian's lists of packages for $ARCH cannot be had" "${apt[@]}" update
+  quietly "Failed to download the Debian package lists for $ARCH" "${apt[@]}" update
   for package in "$@"; do
     found=""
     for name in ${package//|/ }; do
       if [ -z "$found" ] && (cd "$state/files" && "${apt[@]}" download "$name") > "$state/said" 2>&1; then found=1; fi
     done
-    [ -n "$found" ] || fail "The package ${package//|/ or } cannot be had for $ARCH: $(tail -1 "$state/said")"
+    [ -n "$found" ] || fail "Failed to download package ${package//|/ or } for $ARCH: $(tail -1 "$state/said")"
   done
   for package in "$state"/files/*.deb; do dpkg-deb -x "$package" "$root"; done
   rm -rf "$state"

@@ -53,19 +53,19 @@ programs_to_try() {
   need_dotnet
   for program in ipvland:host/daemon ipvlanctl:host/ctl; do
     project=${program#*:} number=$((number + 1))
-    doing "Building $number of 2, ${program%:*}" "$project does not build" \
+    doing "Building $number of 2, ${program%:*}" "Failed to build $project" \
       dotnet publish "$project" -c Release -r linux-x64 -o $BIN -v quiet -p:PublishAot=false --self-contained false -p:RunAnalyzers=false
   done
-  say "These are quick to build, and slower and larger than what is shipped: host/build makes native programs in some minutes."
+  say "Using development builds, which are slower and larger. Run 'host/build' for native binaries (a few minutes)."
 }
 
 need_root() {
-  [ "$(id -u)" = 0 ] || fail "$1 must run as root, since it makes network links: sudo $0"
+  [ "$(id -u)" = 0 ] || fail "$1 requires root to create network links. Run 'sudo $0'."
 }
 
 need_dotnet() {
   command -v dotnet > /dev/null || fail "The .NET 10 SDK is missing: https://dotnet.microsoft.com/download/dotnet/10.0"
-  dotnet --version > /dev/null 2>&1 || fail "No .NET SDK here satisfies global.json: $(dotnet --version 2>&1 | tail -1)"
+  dotnet --version > /dev/null 2>&1 || fail "No installed .NET SDK satisfies global.json: $(dotnet --version 2>&1 | tail -1)"
 }
 
 # need_packages PACKAGE:PROOF...: installs the packages whose proof (a command, or a file by its full path) is missing.
@@ -103,7 +103,7 @@ without_services() {
 
 # A dockerd for tests that start one of their own.
 need_docker() {
-  without_services need_packages docker.io:/usr/sbin/dockerd docker-compose:docker-compose busybox-static:busybox || say "Without them the tests with a dockerd are skipped"
+  without_services need_packages docker.io:/usr/sbin/dockerd docker-compose:docker-compose busybox-static:busybox || say "Skipping the Docker tests because these packages are missing"
 }
 
 # Routers that learn the routes of hosts.
@@ -135,8 +135,8 @@ need_browser() {
 
 need_lab_kernel() {
   need_packages gcc:cc libc6-dev:/usr/include/stdio.h
-  (need_packages patchelf:patchelf && quietly "The kernel of Debian's next release cannot be had" tests/lab/uml/install.sh) ||
-    { say "The lab takes this release's kernel, which is slower" && need_packages user-mode-linux:linux.uml; }
+  (need_packages patchelf:patchelf && quietly "Failed to install the User-Mode Linux kernel from the next Debian release" tests/lab/uml/install.sh) ||
+    { say "Falling back to this release's slower kernel" && need_packages user-mode-linux:linux.uml; }
 }
 
 # Whether the running kernel makes ipvlan links, tried in a network namespace of its own that vanishes with the command.

@@ -1,8 +1,7 @@
-# Runs ipvland on each node of a Kubernetes cluster, and installs its CNI plugin there. Before the first
+# Runs ipvland and installs its CNI plugin on every Kubernetes node. Set the seeds below to your nodes' addresses and
+# create a Secret with the certificates (see host/manual/kubernetes.md). Then run:
 #
 #   kubectl apply -f ipvland.yaml
-#
-# put addresses of your nodes into the seeds below, and make a Secret with the certificates: host/manual/kubernetes.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -10,12 +9,12 @@ metadata:
   namespace: kube-system
 data:
   ipvland.conf: |
-    # The same for all hosts: their names, addresses and certificates come from the DaemonSet. hocon/reference.conf has
+    # Shared by all hosts. The DaemonSet sets each host's name, address and certificate. See hocon/reference.conf for
     # all settings.
     ipvland {
       cluster {
-        # Where hosts look for each other: the addresses of two or three nodes that are always there. The first of them
-        # founds the cluster and, while registry is auto, runs its registry.
+        # Addresses of two or three permanent nodes that hosts contact to join. The first one forms the cluster and, if
+        # registry is auto, runs the registry.
         seeds = ["10.0.0.1:4053", "10.0.0.2:4053", "10.0.0.3:4053"]
         registry = auto
       }
@@ -30,8 +29,8 @@ metadata:
 spec:
   selector:
     matchLabels: { app.kubernetes.io/name: ipvland }
-  # One host after the other. Containers keep their network while the pod is replaced: links, addresses and routes are
-  # the kernel's, and the next pod takes them over. Containers that start or end meanwhile wait a moment.
+  # Update one host at a time. Containers stay connected, because links, addresses and routes remain in the kernel and
+  # the new pod adopts them. Containers that start or stop during the update are delayed briefly.
   updateStrategy:
     type: RollingUpdate
     rollingUpdate: { maxUnavailable: 1 }
@@ -41,12 +40,12 @@ spec:
     spec:
       priorityClassName: system-node-critical
       nodeSelector: { kubernetes.io/os: linux }
-      # Also on nodes that are not ready: without a network they will not be.
+      # Also run on NotReady nodes, which need a network plugin to become ready.
       tolerations: [{ operator: Exists }]
       hostNetwork: true
-      # To find the containers' network namespaces also by their processes.
+      # Required to find container network namespaces by PID.
       hostPID: true
-      # It asks nothing of Kubernetes. Service links would be environment variables that look like settings.
+      # ipvland does not use the Kubernetes API. Service links would add variables that it could mistake for settings.
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 20
@@ -76,12 +75,12 @@ spec:
               value: /etc/ipvland/$(IPVLAND_HOST_NAME).pem
             - name: IPVLAND_SECURITY_TLS_KEY
               value: /etc/ipvland/$(IPVLAND_HOST_NAME).key
-          # A journal of many thousand containers takes its time at the start; the node answers when it is through.
+          # The daemon responds only after replaying its journal, which can be slow with thousands of containers.
           startupProbe:
             httpGet: &live { host: 127.0.0.1, port: 7440, path: /livez }
             periodSeconds: 1
             failureThreshold: 300
-          # Fails only where a restart helps: not because other hosts cannot be reached, or the kernel refuses something.
+          # Fails only if a restart would help. Unreachable peers and kernel errors do not affect it.
           livenessProbe:
             httpGet: *live
             periodSeconds: 10
@@ -93,7 +92,7 @@ spec:
             periodSeconds: 5
           resources:
             requests: { cpu: 50m, memory: 128Mi }
-          # What it needs of root, and what each is for: host/systemd/ipvland.service.
+          # See host/systemd/ipvland.service for why each capability is required.
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
@@ -105,7 +104,7 @@ spec:
             - { name: config, mountPath: /etc/ipvland }
             - { name: data, mountPath: /var/lib/ipvland }
             - { name: run, mountPath: /run/ipvland }
-            # Namespaces that the runtime makes later are to be seen in here, too.
+            # Propagation makes namespaces created after the pod starts visible inside it.
             - { name: netns, mountPath: /run/netns, mountPropagation: HostToContainer }
             - { name: machine-id, mountPath: /etc/machine-id, readOnly: true }
       volumes:
@@ -121,7 +120,7 @@ spec:
           hostPath: { path: /run/ipvland, type: DirectoryOrCreate }
         - name: netns
           hostPath: { path: /run/netns, type: DirectoryOrCreate }
-        # Where the container runtime looks for plugins: /usr/lib/cni with Debian's own containerd.
+        # The runtime's CNI plugin directory. Use /usr/lib/cni for Debian's containerd package.
         - name: cni-bin
           hostPath: { path: /opt/cni/bin, type: DirectoryOrCreate }
         - name: cni-conf

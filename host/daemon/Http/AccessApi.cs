@@ -22,14 +22,14 @@ internal static class AccessApi
                 )
             )
             .Is(
-                "Whose certificates and tokens no host accepts; keys are holders",
+                "List revoked certificates and tokens, keyed by holder",
                 typeof(IReadOnlyList<RevokedAccess>),
                 OperationMetadata.Paged
             );
         app.MapPut(Path + "/{holder}", (string holder) => Change(node, holder, isRevoked: true))
-            .Is("Let the holder in on no host of the cluster: a name, or the SHA-256 of a certificate or token", null);
+            .Is("Revoke access on every host, by name or by the SHA-256 of a certificate or token", null);
         app.MapDelete(Path + "/{holder}", (string holder) => Change(node, holder, isRevoked: false))
-            .Is("Let the holder in again", null);
+            .Is("Restore access for a revoked name, certificate or token", null);
     }
 
     private static async Task<IResult> Change(Node node, string holder, bool isRevoked) =>

@@ -11,7 +11,7 @@ internal static class BgpApi
 {
     public static void Map(IEndpointRouteBuilder app, NodeFacts facts) =>
         app.MapGet("/v1/bgp", () => Results.Json(Of(facts.Node.Context), ContractJson.Default.BgpDetail))
-            .Is("What a BGP daemon on this host finds to announce to routers", typeof(BgpDetail));
+            .Is("Get the address blocks and next hops for this host's BGP daemon to announce", typeof(BgpDetail));
 
     private static BgpDetail Of(NodeContext node) =>
         new(

@@ -70,9 +70,7 @@ internal sealed class ConnectionLimit(int most)
 
     private static byte[] Answer(int most)
     {
-        var text =
-            $"{most} connections are open to this listener, which is all that it takes. Nothing was done: ask "
-            + "again in a few seconds.";
+        var text = $"too many open connections (the limit is {most}). Nothing was changed. Retry in a few seconds.";
         var problem = Problems.Of([new(RefusalCodes.Busy, text)], StatusCodes.Status503ServiceUnavailable);
         var body = JsonSerializer.SerializeToUtf8Bytes(problem, ContractJson.Default.Problem);
         var head =

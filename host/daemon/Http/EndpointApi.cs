@@ -39,7 +39,7 @@ internal static class EndpointApi
             )
             .Is(
                 new Operation(
-                    "Whether an endpoint is joined and the kernel has all of it; nothing is changed",
+                    "Check that an endpoint is joined and fully configured in the kernel (read-only)",
                     typeof(EndpointDetail),
                     StatusCodes.Status200OK
                 )
@@ -50,20 +50,20 @@ internal static class EndpointApi
         app.MapPost("/v1/endpoints/{name}/leave", async (string name, CancellationToken gone) =>
                 await Ask(node, new LeaveEndpointCommand(name), gone)
             )
-            .Is("Take an endpoint out of its namespace; it keeps its addresses", typeof(EndpointDetail));
+            .Is("Detach an endpoint from its namespace and keep its addresses", typeof(EndpointDetail));
         app.MapDelete("/v1/endpoints/{name}", async (string name, string? network, CancellationToken gone) =>
                 await Ask(node, new RemoveEndpointCommand(name) { Network = network }, gone)
             )
             .Is(
-                "Remove an endpoint and free its addresses; answered as it last was",
+                "Remove an endpoint, release its addresses and return its last state",
                 typeof(EndpointDetail),
-                new OperationParameter("network", "query", "Only an endpoint of this network is meant.")
+                new OperationParameter("network", "query", "Only match an endpoint in this network.")
             );
         app.MapGet("/v1/endpoints", (HttpContext http, string? network) => List(http, network, node.Context.ReadModels))
             .Is(
-                "The endpoints of this host; keys are ids",
+                "List the endpoints on this host, keyed by ID",
                 typeof(IReadOnlyList<EndpointSummary>),
-                [.. OperationMetadata.Paged, new("network", "query", "Only those of this network.")]
+                [.. OperationMetadata.Paged, new("network", "query", "Filter by network.")]
             );
         app.MapGet("/v1/endpoints/{name}", (string name) =>
             {
@@ -72,7 +72,7 @@ internal static class EndpointApi
                     ? Problems.From(new Refused(refusal!))
                     : Result(endpoint, node.Context.ReadModels);
             })
-            .Is("An endpoint by its name, id, or a unique beginning of the id", typeof(EndpointDetail));
+            .Is("Get an endpoint by name, ID or unique ID prefix", typeof(EndpointDetail));
     }
 
     private static async Task<IResult> Join(Node node, JoinEndpointRequest r, string? key, CancellationToken aborted)

@@ -29,8 +29,8 @@ internal static class EventApi
                     {
                         return Problems.From(
                             RefusalCodes.RequestInvalid,
-                            $"only={only} is neither {EventSelection.Journal} nor {EventSelection.State}: leave it "
-                                + "out for both."
+                            $"invalid parameter only={only}: must be {EventSelection.Journal} or "
+                                + $"{EventSelection.State}. Omit it to receive both."
                         );
                     }
 
@@ -56,7 +56,7 @@ internal static class EventApi
             )
             .Is(
                 new Operation(
-                    "What happens and how things are, as server-sent events: journal, state, reset, live",
+                    "Stream journal events and state changes as server-sent events (journal, state, reset, live)",
                     typeof(string),
                     StatusCodes.Status200OK
                 )
@@ -68,14 +68,14 @@ internal static class EventApi
                         new(
                             "from",
                             "query",
-                            "Events behind this cursor, or number; 0: from the beginning. None: from now. The "
-                                + "Last-Event-ID header goes before it."
+                            "Start after this cursor or event number, or use 0 for all events. If omitted, "
+                                + "only new events are sent. The Last-Event-ID header takes precedence."
                         ),
-                        new("only", "query", "journal or state; none: both."),
-                        new("network", "query", "Only what is about this network."),
-                        new("endpoint", "query", "Only what is about this endpoint."),
-                        new("follow", "query", "false: end when all is told.", "boolean"),
-                        new("Last-Event-ID", "header", "The last id that was read, as browsers send it."),
+                        new("only", "query", "Send only 'journal' or only 'state' messages. Defaults to both."),
+                        new("network", "query", "Filter by network."),
+                        new("endpoint", "query", "Filter by endpoint."),
+                        new("follow", "query", "If false, close the stream once it has caught up.", "boolean"),
+                        new("Last-Event-ID", "header", "Resume after this event ID. Browsers send it on reconnect."),
                     ],
                 }
             );

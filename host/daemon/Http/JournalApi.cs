@@ -31,7 +31,7 @@ internal static class JournalApi
                 )
             )
             .Is(
-                "What this host's journal is about: its persistence ids, which are the keys",
+                "List the entities in this host's journal, keyed by persistence ID",
                 typeof(IReadOnlyList<JournalSummary>),
                 OperationMetadata.Paged
             );
@@ -39,18 +39,18 @@ internal static class JournalApi
                 Reading(() => Events(path, id, from ?? 1, limit ?? Limit))
             )
             .Is(
-                "The events of one persistence id",
+                "List the journal events of one entity",
                 typeof(IReadOnlyList<JournalMessage>),
-                new("from", "query", "The first sequence number.", "integer"),
-                new("limit", "query", $"At most so many, 1 to {Paging.MaxLimit}; {Limit} unless said.", "integer")
+                new("from", "query", "The first sequence number to return.", "integer"),
+                new("limit", "query", $"Page size, from 1 to {Paging.MaxLimit}. Defaults to {Limit}.", "integer")
             );
         app.MapGet("/v1/journal/{id}/state", (string id, long? at) =>
                 Reading(() => State(path, id, at ?? long.MaxValue))
             )
             .Is(
-                "What it was after its first events: the fold of them",
+                "Get an entity's current or past state by replaying its events",
                 typeof(JournalState),
-                new OperationParameter("at", "query", "The last sequence number to take in; none: all.", "integer")
+                new OperationParameter("at", "query", "Last sequence number to replay (default: latest).", "integer")
             );
     }
 
@@ -60,7 +60,7 @@ internal static class JournalApi
         {
             return Problems.From(
                 RefusalCodes.RequestInvalid,
-                $"limit={limit} is not a number from 1 to {Paging.MaxLimit}."
+                $"limit={limit} must be an integer from 1 to {Paging.MaxLimit}."
             );
         }
 
@@ -76,7 +76,7 @@ internal static class JournalApi
     private static IResult State(string path, string id, long at)
     {
         if (at < 0)
-            return Problems.From(RefusalCodes.RequestInvalid, $"at={at} is not a sequence number.");
+            return Problems.From(RefusalCodes.RequestInvalid, $"at={at} must be a sequence number of 0 or greater.");
         if (!Exists(path, id))
             return Unknown(id);
         var replay = JournalReplay.Of(path, id, at);
@@ -92,8 +92,8 @@ internal static class JournalApi
     private static IResult Unknown(string id) =>
         Problems.From(
             RefusalCodes.JournalUnknown,
-            $"this host's journal has no persistence id {id}: GET /v1/journal has all of them; what another host "
-                + "decided is in that host's."
+            $"persistence ID {id} not found in this host's journal. List the IDs with 'GET /v1/journal'. Each "
+                + "host stores only its own events."
         );
 
     /// <summary>Runs a read as a separate task, because a long journal takes time to read.</summary>

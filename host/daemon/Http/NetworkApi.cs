@@ -51,7 +51,7 @@ internal static class NetworkApi
             )
             .Is(
                 new Operation(
-                    "Whether an endpoint could join now; nothing is changed",
+                    "Check whether an endpoint can join the network now (read-only)",
                     null,
                     StatusCodes.Status204NoContent
                 )
@@ -70,7 +70,7 @@ internal static class NetworkApi
                 )
             )
             .Is(
-                "The networks of the cluster, as this host has them; keys are ids",
+                "List the cluster's networks as seen by this host, keyed by ID",
                 typeof(IReadOnlyList<NetworkSummary>),
                 OperationMetadata.Paged
             );
@@ -81,7 +81,7 @@ internal static class NetworkApi
                     ? Results.Json(Detail(id, node.Context.ReadModels), ContractJson.Default.NetworkDetail)
                     : Problems.From(new Refused(refusal));
             })
-            .Is("A network by its name, id, or a unique beginning of the id", typeof(NetworkDetail));
+            .Is("Get a network by name, ID or unique ID prefix", typeof(NetworkDetail));
 
         app.MapGet("/v1/removed-networks", (HttpContext http) =>
                 Paging.List(
@@ -94,7 +94,7 @@ internal static class NetworkApi
                 )
             )
             .Is(
-                "List recently removed networks; keys are ids",
+                "List recently removed networks, keyed by ID",
                 typeof(IReadOnlyList<RemovedNetworkSummary>),
                 OperationMetadata.Paged
             );
@@ -133,7 +133,7 @@ internal static class NetworkApi
     /// <summary>Rejects null elements, which JSON allows but the contract does not.</summary>
     public static ImmutableArray<string> Texts(IReadOnlyList<string?>? texts, string where) =>
         texts?.Any(t => t is null) == true
-            ? throw new JsonException($"{where} has null among its texts.")
+            ? throw new JsonException($"field '{where}' must not contain null.")
             : [.. texts?.OfType<string>() ?? []];
 
     private static IReadOnlyDictionary<string, string> Pairs(
@@ -141,7 +141,7 @@ internal static class NetworkApi
         string where
     ) =>
         pairs?.FirstOrDefault(p => p.Value is null) is { Key: { } key }
-            ? throw new JsonException($"{where} has null for '{key}'.")
+            ? throw new JsonException($"the value of '{key}' in field '{where}' must not be null.")
             : pairs ?? ImmutableDictionary<string, string>.Empty;
 
     private static NetworkDetail Detail(NetworkId id, ReadModels models)

@@ -22,21 +22,20 @@ internal static class NodeApi
                 Routes(http, host, network, facts.Node)
             )
             .Is(
-                "Every route that this host tells or was told of, and what became of it; keys are "
-                    + "hostId/networkId/prefix",
+                "List advertised and received routes with their status, keyed by hostId/networkId/prefix",
                 typeof(IReadOnlyList<RouteDetail>),
                 [
                     .. OperationMetadata.Paged,
-                    new("host", "query", "Only those of this host."),
-                    new("network", "query", "Only those of this network, by name or id."),
+                    new("host", "query", "Filter by the name of the advertising host."),
+                    new("network", "query", "Filter by network name or ID."),
                 ]
             );
         app.MapGet("/v1/cluster", () => Results.Json(Cluster(facts.Node), ContractJson.Default.ClusterStatus))
-            .Is("The members of the cluster as this host sees them", typeof(ClusterStatus));
+            .Is("List the cluster members as seen by this host", typeof(ClusterStatus));
         app.MapPost("/v1/cluster/leave", () => Ask(facts.Node, new LeaveClusterCommand()))
-            .Is("Give everything up and leave the cluster, until the node is started again", null);
+            .Is("Release this host's blocks and routes, and leave the cluster until ipvland restarts", null);
         app.MapPost("/v1/cluster/form", () => Ask(facts.Node, new FormClusterCommand()))
-            .Is("Begin the cluster again on this host, which looks for the others in vain", null);
+            .Is("Re-form the cluster on this host when the other hosts are unreachable", null);
         app.MapPost("/v1/cluster/promote", () => Promote(facts.Node))
             .Is("Move the registry to this host", typeof(PromoteReply));
         app.MapPost("/v1/cluster/merge", (MergeRequest request) => Merge(facts.Node, request))
@@ -51,21 +50,21 @@ internal static class NodeApi
                 }
             );
         app.MapPost("/v1/cluster/forget/{host}", (string host) => Ask(facts.Node, new ForgetHostCommand(host)))
-            .Is("Give a dead host up: its blocks are taken from it", null);
+            .Is("Remove a permanently failed host and reclaim its address blocks", null);
         app.MapGet("/v1/status", () => Results.Json(Status(facts), ContractJson.Default.NodeStatus))
-            .Is("The node: its state, its problems, what it holds", typeof(NodeStatus));
+            .Is("Get this host's state, health conditions and resource counts", typeof(NodeStatus));
         if (!isOpen)
         {
             app.MapPost("/v1/reload", () => Reload(facts))
                 .Is(
-                    "Read the configuration again: certificates, tokens and the log's level count at once, all else "
-                        + "from the next start",
+                    "Reload the configuration. Certificates, tokens and the log level take effect "
+                        + "immediately; other settings require a restart",
                     typeof(ReloadReply)
                 );
             app.MapGet("/v1/doctor", async () =>
                     Results.Json(await Doctor.Examine(facts), ContractJson.Default.DoctorReport)
                 )
-                .Is("Check the machine and the node, with advice", typeof(DoctorReport));
+                .Is("Run diagnostics on this host and suggest fixes", typeof(DoctorReport));
         }
 
         app.MapGet("/v1/openapi.json", () =>
@@ -74,9 +73,9 @@ internal static class NodeApi
                     "application/json"
                 )
             )
-            .Is("This document", typeof(string));
+            .Is("Get this OpenAPI document", typeof(string));
         app.MapGet("/v1/version", () => Results.Json(Version(), ContractJson.Default.VersionReply))
-            .Is("Versions of the node, its kernel and its runtime", typeof(VersionReply));
+            .Is("Get the ipvland, kernel and .NET runtime versions", typeof(VersionReply));
     }
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(100);
@@ -106,7 +105,7 @@ internal static class NodeApi
     private static IResult Reload(NodeFacts facts)
     {
         if (facts.Reload is not { } reload)
-            return Problems.From(RefusalCodes.NotReady, "this node is still starting: ask again.");
+            return Problems.From(RefusalCodes.NotReady, "ipvland is still starting. Retry in a few seconds.");
         var result = reload.Run();
         return result.Problems.Count > 0
             ? Problems.From(

@@ -27,11 +27,11 @@ internal static class OperationMetadata
         new(
             "limit",
             "query",
-            $"A part of the list, in the order of keys: so many at most, 1 to {Paging.MaxLimit}. The Link header "
-                + "leads to the next part.",
+            $"Page size, from 1 to {Paging.MaxLimit}. Pages are sorted by key, and the Link header points to "
+                + "the next page.",
             "integer"
         ),
-        new("after", "query", "The part behind this key."),
+        new("after", "query", "Return the items after this key."),
     ];
 
     public static readonly OperationParameter[] Keyed =
@@ -39,8 +39,9 @@ internal static class OperationMetadata
         new(
             "Idempotency-Key",
             "header",
-            "Asked again with the same key and body it is not done again and answered as before; with another body "
-                + "it is refused. Known as long as what it brought about."
+            "Makes retries safe. Repeating a request with the same key and body returns the original result. "
+                + "Reusing the key with a different body is rejected. The key is kept for as long as the resource "
+                + "it created exists."
         ),
     ];
 

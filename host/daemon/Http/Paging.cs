@@ -28,7 +28,7 @@ internal sealed record Paging(string? After, int? Limit)
             ? (new(after, number), null)
             : (
                 null,
-                Problems.From(RefusalCodes.RequestInvalid, $"limit={limit} is not a number from 1 to {MaxLimit}.")
+                Problems.From(RefusalCodes.RequestInvalid, $"limit={limit} must be an integer from 1 to {MaxLimit}.")
             );
     }
 

@@ -34,7 +34,7 @@ internal sealed class RemoteCredentials(NodeFacts facts)
             return new(
                 null,
                 tokens?.Problem is { Length: > 0 } problem
-                    ? $"this node's tokens cannot be read: {problem}"
+                    ? $"failed to read the daemon's token file: {problem}"
                     : "the request has no valid credential. Send a token from ipvland.api.tcp.tokens "
                         + "(Authorization: Bearer ...) or a certificate signed by ipvland.api.tcp.client-ca."
             );

@@ -53,8 +53,8 @@ internal sealed class TcpApi : IAsyncDisposable
     private async Task TryAgain(string why, TimeSpan pause)
     {
         var trouble =
-            $"ipvland.api.tcp at {Address} cannot open ({why}): until it can, the API is to be had on its socket "
-            + "alone. Free the port, or bind to an address of this host.";
+            $"ipvland.api.tcp: failed to listen on {Address} ({why}). The API is available only on its Unix socket "
+            + "until a retry succeeds. Free the port, or bind to an address of this host.";
         _facts.Report(nameof(TcpApi), [HealthCondition.Error(HealthCodes.ListenerFailed, trouble)]);
         try
         {

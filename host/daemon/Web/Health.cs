@@ -20,8 +20,8 @@ internal static class Health
 
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
-        app.MapGet(LivePath, async () => Answer(await WhyNotLive(node), "The node answers."));
-        app.MapGet(ReadyPath, () => Answer(WhyNotReady(node.Context.ReadModels), "Containers can be connected here."));
+        app.MapGet(LivePath, async () => Answer(await WhyNotLive(node), "ipvland is responding."));
+        app.MapGet(ReadyPath, () => Answer(WhyNotReady(node.Context.ReadModels), "Ready to connect containers."));
     }
 
     private static IResult Answer(string? problem, string fine) =>
@@ -38,11 +38,11 @@ internal static class Health
         try
         {
             var found = await node.Commands.Ask<ActorIdentity>(new Identify(null), Patience);
-            return found.Subject is null ? "The node has stopped taking commands." : null;
+            return found.Subject is null ? "ipvland has stopped accepting commands." : null;
         }
         catch (AskTimeoutException)
         {
-            return $"The node has taken no command for {Patience.TotalSeconds} s.";
+            return $"The liveness check timed out after {Patience.TotalSeconds} s.";
         }
     }
 
@@ -57,7 +57,7 @@ internal static class Health
         if (models.View.Current.Host.Cluster is not null)
             return null;
         var why = NodeProblems.OfCluster(models);
-        return why.Length > 0 ? why : "This host looks for its cluster, and has never been in one.";
+        return why.Length > 0 ? why : "This host is waiting to join its cluster for the first time.";
     }
 
     private static bool PreventsJoins(HealthCondition condition) =>

@@ -87,7 +87,7 @@ internal static class PageFiles
             ".css" => "text/css; charset=utf-8",
             ".js" => "text/javascript; charset=utf-8",
             ".svg" => "image/svg+xml",
-            var other => throw new InvalidOperationException($"the page has {name}, and nobody says what {other} is."),
+            var other => throw new InvalidOperationException($"page file {name} has unknown extension {other}."),
         };
 
     /// <param name="Tag">The ETag, derived from the content.</param>

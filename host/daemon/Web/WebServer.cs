@@ -40,7 +40,8 @@ internal static class WebServer
             await app.DisposeAsync();
             var failed = HealthCondition.Error(
                 HealthCodes.ListenerFailed,
-                $"ipvland.web at {facts.Settings.Web} could not open ({e.Message}): there is no page and no metrics",
+                $"ipvland.web: failed to listen on {facts.Settings.Web} ({e.Message}), so the web page and "
+                    + "metrics are unavailable",
                 "Free the port or choose another, and restart ipvland."
             );
             facts.Report(nameof(WebServer), [failed]);
@@ -123,7 +124,7 @@ internal static class WebServer
             return Problems
                 .From(
                     RefusalCodes.RequestInvalid,
-                    $"this is not {host}: ask for it as localhost, or as {facts.Settings.Web}."
+                    $"invalid Host header '{host}'. Connect to localhost or {facts.Settings.Web}."
                 )
                 .ExecuteAsync(context);
         }
@@ -133,8 +134,8 @@ internal static class WebServer
             : Problems
                 .From(
                     RefusalCodes.RequestUnknown,
-                    $"{context.Request.Method}: here things are only read; ipvlanctl and {facts.Settings.Socket} "
-                        + "change them.",
+                    $"{context.Request.Method} is not allowed: this listener is read-only. To make changes, "
+                        + $"use ipvlanctl or the API at {facts.Settings.Socket}.",
                     StatusCodes.Status405MethodNotAllowed
                 )
                 .ExecuteAsync(context);

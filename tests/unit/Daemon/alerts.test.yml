@@ -1,8 +1,8 @@
-# What the alerts do over time: promtool test rules tests/unit/Daemon/alerts.test.yml
+# Tests for the alert rules. Run with 'promtool test rules tests/unit/Daemon/alerts.test.yml'.
 rule_files: [../../../host/monitoring/alerts.yml]
 evaluation_interval: 1m
 tests:
-  - name: somebody keeps changing links on h1, while h2 works for its users
+  - name: drift alert fires only on the host that has reconciler writes without commands
     interval: 1m
     input_series:
       - {series: 'ipvland_reconcile_writes_total{instance="h1", job="ipvland"}', values: '0+3x60'}
@@ -15,10 +15,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: h1}
             exp_annotations:
-              summary: somebody keeps changing what ipvland made on h1
-              description: "Passes repair it every time: look for a network manager (ipvlanctl doctor) or a script."
+              summary: another process keeps changing ipvland's links or routes on h1
+              description: "ipvland reverts each change. Check for a script or a network manager ('ipvlanctl doctor')."
 
-  - name: the first rejected route and the first failed write count, though their series begin with them
+  - name: alerts fire on the first rejected route and the first failed write, when the series is new
     interval: 1m
     input_series:
       - {series: 'ipvland_routes_rejected_total{instance="h1", ipvland_reason="not-owner"}', values: '_x20 1x60'}
@@ -33,14 +33,14 @@ tests:
           - exp_labels: {severity: warning, instance: h1, ipvland_reason: not-owner}
             exp_annotations:
               summary: "h1 rejects routes: not-owner"
-              description: "They changed nothing. ipvlanctl route ls there says which host told them, and why they were not taken."
+              description: "The routes were ignored. Run 'ipvlanctl route ls' on the host for the sender and reason."
       - eval_time: 22m
         alertname: IpvlandJournalFailing
         exp_alerts:
           - exp_labels: {severity: critical, instance: h1}
             exp_annotations:
-              summary: the journal of h1 cannot be written
-              description: "Every change is refused until it can: see to the disk under its data directory, or to the registry's database (ipvlanctl status names it)."
+              summary: journal writes are failing on h1
+              description: "All changes are rejected. Check the data disk or the registry database ('ipvlanctl status')."
       - eval_time: 40m
         alertname: IpvlandRoutesRejected
         exp_alerts: []

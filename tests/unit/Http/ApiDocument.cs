@@ -53,7 +53,7 @@ internal sealed partial class ApiDocument
 
         var problem = new JsonObject
         {
-            ["description"] = "Refused, and nothing was changed: a problem of RFC 9457 with stable codes.",
+            ["description"] = "The request failed. The body is an RFC 9457 problem with stable error codes.",
             ["content"] = Content("application/problem+json", typeof(Problem)),
         };
         return new JsonObject
@@ -64,8 +64,8 @@ internal sealed partial class ApiDocument
                     ["title"] = "ipvland",
                     ["version"] = "1",
                     ["description"] =
-                        "Networks, endpoints and routes of a node. On its Unix socket for root; over TCP with a "
-                        + "token or a certificate. Fields are only ever added.",
+                        "Manages a host's networks, endpoints and routes. Root can use the Unix socket; TCP requires "
+                        + "a token or a client certificate. New versions may add fields but never remove them.",
                 },
                 ["security"] = new JsonArray(new JsonObject(), Requirement("token"), Requirement("certificate")),
                 ["paths"] = Ordered(paths.Select(p => KeyValuePair.Create(p.Key, (JsonNode)p.Value))),
@@ -94,7 +94,7 @@ internal sealed partial class ApiDocument
         var reply = new JsonObject
         {
             ["description"] =
-                operation.Reply is not null && Comment(operation.Reply) is { Length: > 0 } comment ? comment : "Done.",
+                operation.Reply is not null && Comment(operation.Reply) is { Length: > 0 } comment ? comment : "OK.",
         };
         if (operation.Reply is not null)
             reply["content"] = Content(operation.MediaType, operation.Reply);

@@ -1,13 +1,13 @@
 namespace IpvlanActors.Daemon.Http.Contract;
 
-/// <summary>GET /v1/bgp: what a BGP daemon on this host finds to announce.</summary>
-/// <param name="Table">The kernel table that the blocks stand in; 0: the main one alone.</param>
-/// <param name="Withheld">Why nothing may be announced now; empty: it may.</param>
+/// <summary>The address blocks and next hops for this host's BGP daemon to announce.</summary>
+/// <param name="Table">The kernel routing table that holds the blocks, or 0 if only the main table does.</param>
+/// <param name="Withheld">The reason announcements are suspended, or empty if they are not.</param>
 public sealed record BgpDetail(string Host, uint Table, IReadOnlyList<BgpNetwork> Networks, string Withheld);
 
 /// <summary>An L3 network on this host.</summary>
-/// <param name="Parent">The link that packets for its containers must come in by.</param>
-/// <param name="NextHop4">This host's address on that link; empty: it has none there.</param>
+/// <param name="Parent">The interface on which traffic for the network's containers must arrive.</param>
+/// <param name="NextHop4">This host's IPv4 address on the parent interface, or empty if it has none.</param>
 public sealed record BgpNetwork(
     string Name,
     string Parent,

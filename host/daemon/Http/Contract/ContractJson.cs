@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace IpvlanActors.Daemon.Http.Contract;
 
-/// <summary>The contract's JSON: camelCase, generated at build time, since ipvlanctl is native.</summary>
+/// <summary>Source-generated JSON serialization for the API types, as required by NativeAOT.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(CreateNetworkRequest))]
 [JsonSerializable(typeof(NetworkCreatedReply))]

@@ -3,13 +3,17 @@ using System.Text.Json.Serialization;
 namespace IpvlanActors.Daemon.Http.Contract;
 
 /// <summary>
-/// POST /v1/endpoints: create, allocate and join in one. Asked again with the same name and namespace it changes
-/// nothing.
+/// A request to create an endpoint, allocate its addresses and join it to a network namespace. Repeating it with the
+/// same name and namespace has no effect.
 /// </summary>
-/// <param name="Network">Name, id or a unique beginning of an id.</param>
-/// <param name="Netns">A path (<c>/run/netns/x</c>), a name under /run/netns, or <c>pid:N</c>.</param>
-/// <param name="Name">Unique on this host within the network; none: the first 12 digits of the id.</param>
-/// <param name="IfName">The link's name in the namespace; none: eth0.</param>
+/// <param name="Network">The network's name, ID or unique ID prefix.</param>
+/// <param name="Netns">
+/// The network namespace: a path (<c>/run/netns/x</c>), a name under /run/netns, or <c>pid:N</c>.
+/// </param>
+/// <param name="Name">
+/// The endpoint name, unique per host and network. Defaults to the first 12 characters of the ID.
+/// </param>
+/// <param name="IfName">The interface name inside the namespace. Defaults to eth0.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 public sealed record JoinEndpointRequest(
     string Network,
@@ -21,44 +25,44 @@ public sealed record JoinEndpointRequest(
 )
 {
     /// <summary>
-    /// How the network is to be, and whether it is made if it is not there; none: it must be there, and may be
-    /// anything.
+    /// The expected network configuration, and whether to create the network if it is missing. If omitted, the network
+    /// must exist and any configuration is accepted.
     /// </summary>
     public WantedNetwork? Wish { get; init; }
 
     /// <summary>
-    /// An endpoint that has the name already is refused; and if the asker is gone before the answer, the join is
-    /// undone.
+    /// If true, fails when an endpoint with this name already exists, and rolls back the join when the client
+    /// disconnects before the response.
     /// </summary>
     public bool MustBeNew { get; init; }
 
     /// <summary>
-    /// All addresses that it is to have, in the place of <see cref="Ip"/> and <see cref="Ip6"/>: each an address, a
-    /// subnet of the network (any address of it), or 0.0.0.0/0 or ::/0 (any of the family); 32 at most. None: one of
-    /// each family.
+    /// Up to 32 addresses to assign, instead of <see cref="Ip"/> and <see cref="Ip6"/>. Each entry is an address, one
+    /// of the network's subnets (any address in it), or 0.0.0.0/0 or ::/0 (any address of that family). Defaults to one
+    /// address per family.
     /// </summary>
     public IReadOnlyList<string>? Addresses { get; init; }
 
     /// <summary>
-    /// Instead of the network's own: <c>10.0.0.0/8</c>, <c>10.0.0.0/8 via 10.1.0.1</c>; 1000 at most. None: the
-    /// network's own.
+    /// Up to 1000 container routes, such as <c>10.0.0.0/8</c> or <c>10.0.0.0/8 via 10.1.0.1</c>. If set, they replace
+    /// the network's routes.
     /// </summary>
     public IReadOnlyList<string>? Routes { get; init; }
 
     /// <summary>
-    /// Whether the container's default route leads by this network: true, though it leads by another already; false,
-    /// though there is none. None: as the network says, if there is none.
+    /// If true, this network provides the container's default route even if another network already does. If false, it
+    /// never does. If omitted, the network's setting applies unless the container already has a default route.
     /// </summary>
     public bool? DefaultRoute { get; init; }
 
-    /// <summary>How much the container may receive and send. None: there is no limit.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] // an older node refuses what it does not know
+    /// <summary>The container's bandwidth limits. Unlimited if omitted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] // Older daemons reject unknown fields.
     public EndpointBandwidth? Bandwidth { get; init; }
 }
 
 /// <summary>
-/// As CNI has it: rates in bits a second, bursts in bits. Ingress is what the container receives, egress what it sends.
-/// A rate of 0 is none, and a burst of 0 the usual one: what the rate lets pass in a quarter of a second.
+/// Bandwidth limits in CNI units: rates in bits per second and bursts in bits. Ingress is traffic to the container and
+/// egress is traffic from it. A rate of 0 means unlimited. A burst of 0 defaults to 250 ms of traffic at that rate.
 /// </summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 public sealed record EndpointBandwidth
@@ -72,23 +76,23 @@ public sealed record EndpointBandwidth
     public long EgressBurst { get; init; }
 }
 
-/// <param name="Like">What it does not say may be anything; its name is not looked at.</param>
-/// <param name="Make">If there is no network of the name, it is made like this.</param>
+/// <param name="Like">The expected configuration. Omitted settings match any value, and the name is ignored.</param>
+/// <param name="Make">Whether to create the network with this configuration if it does not exist.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 public sealed record WantedNetwork(CreateNetworkRequest Like, bool Make);
 
 /// <summary>
-/// POST /v1/endpoints/{name}/check: whether it is joined, and the kernel has all of it. POST /v1/networks/{name}/check:
-/// whether an endpoint could join now.
+/// A request to check that an endpoint is joined and fully configured in the kernel (POST /v1/endpoints/{name}/check),
+/// or that a network can accept a new endpoint (POST /v1/networks/{name}/check).
 /// </summary>
-/// <param name="Network">Of the endpoint; not looked at for a network.</param>
+/// <param name="Network">The endpoint's network. Ignored when checking a network.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 public sealed record CheckRequest(string Network)
 {
     public WantedNetwork? Wish { get; init; }
 
     /// <summary>
-    /// Of a network: what the endpoint would ask for, as when it joins; none: one address of each family.
+    /// For a network check, the addresses that a join would request. Defaults to one address per family.
     /// </summary>
     public IReadOnlyList<string>? Addresses { get; init; }
 }
@@ -104,17 +108,17 @@ public sealed record EndpointSummary(
 {
     public string NetworkId { get; init; } = "";
 
-    /// <summary>Why it failed or waits; empty otherwise.</summary>
+    /// <summary>The reason the endpoint has failed or is waiting, otherwise empty.</summary>
     public string Reason { get; init; } = "";
 }
 
-/// <param name="Addresses">With prefix length, IPv4 first, else in the order in which they were asked for.</param>
-/// <param name="Routes">Default routes in the container, in iproute2's words.</param>
+/// <param name="Addresses">The addresses in CIDR notation: IPv4 first, and otherwise in the order requested.</param>
+/// <param name="Routes">The routes in the container, in iproute2 syntax.</param>
 /// <param name="State">
-/// <c>created</c>, <c>joined</c>, <c>left</c>, <c>failed</c>, or <c>degraded</c>: joined, but its link is missing or of
-/// no use.
+/// <c>created</c>, <c>joined</c>, <c>left</c>, <c>failed</c> or <c>degraded</c> (joined, but the interface is missing
+/// or unusable).
 /// </param>
-/// <param name="Reason">Why it failed or waits; empty otherwise.</param>
+/// <param name="Reason">The reason the endpoint has failed or is waiting, otherwise empty.</param>
 public sealed record EndpointDetail(
     string Id,
     string Name,
@@ -129,37 +133,39 @@ public sealed record EndpointDetail(
     DateTimeOffset Created
 )
 {
-    /// <summary>Of the link; empty where it is not known.</summary>
+    /// <summary>The interface's MAC address, or empty if unknown.</summary>
     public string Mac { get; init; } = "";
 
-    /// <summary>Of the link; 0 where it is not known.</summary>
+    /// <summary>The interface's MTU, or 0 if unknown.</summary>
     public int Mtu { get; init; }
 
     /// <summary>
-    /// For each of the addresses the gateway of its subnet; empty where there is none, or it is no next hop.
+    /// The subnet gateway for each address. An entry is empty if there is no gateway or it is not used as a next hop.
     /// </summary>
     public IReadOnlyList<string> Gateways { get; init; } = [];
 
-    /// <summary>The same as <see cref="Routes"/>, in parts.</summary>
+    /// <summary>The entries of <see cref="Routes"/> in structured form.</summary>
     public IReadOnlyList<EndpointRoute> Hops { get; init; } = [];
 
-    /// <summary>None: there is no limit.</summary>
+    /// <summary>The bandwidth limits, or null if unlimited.</summary>
     public EndpointBandwidth? Bandwidth { get; init; }
 
-    /// <summary>What its user may have expected of it, and where to find that; empty: nothing.</summary>
+    /// <summary>
+    /// A notice that published ports have no effect and how to reach the container instead, or empty.
+    /// </summary>
     public string Note { get; init; } = "";
 }
 
-/// <param name="Via">Empty: straight to the link.</param>
+/// <param name="Via">The next hop, or empty for an on-link route.</param>
 public sealed record EndpointRoute(string Destination, string Via)
 {
-    /// <summary>0, as of the next two: the kernel's own choice.</summary>
+    /// <summary>The route metric. For metric, mtu and advMss, 0 means the kernel default.</summary>
     public uint Metric { get; init; }
 
     public uint Mtu { get; init; }
 
     public uint AdvMss { get; init; }
 
-    /// <summary>0: the main one.</summary>
+    /// <summary>The routing table, or 0 for the main table.</summary>
     public uint Table { get; init; }
 }

@@ -4,9 +4,9 @@ using System.Text.Json.Serialization;
 namespace IpvlanActors.Daemon.Http.Contract;
 
 /// <summary>
-/// GET /v1/events, as server-sent events: <c>journal</c> for <see cref="JournalMessage"/>, with its cursor as id;
-/// <c>state</c> for <see cref="StateMessage"/>; <c>reset</c> and <c>live</c> for <see cref="StreamMessage"/>, with the
-/// cursor to go on from as id. A comment now and then says that the node is still there.
+/// The server-sent event types of GET /v1/events. <c>journal</c> carries a <see cref="JournalMessage"/>, <c>state</c> a
+/// <see cref="StateMessage"/>, and <c>reset</c> and <c>live</c> a <see cref="StreamMessage"/>. All but <c>state</c> use
+/// the resume cursor as their event ID. Periodic comment lines serve as keep-alives.
 /// </summary>
 public static class EventNames
 {
@@ -14,19 +14,19 @@ public static class EventNames
     public const string State = "state";
 
     /// <summary>
-    /// Forget what came before, of state or of events: it comes again as a whole, or cannot be gone on with.
+    /// The client must discard its cached state because a full snapshot follows, or its cursor because it is invalid.
     /// </summary>
     public const string Reset = "reset";
 
-    /// <summary>Once: all that there was has been told.</summary>
+    /// <summary>Sent once, when the stream has caught up.</summary>
     public const string Live = "live";
 }
 
-/// <summary>An event of this host's journal, and of the registry's where that is in the same file.</summary>
-/// <param name="Cursor">To go on from; good for this journal and no other.</param>
-/// <param name="HostId">Who decided it.</param>
-/// <param name="Text">In words.</param>
-/// <param name="Data">All of it.</param>
+/// <summary>An event from this host's journal, including registry events if they are stored in the same file.</summary>
+/// <param name="Cursor">The position to resume from. Valid only for this journal.</param>
+/// <param name="HostId">The ID of the host that recorded the event.</param>
+/// <param name="Text">A human-readable description of the event.</param>
+/// <param name="Data">The full event payload.</param>
 public sealed record JournalMessage(
     string Cursor,
     DateTimeOffset At,
@@ -45,20 +45,20 @@ public sealed record JournalMessage(
     public string? EndpointId { get; init; }
 
     /// <summary>
-    /// Who had asked for it: user root, token ops, certificate ci, docker; ipvland: nobody; unknown: an earlier version
-    /// did not keep it.
+    /// The caller that caused the event, such as 'user root', 'token ops', 'certificate ci' or 'docker'. The value is
+    /// 'ipvland' for automatic actions, and 'unknown' for events from versions that did not record the caller.
     /// </summary>
     public string AskedBy { get; init; } = "";
 }
 
 /// <summary>
-/// Something that the node shows has become like this, in the form in which the lists have it; one of them is there.
+/// The new state of a resource, in the same format as in list responses. Only the field named by kind is set.
 /// </summary>
 /// <param name="Kind"><c>node</c>, <c>host</c>, <c>network</c>, <c>block</c>, <c>endpoint</c> or <c>route</c>.</param>
-/// <param name="Key">Unique in its kind.</param>
+/// <param name="Key">The resource's key, unique within its kind.</param>
 public sealed record StateMessage(string Kind, string Key)
 {
-    /// <summary>It is no more.</summary>
+    /// <summary>True if the resource was removed.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? Gone { get; init; }
 
@@ -82,7 +82,7 @@ public sealed record StateMessage(string Kind, string Key)
 }
 
 /// <param name="State"><c>ready</c>, <c>degraded</c>, or <c>fenced</c>.</param>
-/// <param name="Problems">One sentence each, with the way out; the first hundred.</param>
+/// <param name="Problems">Up to 100 error messages, each with a suggested fix.</param>
 public sealed record NodeState(
     string Host,
     string HostId,
@@ -91,26 +91,26 @@ public sealed record NodeState(
     IReadOnlyList<string> Problems
 )
 {
-    /// <summary>Errors, then warnings; the first hundred. The errors are also listed as problems.</summary>
+    /// <summary>Up to 100 health conditions, errors first. The errors also appear in problems.</summary>
     public IReadOnlyList<ConditionDetail> Conditions { get; init; } = [];
 }
 
-/// <param name="Cursor">To go on from; none if no events were asked for.</param>
+/// <param name="Cursor">The position to resume from, or null if journal events were not requested.</param>
 /// <param name="Events">
-/// Of a reset: the cursor that was asked for is not of this journal, so events go on from now.
+/// In a reset, true if the requested cursor belongs to another journal. Only new events follow.
 /// </param>
-/// <param name="State">Of a reset: forget all state.</param>
+/// <param name="State">In a reset, true if the client must discard all cached state.</param>
 public sealed record StreamMessage(string? Cursor, bool Events, bool State);
 
-/// <summary>One line of GET /v1/journal: something that this host's journal is about.</summary>
+/// <summary>An entity that has events in this host's journal.</summary>
 /// <param name="PersistenceId">
-/// <c>host</c>, <c>host-HOST-network-ID</c>, <c>endpoint-ID</c>; <c>registry</c> and <c>network-ID</c> where the
-/// registry is.
+/// The entity's ID: <c>host</c>, <c>host-HOST-network-ID</c> or <c>endpoint-ID</c>. The registry host also has
+/// <c>registry</c> and <c>network-ID</c>.
 /// </param>
 public sealed record JournalSummary(string PersistenceId, long Events, long LastSequenceNr);
 
-/// <summary>GET /v1/journal/{persistence id}/state.</summary>
-/// <param name="SequenceNr">The last event that is in it; 0: none.</param>
-/// <param name="Last">The last event that there is.</param>
-/// <param name="State">What is stored, by its names; for people.</param>
+/// <summary>An entity's state, rebuilt from its journal events.</summary>
+/// <param name="SequenceNr">The sequence number of the last replayed event, or 0 if none was replayed.</param>
+/// <param name="Last">The sequence number of the entity's latest event.</param>
+/// <param name="State">The state with its stored field names, intended for debugging.</param>
 public sealed record JournalState(string PersistenceId, long SequenceNr, long Last, JsonElement State);

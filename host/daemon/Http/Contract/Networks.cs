@@ -3,15 +3,17 @@ using System.Text.Json.Serialization;
 namespace IpvlanActors.Daemon.Http.Contract;
 
 /// <summary>
-/// POST /v1/networks. Texts as a person typed them; the node's domain reads and judges them, for every API alike. Each
-/// list may have 1000 entries, and all of them together 16384 bytes.
+/// A request to create a network. The daemon parses and validates the values the same way for every API. Each list is
+/// limited to 1000 entries, and all lists together to 16384 bytes.
 /// </summary>
-/// <param name="Subnets">In order: addresses come from the first that has one. Empty: a default pool.</param>
-/// <param name="Gateways">Each belongs to the subnet that contains it.</param>
-/// <param name="IpRanges">Each limits what its subnet gives out by itself.</param>
-/// <param name="AuxAddresses">Reserved: name to address.</param>
-/// <param name="Ipv4">False: no IPv4, not even from a default pool.</param>
-/// <param name="Options">Driver options, as of network create -o; fixed once the network exists.</param>
+/// <param name="Subnets">
+/// The subnets, in the order that addresses are allocated from them. If empty, a subnet is taken from a default pool.
+/// </param>
+/// <param name="Gateways">Gateway addresses. Each applies to the subnet that contains it.</param>
+/// <param name="IpRanges">Address ranges. Each restricts automatic allocation in the subnet that contains it.</param>
+/// <param name="AuxAddresses">Reserved addresses, by name.</param>
+/// <param name="Ipv4">Set to false to disable IPv4, including subnets from the default pools.</param>
+/// <param name="Options">Driver options, as in 'ipvlanctl network create -o'. They cannot be changed later.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 public sealed record CreateNetworkRequest(
     string Name,
@@ -25,14 +27,14 @@ public sealed record CreateNetworkRequest(
     IReadOnlyDictionary<string, string>? Labels = null
 )
 {
-    /// <summary>Without an IPv6 subnet: one of a default pool.</summary>
+    /// <summary>Whether to take an IPv6 subnet from a default pool if none is specified.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Ipv6 { get; init; }
 }
 
 public sealed record NetworkCreatedReply(string Id, string Name);
 
-/// <summary>One line of GET /v1/networks.</summary>
+/// <summary>A summary of a network.</summary>
 /// <param name="State"><c>ready</c>, <c>degraded</c> or <c>attaching</c> on this host.</param>
 public sealed record NetworkSummary(
     string Id,
@@ -44,22 +46,23 @@ public sealed record NetworkSummary(
     string State
 )
 {
-    /// <summary>Why it is degraded; empty otherwise.</summary>
+    /// <summary>The reason the network is degraded, otherwise empty.</summary>
     public string Reason { get; init; } = "";
 
     /// <summary>
-    /// <c>given</c>, <c>vlan</c>, <c>dummy</c>, or <c>container</c>: the parent is a link of each container.
+    /// The type of parent interface: <c>given</c> (an existing interface), <c>vlan</c>, <c>dummy</c> or
+    /// <c>container</c> (an interface inside each container).
     /// </summary>
     public string ParentKind { get; init; } = "";
 
     public IReadOnlyDictionary<string, string> Labels { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>As <c>docker network ls</c> names it.</summary>
+    /// <summary>The driver name shown by <c>docker network ls</c>.</summary>
     public string Driver { get; init; } = "ipvland";
 }
 
-/// <summary>GET /v1/networks/{name or id}.</summary>
-/// <param name="Reason">Why it is degraded; empty otherwise.</param>
+/// <summary>A network's configuration and its state on this host.</summary>
+/// <param name="Reason">The reason the network is degraded, otherwise empty.</param>
 public sealed record NetworkDetail(
     string Id,
     string Name,
@@ -78,8 +81,13 @@ public sealed record NetworkDetail(
     IReadOnlyDictionary<string, string> Labels
 );
 
-/// <param name="Kind"><c>given</c>, <c>vlan</c>, <c>dummy</c>, or <c>container</c>: a link of each container.</param>
-/// <param name="Created">True: we made it, and delete it with the last network that uses it.</param>
+/// <param name="Kind">
+/// The type of parent interface: <c>given</c> (an existing interface), <c>vlan</c>, <c>dummy</c> or <c>container</c>
+/// (an interface inside each container).
+/// </param>
+/// <param name="Created">
+/// Whether ipvland created the interface. If so, it is deleted with the last network that uses it.
+/// </param>
 public sealed record ParentDetail(string Link, string Kind, bool Created);
 
 public sealed record SubnetDetail(
@@ -90,9 +98,9 @@ public sealed record SubnetDetail(
     bool Default
 );
 
-/// <summary>A part of a subnet that one host gives addresses out of.</summary>
-/// <param name="Host">The owner's name.</param>
-/// <param name="Used">Addresses in use, if this host is the owner.</param>
+/// <summary>A block: a range of a subnet from which one host allocates addresses.</summary>
+/// <param name="Host">The name of the host that owns the block.</param>
+/// <param name="Used">The number of addresses in use, or null if another host owns the block.</param>
 public sealed record BlockDetail(string Block, string Host, string HostId, long Epoch, int? Used)
 {
     /// <summary>The network's name.</summary>

@@ -1,16 +1,16 @@
 namespace IpvlanActors.Daemon.Http.Contract;
 
-/// <summary>One line of GET /v1/routes.</summary>
+/// <summary>A route that this host advertises or has received from a peer.</summary>
 /// <param name="State">
-/// <c>own</c>; <c>accepted</c>, and if its host cannot be reached <c>suspect</c>, if that is no member or not heard of
-/// for long <c>stale</c>; <c>withdrawn</c> if its next hop is dead; <c>routed</c> if packets go to the router, as the
-/// network's option between_racks has it; <c>rejected</c>.
+/// <c>own</c> (advertised by this host), <c>accepted</c>, <c>suspect</c> (the peer is unreachable), <c>stale</c> (the
+/// peer is not a member or has been unreachable for a long time), <c>withdrawn</c> (the next hop is down),
+/// <c>routed</c> (traffic goes to the router, as set by the between_racks option) or <c>rejected</c>.
 /// </param>
 /// <param name="Kernel">
-/// <c>installed</c>; <c>overruled</c>, if the kernel prefers a route of others, as one that was learnt by BGP;
-/// <c>missing</c>, <c>conflict</c> or <c>-</c>.
+/// The route's status in the kernel: <c>installed</c>, <c>overruled</c> (shadowed by a route from another source, such
+/// as BGP), <c>missing</c>, <c>conflict</c> or <c>-</c>.
 /// </param>
-/// <param name="Reason">Why it was rejected, or by what it is overruled or hindered; empty otherwise.</param>
+/// <param name="Reason">The reason the route is rejected, shadowed or not installed, otherwise empty.</param>
 public sealed record RouteDetail(
     string Prefix,
     string Network,
@@ -27,30 +27,33 @@ public sealed record RouteDetail(
     public string HostId { get; init; } = "";
 
     /// <summary>
-    /// How packets get there: <c>native</c>, on the segment; <c>tunnel</c>; <c>router</c>, by a router that knows the
-    /// way, as one that was learnt by BGP; <c>-</c>: not at all, or the route is this host's own.
+    /// How traffic is forwarded: <c>native</c> (directly on the segment), <c>tunnel</c>, <c>router</c> (through a
+    /// router that has the route, for example from BGP) or <c>-</c> (no path, or this host's own route).
     /// </summary>
     public string Path { get; init; } = "-";
 }
 
-/// <summary>GET /v1/cluster.</summary>
+/// <summary>The cluster membership as seen by this host.</summary>
 public sealed record ClusterStatus(string Self, string Registry, IReadOnlyList<MemberDetail> Members)
 {
     /// <summary>
-    /// Why this host is no member now, or which other cluster it sees, and what to do; empty: nothing.
+    /// An explanation and suggested fix if this host is not a member or has detected a second cluster, otherwise empty.
     /// </summary>
     public string Problem { get; init; } = "";
 }
 
-/// <param name="Status">Akka's word for it (<c>Up</c>, <c>WeaklyUp</c>, <c>Joining</c>, ...) or <c>gone</c>.</param>
+/// <param name="Status">
+/// The Akka.Cluster member status (<c>Up</c>, <c>WeaklyUp</c>, <c>Joining</c>, ...) or <c>gone</c>.
+/// </param>
 /// <param name="CopyOf">
-/// The address of the member whose data directory this one has a copy of, and which counts instead; empty: none.
+/// If this member is ignored because it runs on a copy of another member's data directory, the address of that other
+/// member. Otherwise empty.
 /// </param>
 /// <param name="State">
-/// What is thought of its routes: <c>live</c>, <c>suspect</c>, <c>stale</c> or <c>withdrawn</c>; empty for the asked
-/// host itself.
+/// The state of the member's routes: <c>live</c>, <c>suspect</c>, <c>stale</c> or <c>withdrawn</c>. Empty for the local
+/// host.
 /// </param>
-/// <param name="Why">Why it is not live; empty otherwise.</param>
+/// <param name="Why">The reason the state is not live, otherwise empty.</param>
 public sealed record MemberDetail(
     string Host,
     string HostId,
@@ -65,11 +68,11 @@ public sealed record MemberDetail(
     string Why = ""
 );
 
-/// <summary>GET /v1/status.</summary>
+/// <summary>This host's state, health conditions and resource counts.</summary>
 /// <param name="State">
-/// <c>starting</c>, <c>ready</c>, <c>degraded</c>, or <c>fenced</c>: no new address is given out here.
+/// <c>starting</c>, <c>ready</c>, <c>degraded</c> or <c>fenced</c> (the host cannot allocate new addresses).
 /// </param>
-/// <param name="Problems">One sentence each, with the way out.</param>
+/// <param name="Problems">Error messages, each with a suggested fix.</param>
 public sealed record NodeStatus(
     string Host,
     string HostId,
@@ -86,17 +89,17 @@ public sealed record NodeStatus(
 )
 {
     /// <summary>
-    /// Whose certificates are of before there were roles: whoever has one may do whatever a host may. Renew them.
+    /// Hosts with legacy certificates that have no role. Such certificates grant full host access. Renew them.
     /// </summary>
     public IReadOnlyList<string> HostsWithoutRole { get; init; } = [];
 
-    /// <summary>How many routes and route messages were rejected since the start, by reason.</summary>
+    /// <summary>The number of routes and route messages rejected since startup, by reason.</summary>
     public IReadOnlyDictionary<string, long> Rejected { get; init; } = new Dictionary<string, long>();
 
-    /// <summary>How many routes lead to other hosts, by how packets get there (path in GET /v1/routes).</summary>
+    /// <summary>The number of routes to other hosts, grouped by the path field of GET /v1/routes.</summary>
     public IReadOnlyDictionary<string, int> Paths { get; init; } = new Dictionary<string, int>();
 
-    /// <summary>Errors, then warnings; the first hundred. The errors are also listed as problems.</summary>
+    /// <summary>Up to 100 health conditions, errors first. The errors also appear in problems.</summary>
     public IReadOnlyList<ConditionDetail> Conditions { get; init; } = [];
 }
 
@@ -106,12 +109,12 @@ public sealed record NodeStatus(
 /// <param name="Advice">How to fix it, or empty if the text already includes the fix.</param>
 public sealed record ConditionDetail(string Code, string Severity, string Text, string Advice);
 
-/// <summary>POST /v1/cluster/promote.</summary>
+/// <summary>The result of moving the registry to this host.</summary>
 /// <param name="Host">The host that now runs the registry.</param>
 /// <param name="WaitingFor">Absent hosts that must return or be forgotten before the registry allocates.</param>
 public sealed record PromoteReply(string Host, IReadOnlyList<string> WaitingFor);
 
-/// <summary>POST /v1/cluster/merge.</summary>
+/// <summary>A request to merge this host's cluster into another one.</summary>
 /// <param name="Address">A host of the cluster to join. Defaults to the other cluster that this host sees.</param>
 /// <param name="DryRun">Only preview the merge.</param>
 public sealed record MergeRequest(string? Address = null, bool DryRun = false);
@@ -127,24 +130,24 @@ public sealed record MergeReply(
     IReadOnlyList<string> Hosts
 );
 
-/// <summary>POST /v1/reload.</summary>
-/// <param name="Taken">What counts from now on, a sentence or a setting with its value each.</param>
-/// <param name="Waiting">Settings that were changed, and count from the node's next start.</param>
+/// <summary>The result of reloading the configuration.</summary>
+/// <param name="Taken">The changes that took effect. Each is a description, or a setting and its new value.</param>
+/// <param name="Waiting">The changed settings that require a restart.</param>
 public sealed record ReloadReply(IReadOnlyList<string> Taken, IReadOnlyList<string> Waiting);
 
-/// <summary>One line of GET /v1/removed-networks.</summary>
+/// <summary>A recently removed network that can still be recovered.</summary>
 public sealed record RemovedNetworkSummary(string Id, string Name, DateTimeOffset Removed);
 
-/// <summary>One line of GET /v1/access/revoked: whose certificates and tokens no host accepts.</summary>
-/// <param name="Holder">A name; or the SHA-256 of a single certificate or token.</param>
-/// <param name="AskedBy">As in the journal.</param>
+/// <summary>An entry in the cluster's revocation list for certificates and tokens.</summary>
+/// <param name="Holder">The revoked name, or the SHA-256 of a single certificate or token.</param>
+/// <param name="AskedBy">The caller that revoked access, in the same format as in journal events.</param>
 public sealed record RevokedAccess(string Holder, DateTimeOffset Since, string AskedBy);
 
-/// <param name="Healthy">No finding is an error; there may be warnings.</param>
+/// <param name="Healthy">True if no check found an error. There may still be warnings.</param>
 public sealed record DoctorReport(bool Healthy, IReadOnlyList<DoctorFinding> Findings);
 
 /// <param name="Level"><c>ok</c>, <c>warning</c> or <c>error</c>.</param>
-/// <param name="Advice">What to do; empty for <c>ok</c>.</param>
+/// <param name="Advice">The suggested fix, or empty if the level is <c>ok</c>.</param>
 public sealed record DoctorFinding(string Check, string Level, string Text, string Advice)
 {
     /// <summary>The code of the health condition, or the name of the check if the finding is not a condition.</summary>

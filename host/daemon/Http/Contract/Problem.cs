@@ -1,17 +1,19 @@
 namespace IpvlanActors.Daemon.Http.Contract;
 
-/// <summary>An RFC 9457 problem (application/problem+json) with every reason, not only the first.</summary>
-/// <param name="Status">400 bad input, 401 and 403 not allowed, 404 unknown, 409 conflict, 500 internal error, 503 not
-/// now and nothing was done, 504 nobody knows whether it was done.</param>
+/// <summary>An RFC 9457 error response (application/problem+json) that lists every reason for the failure.</summary>
+/// <param name="Status">
+/// The HTTP status: 400 invalid input, 401 not authenticated, 403 permission denied, 404 not found, 409 conflict, 500
+/// internal error, 503 temporarily unavailable (nothing was changed) or 504 timed out (the outcome is unknown).
+/// </param>
 public sealed record Problem(string Title, int Status, IReadOnlyList<ProblemReason> Reasons)
 {
-    /// <summary><c>urn:ipvland:refusal:</c> and the code of the first reason.</summary>
+    /// <summary><c>urn:ipvland:refusal:</c> followed by the code of the first reason.</summary>
     public string Type { get; init; } = "about:blank";
 
-    /// <summary>All reasons in one text.</summary>
+    /// <summary>The messages of all reasons, concatenated.</summary>
     public string Detail { get; init; } = "";
 }
 
-/// <param name="Code">Stable.</param>
-/// <param name="Text">Names the input, the rule and the way out.</param>
+/// <param name="Code">A stable, machine-readable error code.</param>
+/// <param name="Text">A message that explains what failed, why, and how to fix it.</param>
 public sealed record ProblemReason(string Code, string Text);

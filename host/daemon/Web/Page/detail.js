@@ -32,7 +32,7 @@ export class Detail {
     const cut = path.indexOf('/');
     const [kind, key] = [path.slice(0, cut), path.slice(cut + 1)];
     const view = VIEWS[kind]?.(key, model) ?? null;
-    this.#fill(view ?? { title: key, kind: kind || 'this', parts: [el('p', {}, 'It does not exist, or not any more. The journal may still have its history.')], journals: journalsOf(kind, key, model) });
+    this.#fill(view ?? { title: key, kind: kind || 'this', parts: [el('p', {}, 'Not found. If it was removed, the journal may still have its history.')], journals: journalsOf(kind, key, model) });
     if (isNew) {
       this.root.scrollTop = 0;
       byId('detail-title').focus();
@@ -62,7 +62,7 @@ const VIEWS = {
       title: host.host || host.address,
       parts: [
         row.note ? el('p', { class: 'is-bad' }, sign('doubt'), ` ${row.note}`) : null,
-        facts([['Address', host.address], ['Id', host.hostId], ['Member', host.status], ['State', host.state], ['Registry', host.registry ? 'may run here' : ''], ['Blocks', host.blocks], [row.isSelf ? 'Routes announced' : 'Routes taken from it', host.routes]]),
+        facts([['Address', host.address], ['Id', host.hostId], ['Member', host.status], ['State', host.state], ['Registry', host.registry ? 'may run here' : ''], ['Blocks', host.blocks], [row.isSelf ? 'Routes announced' : 'Routes accepted', host.routes]]),
         reachTable(row, networks, model),
         row.isSelf ? null : elsewhere(host),
       ],
@@ -79,13 +79,13 @@ const VIEWS = {
       title: network.name,
       parts: [
         network.reason ? el('p', { class: 'is-bad' }, sign('cut'), ` ${network.state} here: ${network.reason}`) : null,
-        facts([['Id', id], ['Mode', network.mode], ['Parent here', isIsolated(network) ? `${network.parent} (isolated: nothing leaves a host)` : parentOf(network)], ['Subnets', network.subnets.join(', ')], ['State here', network.state], ['Endpoints here', network.endpoints]]),
-        el('h3', {}, 'Hosts in it'),
+        facts([['Id', id], ['Mode', network.mode], ['Parent here', isIsolated(network) ? `${network.parent} (isolated: no traffic leaves the host)` : parentOf(network)], ['Subnets', network.subnets.join(', ')], ['State here', network.state], ['Endpoints here', network.endpoints]]),
+        el('h3', {}, 'Hosts in this network'),
         el('ul', { class: 'plain' }, rows.sort((a, b) => LEVELS[b.level].rank - LEVELS[a.level].rank || natural(a.host.host, b.host.host)).slice(0, MAX_ROUTES).map((r) => {
           const cell = r.cells.get(id);
           return el('li', {}, sign(cell.level), ' ', link(`route-between/${r.key}/${id}`, r.host.host || r.host.address), ` ${LEVELS[cell.level].word}${cell.why ? `: ${cell.why}` : ''}`);
         })),
-        rows.length > MAX_ROUTES ? el('p', { class: 'dim' }, `and ${rows.length - MAX_ROUTES} more: see the picture.`) : null,
+        rows.length > MAX_ROUTES ? el('p', { class: 'dim' }, `and ${rows.length - MAX_ROUTES} more. See the reachability table.`) : null,
       ],
       journals: journalsOf('network', id, model),
     };
@@ -94,7 +94,7 @@ const VIEWS = {
   endpoint(id, model) {
     const endpoint = model.endpoint.get(id);
     return endpoint && {
-      kind: 'Endpoint of this host',
+      kind: 'Endpoint on this host',
       title: endpoint.name || id.slice(0, 12),
       parts: [
         endpoint.reason ? el('p', { class: 'is-bad' }, sign('cut'), ` ${endpoint.reason}`) : null,
@@ -135,9 +135,9 @@ const VIEWS = {
         el('p', {}, link(`host/${host.key}`, host.host || host.address), ' · ', link(`network/${network.id}`, network.name)),
         el('h3', {}, 'Routes'),
         cell.route.size === 0 ? el('p', { class: 'dim' }, 'None.') : el('ul', { class: 'plain' }, [...cell.route].slice(0, MAX_ROUTES).map(([k, r]) => el('li', {}, sign(judgeRoute(r).level), ' ', link(`route/${k}`, r.prefix), ` ${r.state}${judgeRoute(r).why ? ` — ${judgeRoute(r).why}` : ''}`))),
-        el('h3', {}, 'Blocks that it owns'),
+        el('h3', {}, 'Address blocks'),
         cell.block.size === 0 ? el('p', { class: 'dim' }, 'None.') : el('ul', { class: 'plain' }, [...cell.block.values()].slice(0, MAX_ROUTES).map((b) => el('li', {}, el('code', {}, b.block), ` epoch ${b.epoch}${b.used === null || b.used === undefined ? '' : `, ${b.used} in use`}`))),
-        model.isSelf(host) ? null : el('p', { class: 'dim' }, `This is the direction from ${model.node?.host}; the page of ${host.host || host.address} shows the other one.`),
+        model.isSelf(host) ? null : el('p', { class: 'dim' }, `This shows reachability from ${model.node?.host}. For the reverse direction, open the page on ${host.host || host.address}.`),
       ],
       ...(model.isSelf(host) ? { journals: journalsOf('network', network.id, model) } : { elsewhere: host.host || host.address }),
     };
@@ -155,7 +155,7 @@ function verdict(route) {
 
 function reachTable(row, networks) {
   const parts = networks.filter((n) => row.cells.get(n.id).level !== 'none');
-  if (parts.length === 0) return el('p', { class: 'dim' }, 'It is in no network.');
+  if (parts.length === 0) return el('p', { class: 'dim' }, 'The host is not in any network.');
   return el('table', {}, el('caption', {}, row.isSelf ? 'Networks here' : 'Reachable from here'), el('tbody', {}, parts.map((n) => {
     const { level, why } = row.cells.get(n.id);
     return el('tr', {}, el('th', { scope: 'row' }, link(`route-between/${row.key}/${n.id}`, n.name)), el('td', {}, sign(level), ` ${LEVELS[level].word}${why ? `: ${why}` : ''}`));
@@ -167,8 +167,8 @@ function elsewhere(host) {
   const name = host.host || host.address;
   const machine = host.address.replace(/^.*@/, '').replace(/:\d+$/, '');
   const isLocal = /^(localhost|127\.|\[::1\])/.test(location.hostname);
-  return el('p', { class: 'note' }, `Its endpoints and its journal are shown by ${name} itself: `, isLocal || machine === ''
-    ? `there at http://127.0.0.1:${location.port}/, or from here through ssh -L 7441:127.0.0.1:${location.port} ${machine || name} at http://127.0.0.1:7441/.`
+  return el('p', { class: 'note' }, `To see the endpoints and journal of ${name}, open `, isLocal || machine === ''
+    ? `http://127.0.0.1:${location.port}/ on that host, or run 'ssh -L 7441:127.0.0.1:${location.port} ${machine || name}' and open http://127.0.0.1:7441/.`
     : el('a', { href: `${location.protocol}//${machine}:${location.port}/`, rel: 'noreferrer' }, `its page`));
 }
 

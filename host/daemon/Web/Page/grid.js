@@ -21,7 +21,7 @@ export class Grid {
   /** @param options `{label, rowHeight, empty, onOpen(row, column), onPoint(row, column)}`; `onPoint` gets null when nothing is. */
   constructor(root, options) {
     this.root = root;
-    this.options = { rowHeight: 30, empty: 'Nothing.', onOpen: () => {}, onPoint: () => {}, ...options };
+    this.options = { rowHeight: 30, empty: 'No entries.', onOpen: () => {}, onPoint: () => {}, ...options };
     this.head = el('div', { class: 'grid-head', role: 'row', 'aria-rowindex': 1 });
     this.space = el('div', { class: 'grid-space', role: 'rowgroup' });
     this.empty = el('p', { class: 'grid-empty', hidden: true }, this.options.empty);

@@ -25,10 +25,10 @@ export class Journal {
     this.state = el('tbody');
     const step = (label, by) => el('button', { type: 'button', 'aria-label': label, on: { click: () => this.go(this.#at + by) } }, by < 0 ? '◀' : '▶');
     this.travel = el('div', { hidden: true },
-      el('div', { class: 'travel' }, step('One event back', -1), el('label', { for: 'at', class: 'unseen' }, 'As at event'), this.slider, step('One event on', 1),
+      el('div', { class: 'travel' }, step('Previous event', -1), el('label', { for: 'at', class: 'unseen' }, 'State after event'), this.slider, step('Next event', 1),
         el('button', { type: 'button', on: { click: () => this.go(this.#last) } }, 'Now')),
       this.what, this.where,
-      el('table', { class: 'state' }, el('caption', {}, 'State as at this event; marked is what it changed'), el('thead', {}, el('tr', {}, el('th', { scope: 'col' }, 'Field'), el('th', { scope: 'col' }, 'Value'), el('th', { scope: 'col' }, 'Before'))), this.state),
+      el('table', { class: 'state' }, el('caption', {}, 'State after this event, with changes marked'), el('thead', {}, el('tr', {}, el('th', { scope: 'col' }, 'Field'), el('th', { scope: 'col' }, 'Value'), el('th', { scope: 'col' }, 'Before'))), this.state),
       el('h3', {}, 'Events'), this.events);
     root.append(el('h3', {}, 'Journal'), this.choice, this.note, this.travel);
   }
@@ -44,7 +44,7 @@ export class Journal {
     this.#id = null;
     this.travel.hidden = true;
     this.choice.replaceChildren();
-    setText(this.note, elsewhere ? `It is in the journal of ${elsewhere}, which that host's own page shows.` : '');
+    setText(this.note, elsewhere ? `These events are in the journal of ${elsewhere}. Open that host's page to see them.` : '');
     if (ids.length > 0) this.#find(ids);
   }
 
@@ -66,7 +66,7 @@ export class Journal {
     const found = (await Promise.all(ids.map(async (id) => ({ id, state: await ask(id, '/state') })))).filter((f) => f.state);
     if (turn !== this.#asked) return;
     if (found.length === 0) {
-      setText(this.note, 'This host\'s journal has no events of it.');
+      setText(this.note, 'This host\'s journal has no events for this item.');
       return;
     }
     this.choice.replaceChildren(...found.map((f) => el('button', { type: 'button', class: 'chip', 'data-id': f.id, title: f.id, on: { click: () => this.#open(f.id, f.state.last) } }, nameOf(f.id))));
@@ -109,18 +109,18 @@ export class Journal {
       const [value, was] = [now.get(name), before.get(name)];
       const isChanged = this.#at > 0 && value !== was;
       return el('tr', { class: isChanged ? 'is-changed' : '' }, el('th', { scope: 'row' }, isChanged ? el('span', { class: 'mark', title: 'changed by this event' }, '● ', el('span', { class: 'unseen' }, 'changed: ')) : null, breakable(name)),
-        el('td', {}, value === undefined ? el('span', { class: 'dim' }, 'gone') : value), el('td', { class: 'dim' }, isChanged ? (was ?? 'not there') : ''));
+        el('td', {}, value === undefined ? el('span', { class: 'dim' }, 'removed') : value), el('td', { class: 'dim' }, isChanged ? (was ?? 'not set') : ''));
     }), ...(names.length > MAX_VALUES ? [el('tr', {}, el('td', { colspan: 3 }, `and ${names.length - MAX_VALUES} more: ipvlanctl journal replay ${this.#id}`))] : []));
-    if (names.length === 0) this.state.replaceChildren(el('tr', {}, el('td', { colspan: 3, class: 'dim' }, 'Nothing yet.')));
+    if (names.length === 0) this.state.replaceChildren(el('tr', {}, el('td', { colspan: 3, class: 'dim' }, 'No state yet.')));
   }
 
   #drawEvents(events) {
     const current = events.find((e) => e.sequenceNr === this.#at);
-    setText(this.what, `As at event ${this.#at} of ${this.#last}${current ? `: ${current.name}, ${when(current.at)} — ${current.text}` : this.#at === 0 ? ': before anything happened' : ''}`);
+    setText(this.what, `After event ${this.#at} of ${this.#last}${current ? `: ${current.name}, ${when(current.at)} — ${current.text}` : this.#at === 0 ? ': initial state' : ''}`);
     this.slider.setAttribute('aria-valuetext', `${this.#at} of ${this.#last}${current ? `, ${current.name}` : ''}`);
     this.events.replaceChildren(...events.toReversed().map((e) => el('li', {},
       el('button', { type: 'button', 'aria-current': e.sequenceNr === this.#at ? 'step' : null, on: { click: () => this.go(e.sequenceNr) } },
-        el('b', {}, `${e.sequenceNr} ${e.name}`), el('span', { class: 'dim' }, ` ${when(e.at)}`), el('span', { class: 'event-text' }, e.text), e.askedBy === 'ipvland' ? null : el('span', { class: 'dim' }, `asked by ${e.askedBy}`)))));
+        el('b', {}, `${e.sequenceNr} ${e.name}`), el('span', { class: 'dim' }, ` ${when(e.at)}`), el('span', { class: 'event-text' }, e.text), e.askedBy === 'ipvland' ? null : el('span', { class: 'dim' }, `requested by ${e.askedBy}`)))));
   }
 }
 

@@ -11,7 +11,7 @@ const ENDPOINT_SIGNS = { joined: 'reached', degraded: 'cut', created: 'doubt', f
 const LISTS = {
   endpoints: {
     title: 'Endpoints',
-    empty: 'No endpoint of this host matches.',
+    empty: 'No matching endpoints on this host.',
     kind: 'endpoint',
     columns: [
       { title: 'Endpoint', width: '1fr', cell: (e) => ({ text: e.name || e.id.slice(0, 12) }) },
@@ -48,7 +48,7 @@ const LISTS = {
       { title: 'Network', width: '1fr', cell: (b) => ({ text: b.network }) },
       { title: 'Owner', width: '1fr', cell: (b) => ({ text: b.host }) },
       { title: 'Epoch', width: 80, cell: (b) => ({ text: String(b.epoch) }) },
-      { title: 'In use', width: '1fr', cell: (b) => (b.used === null || b.used === undefined ? { text: 'known to its owner', tone: 'is-dim' } : { text: String(b.used) }) },
+      { title: 'In use', width: '1fr', cell: (b) => (b.used === null || b.used === undefined ? { text: 'see the owning host', tone: 'is-dim' } : { text: String(b.used) }) },
     ],
     order: (a, b) => natural(a.network, b.network) || natural(a.block, b.block),
     open: (row) => `route-between/${row.hostId}/${row.networkId}`,
@@ -113,7 +113,7 @@ export class Lists {
     this.#isStale = false;
     const others = model.hosts().filter((h) => !model.isSelf(h)).length;
     setText(byId('list-note'), this.#shown === 'endpoints' && others > 0
-      ? `Endpoints of ${model.node?.host} only. ${others === 1 ? 'The other host shows its own' : `The other ${others} hosts show their own`}: open a host to find its page.` : '');
+      ? `Showing endpoints on ${model.node?.host} only. ${others === 1 ? 'The other host shows its own' : `The other ${others} hosts show their own`}. Select a host for a link to its page.` : '');
   }
 
   /** @returns what has changed in words, or null if it is nothing to speak of. */
@@ -148,13 +148,13 @@ const NAMES = {
   network: (n) => `network ${n.name}`,
   block: (b) => `block ${b.block} of ${b.network}`,
   endpoint: (e) => `endpoint ${e.name || e.id.slice(0, 12)}`,
-  route: (r) => `route ${r.prefix} of ${r.host}`,
+  route: (r) => `route ${r.prefix} from ${r.host}`,
 };
 
 const STATES = {
-  host: (h) => (h.copyOf ? 'copy' : !h.reachable ? (h.status === 'gone' ? 'no member' : 'unreachable') : h.state || h.status.toLowerCase()),
+  host: (h) => (h.copyOf ? 'copy' : !h.reachable ? (h.status === 'gone' ? 'not a member' : 'unreachable') : h.state || h.status.toLowerCase()),
   network: (n) => n.state,
-  block: (b) => `of ${b.host}`,
+  block: (b) => `owned by ${b.host}`,
   endpoint: (e) => e.state,
   route: (r) => (r.kernel === 'installed' || r.kernel === '-' ? r.state : `${r.state}, ${r.kernel}`),
 };
@@ -167,5 +167,5 @@ function inWords(message, before) {
   const [was, is] = [before && STATES[kind](before), after && STATES[kind](after)];
   if (was === is) return null;
   const level = kind === 'route' && after ? judgeRoute(after).level : ENDPOINT_SIGNS[is];
-  return { what: name(after ?? before), text: was === undefined ? `${is} (new)` : is === undefined ? `gone (was ${was})` : `${was} → ${is}${after.reason ? `: ${after.reason}` : ''}`, level, to: `${kind}/${key}` };
+  return { what: name(after ?? before), text: was === undefined ? `${is} (new)` : is === undefined ? `removed (was ${was})` : `${was} → ${is}${after.reason ? `: ${after.reason}` : ''}`, level, to: `${kind}/${key}` };
 }

@@ -83,7 +83,7 @@ function say(text) {
 function setConnection(isLive) {
   document.body.classList.toggle('is-lost', !isLive);
   byId('connection').className = `badge ${isLive ? 'is-ready' : 'is-degraded'}`;
-  setText(byId('connection'), isLive ? 'live' : `not live: as of ${new Date().toLocaleTimeString('en-GB')}`);
+  setText(byId('connection'), isLive ? 'live' : `disconnected since ${new Date().toLocaleTimeString('en-GB')}`);
 }
 
 follow('/v1/events?only=state', {

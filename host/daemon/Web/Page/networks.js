@@ -56,7 +56,7 @@ export class Networks {
     setText(card.name, network.name);
     setText(card.what, `${network.mode} ${isIsolated(network) ? 'isolated' : `on ${parentOf(network)}`}`);
     card.state.className = `card-state ${network.state === 'degraded' ? 'is-bad' : ''}`;
-    card.state.replaceChildren(sign(STATE_SIGNS[network.state] ?? 'doubt'), ` ${network.state} here${network.reason ? `: ${network.reason}` : ''}; ${plural(network.endpoints, 'endpoint')} of this host`);
+    card.state.replaceChildren(sign(STATE_SIGNS[network.state] ?? 'doubt'), ` ${network.state} here${network.reason ? `: ${network.reason}` : ''}; ${plural(network.endpoints, 'endpoint')} on this host`);
     card.bars.replaceChildren(...network.subnets.map((s) => this.#bar(s, network, blocks, model)));
   }
 
@@ -68,7 +68,7 @@ export class Networks {
     const part = subnet && partInUse(subnet, blocks.map((b) => b.at));
     const own = blocks.filter((b) => b.isOwn);
     const used = own.reduce((sum, b) => sum + (b.used ?? 0), 0);
-    const says = blocks.length === 0 ? 'no host owns a block of it yet' : `${plural(blocks.length, 'block')} of ${plural(owners.size, 'host')}${own.length ? `; ${own.length} of this host with ${plural(used, 'address', 'addresses')} in use` : ''}`;
+    const says = blocks.length === 0 ? 'no address blocks allocated yet' : `${plural(blocks.length, 'address block')} allocated to ${plural(owners.size, 'host')}${own.length ? `; this host owns ${own.length} and has ${plural(used, 'address', 'addresses')} in use` : ''}`;
     const canvas = el('canvas', { role: 'img', 'aria-label': `${text}: ${says}` });
     const below = el('p', { class: 'dim small' }, says);
     this.drawn.set(canvas, { blocks, part });
@@ -83,7 +83,7 @@ export class Networks {
       if (block) this.open(`route-between/${block.hostId}/${network.id}`);
     });
     this.observer.observe(canvas);
-    const scale = part && subnet.length !== part.length ? `drawn: the first /${part.length}` : 'to scale';
+    const scale = part && subnet.length !== part.length ? `showing the first /${part.length}` : 'to scale';
     return el('div', { class: 'subnet' }, el('p', { class: 'subnet-name' }, el('code', {}, text), el('span', { class: 'dim small' }, blocks.length ? scale : '')), canvas, below);
   }
 

@@ -66,7 +66,7 @@ export class Picture {
   }
 
   #explain(row, column) {
-    setText(byId('why'), row === null ? 'Point at a cell, or move to it with the arrow keys, to read the reason.' : this.#sentence(row, column));
+    setText(byId('why'), row === null ? 'Hover over a cell or select it with the arrow keys to see details.' : this.#sentence(row, column));
   }
 
   #sentence(row, column) {
@@ -121,7 +121,7 @@ export class Picture {
 function memberCell(row) {
   const { host } = row;
   const text = host.copyOf ? 'copy'
-    : isNoMember(host) ? 'no member'
+    : isNoMember(host) ? 'not a member'
     : !host.reachable ? 'unreachable'
     : host.why ? host.state
     : host.status !== 'Up' ? host.status.toLowerCase()
@@ -164,8 +164,8 @@ function finds(model, row, search) {
 function whereIs(prefix, text, model) {
   const blocks = [...model.block.values()].map((b) => ({ ...b, at: parsePrefix(b.block) })).filter((b) => b.at && contains(b.at, prefix)).sort((a, b) => b.at.length - a.at.length);
   const [block] = blocks;
-  if (!block) return `${text}: no host owns a block with it.`;
+  if (!block) return `${text} is not in any allocated block.`;
   const network = model.network.get(block.networkId);
   const { level, why } = judgeCell(model.cell(block.hostId, block.networkId), network, block.hostId === model.node?.hostId);
-  return `${text} is in ${block.block}, a block of ${block.host} in network ${block.network}: ${LEVELS[level].word}${why ? ` — ${why}` : ''}.`;
+  return `${text} is in ${block.block}, a block owned by ${block.host} in network ${block.network}: ${LEVELS[level].word}${why ? ` — ${why}` : ''}.`;
 }

@@ -13,13 +13,13 @@ export const LEVELS = {
 };
 
 export const LEGEND = [
-  ['reached', 'the kernel has a route to it'],
-  ['doubt', 'the route is still there, but its host does not answer in the cluster: suspect, then stale'],
+  ['reached', 'the kernel has a route to the containers on that host'],
+  ['doubt', 'the route is still installed, but its host is not responding in the cluster (suspect, then stale)'],
   ['cut', 'there is no route: withdrawn, rejected, missing, or in conflict'],
-  ['wire', 'L2: the switch connects them, no route is needed'],
-  ['quiet', 'it owns addresses there, but advertises no route'],
+  ['wire', 'L2: the hosts are connected by a switch, so no route is needed'],
+  ['quiet', 'the host owns addresses in the network but advertises no route'],
   ['alone', 'no parent link: containers reach each other on one host only'],
-  ['here', 'the host whose page this is'],
+  ['here', 'the host serving this page'],
 ];
 
 export const worst = (levels) => levels.reduce((a, b) => (LEVELS[b].rank > LEVELS[a].rank ? b : a), 'none');
@@ -30,16 +30,16 @@ export const isIsolated = (network) => network.parent === `di-${network.id.slice
 /** A parent that is a link of each container is out of every host's sight. */
 const isInContainer = (network) => network.parentKind === 'container';
 
-export const parentOf = (network) => (isInContainer(network) ? `${network.parent} of each container` : network.parent);
+export const parentOf = (network) => (isInContainer(network) ? `${network.parent} in each container` : network.parent);
 
 const SENTENCES = {
   rejected: 'rejected',
-  withdrawn: 'withdrawn: its next hop is dead',
-  suspect: 'suspect: its host is unreachable in the cluster; the route stays while the next hop answers',
-  stale: 'stale: its host is no member, or has been unreachable for long; the route stays while the next hop answers',
+  withdrawn: 'withdrawn: its next hop is down',
+  suspect: 'suspect: its host is unreachable in the cluster; the route is kept while the next hop responds',
+  stale: 'stale: its host is not a member or has been unreachable for a long time; the route is kept while the next hop responds',
   missing: 'missing in the kernel',
-  conflict: 'conflict: the kernel has another route there',
-  overruled: 'overruled: the kernel prefers a route of others',
+  conflict: 'conflict: the kernel has another route for this prefix',
+  overruled: 'overruled: the kernel prefers a route from another source',
 };
 
 /** @returns {{level: string, why: string}} of one route; `why` is empty where nothing is wrong. */
@@ -78,11 +78,11 @@ function judge(cell, network, isSelf) {
   const blocks = cell.block.size;
   if (isSelf) return { level: blocks + cell.route.size > 0 ? 'here' : 'none', why: '', count: blocks };
   if (isIsolated(network)) return { level: 'alone', why: 'the network has no parent link, so no traffic leaves a host', count: blocks };
-  if (isInContainer(network)) return { level: 'quiet', why: `its parent is ${parentOf(network)}; the host does not know where that leads`, count: blocks };
+  if (isInContainer(network)) return { level: 'quiet', why: `its parent is ${parentOf(network)}, so the host cannot determine reachability`, count: blocks };
   if (cell.route.size === 0) {
     return network.mode === 'l2'
       ? { level: 'wire', why: `on the segment of ${network.parent}, if the switch connects both hosts`, count: blocks }
-      : { level: 'quiet', why: 'it owns addresses but advertises no route, because it has no container there', count: blocks };
+      : { level: 'quiet', why: 'the host owns addresses but advertises no route, because it has no containers in this network', count: blocks };
   }
   const routes = [...cell.route.values()].map(judgeRoute);
   const level = worst(routes.map((j) => j.level));
@@ -94,9 +94,9 @@ export const isNoMember = (host) => host.status === 'gone';
 
 /** What is wrong with a host's membership; empty: nothing. */
 export function memberNote(host) {
-  if (host.copyOf) return `a copy of the host at ${host.copyOf}: what it says is ignored`;
+  if (host.copyOf) return `ignored because it uses a copy of the data directory of the host at ${host.copyOf}`;
   const why = host.why ? `: ${host.why}` : '';
-  if (isNoMember(host)) return `no member of the cluster${why}`;
+  if (isNoMember(host)) return `not a member of the cluster${why}`;
   if (!host.reachable) return `unreachable in the cluster${why}`;
   if (host.why) return `${host.state}${why}`;
   return host.status === 'Up' ? '' : host.status.toLowerCase();
