@@ -10,31 +10,37 @@ public sealed partial class IpvlanClient
     /// Creates a cluster-wide network. Completes once it is persisted and its parent link exists on the target host.
     /// </summary>
     public async Task<NetworkRef> CreateNetwork(CreateNetwork network, CancellationToken cancel = default) =>
-        FromWire.Ref(Expected((await Once(ToWire.Of(network with { Key = KeyOf(network.Key) }), cancel)).Named));
+        FromWire.Ref(
+            Require(
+                (await SendIdempotent(ToWire.Convert(network with { Key = GetOrCreateKey(network.Key) }), cancel)).Named
+            )
+        );
 
     /// <summary>Removes a network. Fails if any host still has an endpoint on it.</summary>
     /// <param name="network">A network name, ID or unique ID prefix.</param>
     public async Task<NetworkRef> RemoveNetwork(string network, CancellationToken cancel = default) =>
-        FromWire.Ref(Expected((await Command(new() { RemoveNetwork = new() { Network = network } }, cancel)).Named));
+        FromWire.Ref(
+            Require((await SendWithoutRetry(new() { RemoveNetwork = new() { Network = network } }, cancel)).Named)
+        );
 
     /// <summary>Joins a container to a network. Completes once the container has its link.</summary>
     public async Task<EndpointInfo> JoinEndpoint(JoinEndpoint endpoint, CancellationToken cancel = default) =>
-        Endpoint(await Once(ToWire.Of(endpoint with { Key = KeyOf(endpoint.Key) }), cancel));
+        Endpoint(await SendIdempotent(ToWire.Convert(endpoint with { Key = GetOrCreateKey(endpoint.Key) }), cancel));
 
     /// <summary>Removes the link from the container. The endpoint keeps its addresses.</summary>
     public async Task<EndpointInfo> LeaveEndpoint(string endpoint, CancellationToken cancel = default) =>
-        Endpoint(await Command(new() { LeaveEndpoint = new() { Endpoint = endpoint } }, cancel));
+        Endpoint(await SendWithoutRetry(new() { LeaveEndpoint = new() { Endpoint = endpoint } }, cancel));
 
     /// <summary>Removes an endpoint and releases its addresses.</summary>
     /// <returns>The endpoint's last state.</returns>
     public async Task<EndpointInfo> RemoveEndpoint(string endpoint, CancellationToken cancel = default) =>
-        Endpoint(await Command(new() { RemoveEndpoint = new() { Endpoint = endpoint } }, cancel));
+        Endpoint(await SendWithoutRetry(new() { RemoveEndpoint = new() { Endpoint = endpoint } }, cancel));
 
     public async Task<NetworkDetail> Network(string network, CancellationToken cancel = default) =>
-        FromWire.Detail(Expected((await Question(new() { Network = new() { Network = network } }, cancel)).Network));
+        FromWire.Detail(Require((await SendQuery(new() { Network = new() { Network = network } }, cancel)).Network));
 
     public async Task<EndpointInfo> Endpoint(string endpoint, CancellationToken cancel = default) =>
-        Endpoint(await Question(new() { Endpoint = new() { Endpoint = endpoint } }, cancel));
+        Endpoint(await SendQuery(new() { Endpoint = new() { Endpoint = endpoint } }, cancel));
 
     public Task<IReadOnlyList<NetworkInfo>> Networks(CancellationToken cancel = default) =>
         List<NetworkInfo>(ItemKind.Network, "", cancel);
@@ -56,10 +62,10 @@ public sealed partial class IpvlanClient
     /// <summary>Returns the responding host's view of the cluster.</summary>
     public async Task<ClusterInfo> Cluster(CancellationToken cancel = default)
     {
-        var view = Expected((await Question(new() { Cluster = new() }, cancel)).Cluster);
+        var view = Require((await SendQuery(new() { Cluster = new() }, cancel)).Cluster);
         return new()
         {
-            Self = FromWire.Node(Expected(view.Self), ""),
+            Self = FromWire.Node(Require(view.Self), ""),
             Registry = view.Registry,
             Hosts = await List<HostInfo>(ItemKind.Host, "", cancel),
         };
@@ -79,7 +85,7 @@ public sealed partial class IpvlanClient
     {
         from ??= new();
         return from.Events is null || _host.Length > 0
-            ? Follow(from, new Following(this), cancel)
+            ? Follow(from, new LongPoller(this), cancel)
             : throw new ArgumentException(
                 "following events requires a host, because each host has its own journal. Select one, as in "
                     + $"client.{nameof(On)}(\"h1\").{nameof(Follow)}(...).",
@@ -89,43 +95,43 @@ public sealed partial class IpvlanClient
 
     private static async IAsyncEnumerable<News> Follow(
         FollowFrom from,
-        Following following,
+        LongPoller poller,
         [EnumeratorCancellation] CancellationToken cancel
     )
     {
-        var more = false; // After a batch with More set, yield the final batch even if it is empty.
+        var hadMore = false; // After a batch with More set, yield the final batch even if it is empty.
         while (true)
         {
             cancel.ThrowIfCancellationRequested();
-            if (await following.Ask(from, cancel) is not { } news)
+            if (await poller.Poll(from, cancel) is not { } batch)
                 continue;
-            from = news.Next;
+            from = batch.Next;
             if (
-                news.Events.Count == 0
-                && news.State.Count == 0
-                && !news.StateReset
-                && !news.EventsReset
-                && (news.More || !more)
+                batch.Events.Count == 0
+                && batch.State.Count == 0
+                && !batch.StateReset
+                && !batch.EventsReset
+                && (batch.More || !hadMore)
             )
             {
                 continue;
             }
 
-            more = news.More;
-            yield return news;
+            hadMore = batch.More;
+            yield return batch;
         }
     }
 
     private async Task<IReadOnlyList<T>> List<T>(ItemKind kind, string network, CancellationToken cancel)
         where T : ItemInfo
     {
-        var all = new List<T>();
+        var items = new List<T>();
         var after = "";
         do
         {
-            var page = Expected(
+            var page = Require(
                 (
-                    await Question(
+                    await SendQuery(
                         new()
                         {
                             List = new()
@@ -139,31 +145,31 @@ public sealed partial class IpvlanClient
                     )
                 ).Page
             );
-            all.AddRange(page.Items.Select(FromWire.Item).OfType<T>());
+            items.AddRange(page.Items.Select(FromWire.Item).OfType<T>());
             after = page.Next;
         } while (after.Length > 0);
-        return all;
+        return items;
     }
 
-    private static string KeyOf(string given) => given.Length > 0 ? given : Guid.NewGuid().ToString("N");
+    private static string GetOrCreateKey(string key) => key.Length > 0 ? key : Guid.NewGuid().ToString("N");
 
     private EndpointInfo Endpoint(Wire.Reply reply)
     {
-        var endpoint = Expected(reply.Endpoint);
+        var endpoint = Require(reply.Endpoint);
         return FromWire.Endpoint(endpoint, endpoint.Id);
     }
 
     /// <summary>Sends one long poll at a time, with exponential backoff after failures.</summary>
-    private sealed class Following(IpvlanClient client)
+    private sealed class LongPoller(IpvlanClient client)
     {
         /// <summary>
         /// The long-poll duration. Kept short because a failed host is noticed only when the poll times out.
         /// </summary>
-        private static readonly TimeSpan Wait = TimeSpan.FromSeconds(5);
+        private static readonly TimeSpan PollDuration = TimeSpan.FromSeconds(5);
 
-        private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(250);
-        private static readonly TimeSpan LastPause = TimeSpan.FromSeconds(4);
-        private static readonly string[] ThenAgain =
+        private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(250);
+        private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(4);
+        private static readonly string[] RetryableCodes =
         [
             "host-unreachable",
             "not-ready",
@@ -171,30 +177,30 @@ public sealed partial class IpvlanClient
             "registry-unreachable",
         ];
 
-        private TimeSpan _pause = FirstPause;
-        private bool _waits;
+        private TimeSpan _backoff = InitialBackoff;
+        private bool _isCaughtUp;
 
         /// <returns>The next batch, or null after a transient failure.</returns>
-        public async Task<News?> Ask(FollowFrom from, CancellationToken cancel)
+        public async Task<News?> Poll(FollowFrom from, CancellationToken cancel)
         {
-            var wait = _waits ? Wait : TimeSpan.Zero;
+            var wait = _isCaughtUp ? PollDuration : TimeSpan.Zero;
             try
             {
-                var news = FromWire.News(
-                    client.Expected((await client.Try(ToWire.Of(from, wait), wait + ForQuestions, cancel)).News),
+                var batch = FromWire.News(
+                    client.Require((await client.Send(ToWire.Convert(from, wait), wait + QueryTimeout, cancel)).News),
                     from
                 );
-                (_pause, _waits) = (FirstPause, !news.More);
-                return news;
+                (_backoff, _isCaughtUp) = (InitialBackoff, !batch.More);
+                return batch;
             }
             catch (Exception e)
                 when (e is Akka.Actor.AskTimeoutException
-                    || (e is IpvlanRefusedException refused && ThenAgain.Contains(refused.Code))
+                    || (e is IpvlanRefusedException refused && RetryableCodes.Contains(refused.Code))
                 )
             {
-                _waits = false;
-                await Rest(_pause, cancel);
-                _pause = _pause * 2 < LastPause ? _pause * 2 : LastPause;
+                _isCaughtUp = false;
+                await TryDelay(_backoff, cancel);
+                _backoff = _backoff * 2 < MaxBackoff ? _backoff * 2 : MaxBackoff;
                 return null;
             }
         }

@@ -19,10 +19,10 @@ public sealed partial class IpvlanClient : IAsyncDisposable
     private readonly IConnection _connection;
     private readonly TimeSpan _timeout;
     private readonly string _host;
-    private readonly bool _owns;
+    private readonly bool _ownsConnection;
 
-    private IpvlanClient(IConnection connection, TimeSpan timeout, string host, bool owns) =>
-        (_connection, _timeout, _host, _owns) = (connection, timeout, host, owns);
+    private IpvlanClient(IConnection connection, TimeSpan timeout, string host, bool ownsConnection) =>
+        (_connection, _timeout, _host, _ownsConnection) = (connection, timeout, host, ownsConnection);
 
     /// <summary>The fallback configuration to add when using the client with your own actor system.</summary>
     public static Config Config => ClientSystem.Config;
@@ -35,10 +35,10 @@ public sealed partial class IpvlanClient : IAsyncDisposable
     {
         var system = ClientSystem.Start(options);
         return new(
-            ByReceptionist.Open(system, options.Contacts, options.Credentials is not null, owns: true),
+            ReceptionistConnection.Open(system, options.Contacts, options.Credentials is not null, ownsSystem: true),
             options.Timeout,
             "",
-            owns: true
+            ownsConnection: true
         );
     }
 
@@ -54,10 +54,10 @@ public sealed partial class IpvlanClient : IAsyncDisposable
         CheckConfig(system);
         var tls = system.Settings.Config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl");
         return new(
-            ByReceptionist.Open(system, contacts, tls, owns: false),
+            ReceptionistConnection.Open(system, contacts, tls, ownsSystem: false),
             timeout ?? new IpvlanClientOptions().Timeout,
             "",
-            owns: true
+            ownsConnection: true
         );
     }
 
@@ -82,15 +82,20 @@ public sealed partial class IpvlanClient : IAsyncDisposable
             );
         }
 
-        return new(new ByMembership(system), timeout ?? new IpvlanClientOptions().Timeout, "", owns: true);
+        return new(
+            new MemberConnection(system),
+            timeout ?? new IpvlanClientOptions().Timeout,
+            "",
+            ownsConnection: true
+        );
     }
 
     /// <summary>Returns a client that shares this connection and directs its requests to the given host.</summary>
     /// <param name="host">The host's name or ID, or empty for any host.</param>
-    public IpvlanClient On(string host) => new(_connection, _timeout, host, owns: false);
+    public IpvlanClient On(string host) => new(_connection, _timeout, host, ownsConnection: false);
 
     /// <summary>Closes the connection. Has no effect on a client returned by <see cref="On"/>.</summary>
-    public ValueTask DisposeAsync() => _owns ? _connection.DisposeAsync() : ValueTask.CompletedTask;
+    public ValueTask DisposeAsync() => _ownsConnection ? _connection.DisposeAsync() : ValueTask.CompletedTask;
 
     private static void CheckConfig(ActorSystem system)
     {

@@ -14,11 +14,12 @@ namespace IpvlanActors.Runtime;
 /// <see cref="NetworkReply"/>.
 /// </summary>
 /// <param name="Network">A name, an ID or a unique ID prefix.</param>
-/// <param name="IsMaker">
+/// <param name="IsCreator">
 /// Whether the runtime created the network, so that unbinding removes it from the cluster.
 /// </param>
-/// <param name="Asked">The runtime's own network configuration, which must not conflict with the network.</param>
-public sealed record BindNetworkCommand(string Network, string Key, bool IsMaker, RuntimeNetwork Asked) : INodeCommand;
+/// <param name="Requested">The runtime's own network configuration, which must not conflict with the network.</param>
+public sealed record BindNetworkCommand(string Network, string Key, bool IsCreator, RuntimeNetwork Requested)
+    : INodeCommand;
 
 /// <summary>
 /// Reports that the runtime removed its network. A network that the runtime created is removed from the cluster unless
@@ -36,8 +37,8 @@ public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix>
 /// Reserves an address until an endpoint is created with it. The reservation expires after a minute or when the node
 /// restarts. The reply is <see cref="AddressReply"/>.
 /// </summary>
-/// <param name="Wanted">The requested address, or null for the lowest free one.</param>
-public sealed record ReserveAddressCommand(string Network, IpFamily Family, Ip? Wanted) : INodeCommand;
+/// <param name="RequestedAddress">The requested address, or null for the lowest free one.</param>
+public sealed record ReserveAddressCommand(string Network, IpFamily Family, Ip? RequestedAddress) : INodeCommand;
 
 /// <summary>
 /// Releases an unused reservation. An address held by an endpoint is unaffected. The reply is

@@ -10,31 +10,31 @@ namespace IpvlanActors.Runtime;
 /// </summary>
 public static class Faults
 {
-    /// <param name="asked">The name of the operation.</param>
-    /// <param name="changes">
+    /// <param name="operation">The name of the operation.</param>
+    /// <param name="isMutating">
     /// Whether the operation changes state. If so, its outcome is unknown after a timeout. Otherwise it is safe to
     /// retry.
     /// </param>
-    public static Refusal Refuse(ILoggingAdapter log, Exception e, string asked, bool changes)
+    public static Refusal ToRefusal(ILoggingAdapter log, Exception e, string operation, bool isMutating)
     {
         var cause = e is AggregateException { InnerException: { } inner } ? inner : e;
-        if (cause is UnansweredException unanswered)
-            return unanswered.Why;
+        if (cause is RequestAbortedException unanswered)
+            return unanswered.Reason;
         if (cause is AskTimeoutException or OperationCanceledException)
         {
-            return changes
+            return isMutating
                 ? new(
                     RefusalCodes.OutcomeUnknown,
-                    $"{asked} timed out ({cause.Message}) and may have taken effect. Check the current state before "
+                    $"{operation} timed out ({cause.Message}) and may have taken effect. Check the current state before "
                         + "retrying. A request with an idempotency key is always safe to retry."
                 )
-                : new(RefusalCodes.NotReady, $"{asked} timed out ({cause.Message}). It is safe to retry.");
+                : new(RefusalCodes.NotReady, $"{operation} timed out ({cause.Message}). It is safe to retry.");
         }
 
-        log.Error(cause, "{Asked} failed with an internal error", asked);
+        log.Error(cause, "{Asked} failed with an internal error", operation);
         return new(
             RefusalCodes.InternalError,
-            $"{asked} failed with an internal error ({cause.Message}). Check whether it took effect before retrying. "
+            $"{operation} failed with an internal error ({cause.Message}). Check whether it took effect before retrying. "
                 + "Include the ipvland log if you report this bug."
         );
     }

@@ -9,12 +9,12 @@ namespace IpvlanActors.Runtime;
 /// </summary>
 public static class Fence
 {
-    public static Refusal? Of(HostState host, ClusterReadModel cluster, RegistrationReadModel registration)
+    public static Refusal? Evaluate(HostState host, ClusterReadModel cluster, RegistrationReadModel registration)
     {
-        if (cluster.Members.FirstOrDefault(m => m.IsSelf)?.Elder is { } elder)
+        if (cluster.Members.FirstOrDefault(m => m.IsSelf)?.OlderDuplicate is { } olderMember)
         {
-            return Because(
-                $"an older cluster member at {elder} has the same host ID {host.Id}, so this data directory is a "
+            return CreateRefusal(
+                $"an older cluster member at {olderMember} has the same host ID {host.Id}, so this data directory is a "
                     + "copy of that host's. Stop one of the two hosts. To run the copy as a separate host, give it a "
                     + "new directory with '--data'."
             );
@@ -22,33 +22,34 @@ public static class Fence
 
         if (registration.Refusal is { Code: RefusalCodes.Fenced } refused)
             return refused;
-        if (registration.Later > 0 && registration.Later >= host.Incarnation)
+        if (registration.NewerIncarnation > 0 && registration.NewerIncarnation >= host.Incarnation)
         {
-            return Because(
+            return CreateRefusal(
                 $"this host's journal was restored from a copy (its start count is {host.Incarnation}, but the "
-                    + $"registry has already recorded start {registration.Later}). {Way(registration)}"
+                    + $"registry has already recorded start {registration.NewerIncarnation}). {DescribeRecovery(registration)}"
             );
         }
 
-        if (registration.IsAwaited)
+        if (registration.IsAwaitingConfirmation)
         {
-            return Because(
+            return CreateRefusal(
                 "this host has rebooted, and its address blocks may have been reassigned while it was down. "
-                    + $"{Way(registration)}"
+                    + $"{DescribeRecovery(registration)}"
             );
         }
 
         return host.MustConfirm
-            ? Because(
+            ? CreateRefusal(
                 "this host's journal was copied, moved or restored since its last start, so it may be missing "
-                    + $"allocations. {Way(registration)}"
+                    + $"allocations. {DescribeRecovery(registration)}"
             )
             : null;
     }
 
-    private static Refusal Because(string why) => new(RefusalCodes.Fenced, "address allocation is suspended: " + why);
+    private static Refusal CreateRefusal(string reason) =>
+        new(RefusalCodes.Fenced, "address allocation is suspended: " + reason);
 
-    private static string Way(RegistrationReadModel registration) =>
+    private static string DescribeRecovery(RegistrationReadModel registration) =>
         registration.Refusal is { } refusal
             ? $"Waiting for the registry: {refusal.Text}"
             : "Allocation resumes once the registry confirms this host's blocks. Run 'ipvlanctl cluster status' to "

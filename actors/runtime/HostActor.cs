@@ -21,8 +21,8 @@ internal sealed class HostActor(NodeContext node)
         IWithTimers
 {
     /// <summary>The longest time that an address request waits for the confirmation.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private readonly TaskCompletionSource<Done> _confirmation = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private HostKnown? _known;
     private RegistryWait? _wait;
@@ -43,7 +43,7 @@ internal sealed class HostActor(NodeContext node)
         base.PreStart();
     }
 
-    protected override void Happened(HostEvent @event) => node.View.Update(view => view.With(State));
+    protected override void OnEventPersisted(HostEvent @event) => node.View.Update(view => view.With(State));
 
     /// <summary>Refreshes the view, because a write reported as failed may have reached the disk.</summary>
     protected override void OnRecover(object message)
@@ -58,29 +58,29 @@ internal sealed class HostActor(NodeContext node)
         switch (message)
         {
             case Start:
-                var asker = Sender;
+                var starter = Sender;
                 if (State.BootId.Length > 0 && State.BootId != node.BootId)
                     AwaitConfirmation();
                 Decide(new StartHost(node.Now(), node.BootId, node.Journal), refusal =>
                 {
-                    Look();
-                    asker.Tell((object?)refusal ?? State);
+                    UpdateFence();
+                    starter.Tell((object?)refusal ?? State);
                 });
                 break;
             case HostKnown known:
-                Accepted(known);
-                Remember(known.Cluster, known.Term, known.RegistryMachine);
+                OnAccepted(known);
+                PersistMembers(known.Cluster, known.Term, known.RegistryMachine);
                 break;
-            case ClusterMet met:
-                _wait?.Meet();
-                Remember(met.Id, met.Term, met.RegistryMachine);
+            case ClusterDiscovered met:
+                _wait?.OnPeerResponded();
+                PersistMembers(met.Id, met.Term, met.RegistryMachine);
                 break;
             case MemberGone gone:
-                var left = KnownMembers.Of(node.ReadModels).Where(m => m.Host != gone.Host);
-                Decide(new RememberCluster(node.Now(), default, 0, [.. left]), static _ => { });
+                var remaining = KnownMembers.GetAll(node.ReadModels).Where(m => m.Host != gone.Host);
+                Decide(new RememberCluster(node.Now(), default, 0, [.. remaining]), static _ => { });
                 break;
-            case RegistryHere here:
-                Decide(new AllowRegistry(node.Now(), here.IsAllowed), _ => Look());
+            case SetRegistryAllowed here:
+                Decide(new AllowRegistry(node.Now(), here.IsAllowed), _ => UpdateFence());
                 break;
             case PersistPromotion persist:
                 var replyTo = Sender;
@@ -94,17 +94,17 @@ internal sealed class HostActor(NodeContext node)
                 {
                     Refusal = refused.Reason,
                 };
-                Look();
+                UpdateFence();
                 break;
             case CatalogueCompared:
                 ConfirmIfCompared();
                 break;
-            case MembersShown:
-                Look();
-                Remember(default, 0);
+            case MembersUpdated:
+                UpdateFence();
+                PersistMembers(default, 0);
                 break;
-            case LookAgain:
-                WaitOn();
+            case PollConfirmation:
+                OnPollConfirmation();
                 break;
             default:
                 Unhandled(message);
@@ -120,60 +120,63 @@ internal sealed class HostActor(NodeContext node)
     {
         _wait = new(node);
         node.ReadModels.Confirmation.Current = _confirmation.Task;
-        Timers.StartPeriodicTimer(LookAgain.Instance, LookAgain.Instance, LookEvery);
+        Timers.StartPeriodicTimer(PollConfirmation.Instance, PollConfirmation.Instance, PollInterval);
     }
 
     /// <summary>
     /// Releases waiting requests after the timeout. They are refused for as long as a registry reply is still expected,
     /// including when other hosts are discovered late.
     /// </summary>
-    private void WaitOn()
+    private void OnPollConfirmation()
     {
-        _wait!.Look();
-        if (_wait.Elapsed < Patience)
+        _wait!.Update();
+        if (_wait.Elapsed < ConfirmationTimeout)
             return;
-        Await(_wait.IsComing);
+        SetAwaitingRegistry(_wait.IsReplyExpected);
         _confirmation.TrySetResult(Done.Instance);
-        Look();
+        UpdateFence();
     }
 
-    private void Await(bool isComing)
+    private void SetAwaitingRegistry(bool isReplyExpected)
     {
-        if (node.ReadModels.Registration.Current is var now && now.IsAwaited != isComing)
-            node.ReadModels.Registration.Current = now with { IsAwaited = isComing };
+        if (
+            node.ReadModels.Registration.Current is var registration
+            && registration.IsAwaitingConfirmation != isReplyExpected
+        )
+            node.ReadModels.Registration.Current = registration with { IsAwaitingConfirmation = isReplyExpected };
     }
 
     /// <summary>
     /// Handles acceptance by the registry. A recorded incarnation at or above the current one belongs to another
     /// instance, unless this instance was already accepted with it.
     /// </summary>
-    private void Accepted(HostKnown known)
+    private void OnAccepted(HostKnown known)
     {
-        var later = known.Later == State.Incarnation && _accepted ? 0 : known.Later;
-        _accepted |= later == 0;
-        _known = known with { Later = later };
+        var newerIncarnation = known.LaterIncarnation == State.Incarnation && _accepted ? 0 : known.LaterIncarnation;
+        _accepted |= newerIncarnation == 0;
+        _known = known with { LaterIncarnation = newerIncarnation };
         node.ReadModels.Registration.Current = node.ReadModels.Registration.Current with
         {
             Refusal = null,
-            Later = later,
+            NewerIncarnation = newerIncarnation,
         };
         ConfirmIfCompared();
-        Look();
+        UpdateFence();
     }
 
     /// <summary>Persists the member list. Keeps the journaled list until the registry provides a current one.</summary>
-    private void Remember(Guid cluster, long term, string machine = "")
+    private void PersistMembers(Guid cluster, long term, string machine = "")
     {
         // During a merge, the catalogue still lists the hosts of the previous cluster.
         var listed = node.ReadModels.Catalogue.Current.Cluster;
         var isCurrent = listed == default || listed == (cluster == default ? State.Cluster?.Id : cluster);
-        var isTold = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
-        var members = isTold ? KnownMembers.Told(node.ReadModels) : State.Cluster?.Members ?? [];
+        var hasCurrentMembers = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
+        var members = hasCurrentMembers ? KnownMembers.FromCatalogue(node.ReadModels) : State.Cluster?.Members ?? [];
 
         // A founder can be accepted before its first catalogue. With an empty list it could never re-form its cluster.
         if (members.IsEmpty && _accepted && node.ReadModels.Cluster.Current.Members is [{ IsSelf: true } self])
             members = [new(node.Host, node.HostName, KnownMembers.HostPort(self.Address))];
-        if (isTold || cluster != default)
+        if (hasCurrentMembers || cluster != default)
         {
             Decide(new RememberCluster(node.Now(), cluster, term, members) { RegistryMachine = machine }, static _ =>
             { });
@@ -182,7 +185,7 @@ internal sealed class HostActor(NodeContext node)
 
     /// <summary>Writes one batch, so that a crash cannot leave a second registry in the new cluster.</summary>
     private void Merge(PersistMerge merge, IActorRef replyTo) =>
-        Together(() =>
+        PersistAsBatch(() =>
         {
             if (merge.Registry is { } registry)
                 Decide(new RecordPromotion(merge.Cluster.Stamp, registry), static _ => { });
@@ -193,23 +196,23 @@ internal sealed class HostActor(NodeContext node)
     {
         if (_known is not { } known || !node.ReadModels.Compared.Current.Includes(known.Cluster, known.Version))
             return;
-        Await(isComing: false);
-        Timers.Cancel(LookAgain.Instance);
+        SetAwaitingRegistry(isReplyExpected: false);
+        Timers.Cancel(PollConfirmation.Instance);
         _confirmation.TrySetResult(Done.Instance);
-        if (!State.MustConfirm && known.Later == 0)
+        if (!State.MustConfirm && known.LaterIncarnation == 0)
             return;
         _known = null;
-        Decide(new ConfirmHost(node.Now(), known.Later + 1), refusal =>
+        Decide(new ConfirmHost(node.Now(), known.LaterIncarnation + 1), refusal =>
         {
-            node.ReadModels.Registration.Current = new(refusal, refusal is null ? 0 : known.Later);
-            Look();
+            node.ReadModels.Registration.Current = new(refusal, refusal is null ? 0 : known.LaterIncarnation);
+            UpdateFence();
         });
     }
 
     /// <summary>
     /// Logs and publishes changes of the fence. When it is lifted, advertises the routes that were withheld.
     /// </summary>
-    private void Look()
+    private void UpdateFence()
     {
         var fence = node.ReadModels.Fence?.Text ?? "";
         if (fence == _fence)
@@ -232,8 +235,8 @@ internal sealed class HostActor(NodeContext node)
         public static readonly Start Instance = new();
     }
 
-    private sealed class LookAgain : INoSerializationVerificationNeeded
+    private sealed class PollConfirmation : INoSerializationVerificationNeeded
     {
-        public static readonly LookAgain Instance = new();
+        public static readonly PollConfirmation Instance = new();
     }
 }

@@ -19,12 +19,12 @@ namespace IpvlanActors.Runtime;
 /// <summary>The machine-specific dependencies of a node.</summary>
 /// <param name="OpenKernel">Opens a kernel connection. Each netlink worker has its own.</param>
 /// <param name="DefaultLink">Returns the link of the current default route.</param>
-/// <param name="Surroundings">Routes and name servers that a default subnet must not overlap.</param>
+/// <param name="GetHostPrefixes">Routes and name servers that a default subnet must not overlap.</param>
 /// <param name="ClusterConfig">The configuration of the cluster actor system.</param>
 public sealed record NodeMachine(
     Func<IKernel> OpenKernel,
     Func<LinkName?> DefaultLink,
-    Func<ImmutableArray<Prefix>> Surroundings,
+    Func<ImmutableArray<Prefix>> GetHostPrefixes,
     Config ClusterConfig
 )
 {
@@ -72,13 +72,13 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     /// Link deletions wait for a kernel grace period, so concurrency helps: 100/s with 4 workers, 172 to 193/s with 8.
     /// With 12 the rate is 246/s, but a single deletion takes 24 ms instead of 20, and a join 6 ms instead of 4.
     /// </summary>
-    private const int DeleteLanes = 8;
+    private const int DeleteWorkerCount = 8;
     private const string CatalogueName = "catalogue";
     private const string NetlinkDispatcher = "ipvland.netlink-dispatcher";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private IKernel? _watched;
+    private IKernel? _watchedKernel;
     private IDisposable? _watch;
 
     protected override void OnReceive(object message)
@@ -86,28 +86,28 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         switch (message)
         {
             case StartNode:
-                var asker = Sender;
+                var replyTo = Sender;
                 var host = Context.ActorOf(HostActor.Supervised(node), "host");
                 var catalogue = Context.ActorOf(
-                    new Supervised(Props.Create<CatalogueKeeperActor>(node)).Props,
+                    new Supervised(Props.Create<CatalogueCacheActor>(node)).Props,
                     CatalogueName
                 );
                 Load(host, catalogue)
                     .PipeTo(
                         Self,
-                        success: answer => new Started(asker, host, answer),
-                        failure: e => new Started(asker, host, new Status.Failure(e))
+                        success: reply => new Started(replyTo, host, reply),
+                        failure: e => new Started(replyTo, host, new Status.Failure(e))
                     );
                 break;
-            case Started { Answer: HostState state } started:
-                StartActors(state.Incarnation, started.Host, started.Asker);
+            case Started { Reply: HostState state } started:
+                StartActors(state.Incarnation, started.Host, started.ReplyTo);
                 break;
-            case Started { Answer: Refusal refusal } started:
-                started.Asker.Tell(new Status.Failure(new InvalidOperationException(refusal.Text)));
+            case Started { Reply: Refusal refusal } started:
+                started.ReplyTo.Tell(new Status.Failure(new InvalidOperationException(refusal.Text)));
                 break;
-            case Started { Answer: Status.Failure failure } started:
+            case Started { Reply: Status.Failure failure } started:
                 _log.Error(failure.Cause, "the node cannot start");
-                started.Asker.Tell(failure);
+                started.ReplyTo.Tell(failure);
                 break;
             default:
                 Unhandled(message);
@@ -119,44 +119,44 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     protected override void PreRestart(Exception reason, object message)
     {
         if (message is Started started)
-            started.Asker.Tell(new Status.Failure(reason));
+            started.ReplyTo.Tell(new Status.Failure(reason));
         base.PreRestart(reason, message);
     }
 
     protected override void PostStop()
     {
         _watch?.Dispose();
-        _watched?.Dispose();
+        _watchedKernel?.Dispose();
     }
 
     private static async Task<object> Load(IActorRef host, IActorRef catalogue)
     {
-        await catalogue.Ask<Done>(CatalogueKeeperActor.Load.Instance, Patience);
-        return await host.Ask<object>(HostActor.Start.Instance, Patience);
+        await catalogue.Ask<Done>(CatalogueCacheActor.Load.Instance, StartTimeout);
+        return await host.Ask<object>(HostActor.Start.Instance, StartTimeout);
     }
 
-    private void StartActors(long incarnation, IActorRef host, IActorRef asker)
+    private void StartActors(long incarnation, IActorRef host, IActorRef replyTo)
     {
-        var lanes = new KernelLanes(
-            Lane("netlink"),
-            [.. Enumerable.Range(1, DeleteLanes).Select(n => Lane($"netlink-delete-{n}"))]
+        var netlink = new NetlinkWorkerPool(
+            StartNetlinkWorker("netlink"),
+            [.. Enumerable.Range(1, DeleteWorkerCount).Select(n => StartNetlinkWorker($"netlink-delete-{n}"))]
         );
-        Context.ActorOf(Props.Create<UndeliveredActor>(false), "undelivered");
-        var reconciler = Context.ActorOf(ReconcilerActor.Supervised(node, lanes).Props, "kernel");
+        Context.ActorOf(Props.Create<DeadLetterReplyActor>(false), "undelivered");
+        var reconciler = Context.ActorOf(ReconcilerActor.Supervised(node, netlink).Props, "kernel");
         var cluster = Context.ActorOf(Cluster.Props, "cluster");
         var routes = Context.ActorOf(Props.Create<RouteTableActor>(node, reconciler, cluster), "routes");
-        Context.ActorOf(Props.Create<PeerWatchActor>(node, lanes, machine.Probe), "peers");
-        var services = new NetworkServices(lanes, reconciler, cluster, routes, machine.DefaultLink);
+        Context.ActorOf(Props.Create<PeerWatchActor>(node, netlink, machine.Probe), "peers");
+        var services = new NetworkServices(netlink, reconciler, cluster, routes, machine.DefaultLink);
         var networks = Context.ActorOf(NetworksActor.Supervised(node, services).Props, "networks");
         Context.ActorOf(Props.Create<AdoptionActor>(node, networks, reconciler), "adoption");
         var watch = Context.ActorOf(new Supervised(Props.Create<WatchActor>(node, machine.OpenHistory)).Props, "watch");
         var commands = Context.ActorOf(
-            Props.Create<CommandDispatcherActor>(node, services, networks, machine.Surroundings, watch),
+            Props.Create<CommandDispatcherActor>(node, services, networks, machine.GetHostPrefixes, watch),
             "commands"
         );
 
-        _watched = machine.OpenKernel();
-        _watch = _watched.Watch(changes => reconciler.Tell(new KernelChanged(changes)));
+        _watchedKernel = machine.OpenKernel();
+        _watch = _watchedKernel.Watch(changes => reconciler.Tell(new KernelChanged(changes)));
         cluster.Tell(
             new ClusterListeners(networks, routes, host)
             {
@@ -175,8 +175,8 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
             node.View.Current.Events
         );
         reconciler
-            .Ask<KernelReport>(new Reconcile(WithSandboxes: true), Patience)
-            .PipeTo(asker, success: _ => new NodeReady(commands, incarnation));
+            .Ask<KernelReport>(new Reconcile(WithSandboxes: true), StartTimeout)
+            .PipeTo(replyTo, success: _ => new NodeReady(commands, incarnation));
     }
 
     /// <summary>Replays messages that the host sends only once to each new cluster supervisor.</summary>
@@ -187,12 +187,12 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
             )
         )
         {
-            Remembered = [typeof(ClusterListeners), typeof(OwnRoutes), typeof(EndMembership)],
-            Refuse = Unanswered.ByCluster,
+            ReplayedTypes = [typeof(ClusterListeners), typeof(OwnRoutes), typeof(EndMembership)],
+            ToReply = FailureReplies.ToRegistryReply,
         };
 
-    private IActorRef Lane(string name) =>
+    private IActorRef StartNetlinkWorker(string name) =>
         Context.ActorOf(Props.Create<NetlinkActor>(machine.OpenKernel).WithDispatcher(NetlinkDispatcher), name);
 
-    private sealed record Started(IActorRef Asker, IActorRef Host, object Answer) : INoSerializationVerificationNeeded;
+    private sealed record Started(IActorRef ReplyTo, IActorRef Host, object Reply) : INoSerializationVerificationNeeded;
 }

@@ -55,7 +55,7 @@ public sealed record JoinEndpointCommand(
     /// The expected network configuration, and whether to create a missing network. If null, the network must exist and
     /// any configuration is accepted.
     /// </summary>
-    public ExpectedNetwork? Wish { get; init; }
+    public ExpectedNetwork? Expected { get; init; }
 
     /// <summary>Whether to refuse the join if an endpoint with this name already exists.</summary>
     public bool MustBeNew { get; init; }
@@ -100,14 +100,14 @@ public sealed record RemoveEndpointCommand(string Endpoint) : INodeCommand
 public sealed record CheckEndpointCommand(string Endpoint, string Network) : INodeCommand
 {
     /// <summary>The expected network configuration, or null to accept any.</summary>
-    public ExpectedNetwork? Wish { get; init; }
+    public ExpectedNetwork? Expected { get; init; }
 }
 
 /// <summary>
 /// Checks that an endpoint could join now: the network is attached and healthy or could be created, and has free
 /// addresses. The reply is <see cref="NetworkReply"/>.
 /// </summary>
-public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Wish) : INodeCommand
+public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expected) : INodeCommand
 {
     /// <summary>
     /// The addresses to check, as in <see cref="JoinEndpointCommand.Addresses"/>, or empty for one per family.

@@ -41,7 +41,7 @@ public sealed record NodeContext(
         static _ => Task.FromResult(ImmutableArray<NetworkId>.Empty);
 
     /// <summary>The pools for networks that do not specify a subnet.</summary>
-    public DefaultPools Pools { get; init; } = DefaultPools.Of(Host, []);
+    public DefaultPools Pools { get; init; } = DefaultPools.Create(Host, []);
 
     /// <inheritdoc cref="BlockAnnouncements.Table"/>
     public uint BgpTable { get; init; }
@@ -53,17 +53,17 @@ public sealed record NodeContext(
     public HostViewStore View => ReadModels.View;
 
     /// <summary>Checks this host's blocks against the catalogue. Tests substitute an incomplete check.</summary>
-    public BlockJudge CheckBlocks { get; init; } = BlockCheck.Of;
+    public BlockEvaluator CheckBlocks { get; init; } = BlockCheck.GetCommands;
 
     /// <summary>
     /// Returns those of the given endpoints that have ever been in the journal. The default returns all, so that none
     /// is attributed to a lost journal.
     /// </summary>
-    public Func<ImmutableArray<EndpointId>, ImmutableHashSet<EndpointId>> Remembered { get; init; } =
+    public Func<ImmutableArray<EndpointId>, ImmutableHashSet<EndpointId>> FindJournaledEndpoints { get; init; } =
         static endpoints => [.. endpoints];
 
-    /// <param name="asker">See <see cref="Stamp.Asker"/>.</param>
-    public Stamp Now(string asker = Stamp.Node) => new(Clock.GetUtcNow(), Host) { Asker = asker };
+    /// <param name="caller">See <see cref="Stamp.Asker"/>.</param>
+    public Stamp Now(string caller = Stamp.Node) => new(Clock.GetUtcNow(), Host) { Asker = caller };
 }
 
 /// <summary>A success reply without a value.</summary>

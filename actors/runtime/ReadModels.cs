@@ -18,7 +18,7 @@ namespace IpvlanActors.Runtime;
 /// <param name="View">The state built from this host's events.</param>
 public sealed record ReadModels(HostViewStore View)
 {
-    private readonly KnownNetworks _known = new();
+    private readonly NetworkNameIndex _nameIndex = new();
 
     /// <summary>The report of the last reconciliation.</summary>
     public Latest<KernelReport> Kernel { get; } = new(KernelReport.Empty);
@@ -27,12 +27,13 @@ public sealed record ReadModels(HostViewStore View)
     public Latest<Catalogue> Catalogue { get; } = new(Domain.Registry.Catalogue.Empty);
 
     /// <summary>Finds networks by name in <see cref="View"/> and <see cref="Catalogue"/>.</summary>
-    public ImmutableArray<NetworkId> Named(string network) => _known.Named(network, View.Current, Catalogue.Current);
+    public ImmutableArray<NetworkId> FindNetworksByName(string network) =>
+        _nameIndex.FindByName(network, View.Current, Catalogue.Current);
 
     /// <summary>
     /// Returns a network's specification from <see cref="View"/> or <see cref="Catalogue"/>, or null.
     /// </summary>
-    public NetworkSpec? SpecOf(NetworkId network) =>
+    public NetworkSpec? GetSpec(NetworkId network) =>
         View.Current.Networks.GetValueOrDefault(network)?.Spec
         ?? Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec;
 
@@ -45,15 +46,15 @@ public sealed record ReadModels(HostViewStore View)
     public RevocationListState RevocationList => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
     /// <summary>
-    /// Waits for a condition on <see cref="View"/>, <see cref="Catalogue"/> and <see cref="Waiting"/>.
+    /// Waits for a condition on <see cref="View"/>, <see cref="Catalogue"/> and <see cref="AttachFailures"/>.
     /// </summary>
     /// <returns>Whether it came true in time.</returns>
     public async Task<bool> WaitUntil(Func<bool> condition, TimeSpan timeout)
     {
-        var end = Task.Delay(timeout);
-        while (!end.IsCompleted)
+        var deadline = Task.Delay(timeout);
+        while (!deadline.IsCompleted)
         {
-            Task[] changes = [View.NextChange, Catalogue.NextChange, Waiting.NextChange, end];
+            Task[] changes = [View.NextChange, Catalogue.NextChange, AttachFailures.NextChange, deadline];
             if (condition())
                 return true;
             await Task.WhenAny(changes);
@@ -72,7 +73,7 @@ public sealed record ReadModels(HostViewStore View)
     /// The routes to this host's own blocks, which other programs may export. There are none while the host is fenced,
     /// since the blocks may be another host's.
     /// </summary>
-    public IEnumerable<(Prefix Block, HopAd Ad)> OwnRoutes =>
+    public IEnumerable<(Prefix Block, HopAdvertisement Ad)> OwnRoutes =>
         from ad in IsFenced ? [] : Routes.Current.Own
         from block in View.Current.Networks.GetValueOrDefault(ad.Network)?.Blocks.Keys ?? []
         where block.Family == ad.Family
@@ -102,7 +103,7 @@ public sealed record ReadModels(HostViewStore View)
     public Latest<RegistrationReadModel> Registration { get; } = new(RegistrationReadModel.Initial);
 
     /// <summary>The status of the registry database, as seen by the registry host.</summary>
-    public Latest<DatabaseReadModel> Database { get; } = new(DatabaseReadModel.Fine);
+    public Latest<DatabaseReadModel> Database { get; } = new(DatabaseReadModel.Healthy);
 
     /// <summary>
     /// Describes commits missing from the registry database. Empty if there are none, or once the registry has
@@ -132,21 +133,21 @@ public sealed record ReadModels(HostViewStore View)
 
     /// <summary>The fencing rule. Tests disable it to verify that the resulting violations are detected.</summary>
     public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> FenceRule { get; init; } =
-        Runtime.Fence.Of;
+        Runtime.Fence.Evaluate;
 
     /// <summary>The reason each container missing from the journal has not been adopted yet, by endpoint ID.</summary>
     public Latest<ImmutableDictionary<EndpointId, Refusal>> Adoptions { get; } = new([]);
 
     /// <summary>The MAC address that last responded for each of this host's addresses found in use elsewhere.</summary>
-    public Latest<ImmutableDictionary<(NetworkId Network, Ip Address), string>> Answering { get; } = new([]);
+    public Latest<ImmutableDictionary<(NetworkId Network, Ip Address), string>> AddressResponders { get; } = new([]);
 
     /// <summary>Address probes that could not run and have not succeeded since.</summary>
     public Latest<ImmutableDictionary<(NetworkId Network, IpFamily Family), ProbeFailure>> ProbeFailures { get; } =
         new([]);
 
     /// <summary>Returns the addresses of running containers in the network that the journal does not know.</summary>
-    public IEnumerable<Ip> UnjournaledIn(NetworkId network) =>
-        CatalogueCheck.UnjournaledIn(Catalogue.Current, network, Kernel.Current.Strays.ByNetwork);
+    public IEnumerable<Ip> GetUnjournaledAddresses(NetworkId network) =>
+        CatalogueCheck.GetUnjournaled(Catalogue.Current, network, Kernel.Current.Orphans.ByNetwork);
 
     /// <summary>Conflicts with another cluster that this host has met but not merged with.</summary>
     public Latest<ImmutableList<Conflict>> ClusterConflicts { get; } = new([]);
@@ -158,7 +159,7 @@ public sealed record ReadModels(HostViewStore View)
             : Catalogue.Current.Conflicts;
 
     /// <summary>Networks of the catalogue that this host cannot attach, and why.</summary>
-    public Latest<ImmutableSortedDictionary<NetworkId, Refusal>> Waiting { get; } =
+    public Latest<ImmutableSortedDictionary<NetworkId, Refusal>> AttachFailures { get; } =
         new(ImmutableSortedDictionary<NetworkId, Refusal>.Empty);
 }
 
@@ -169,7 +170,7 @@ public sealed record ReadModels(HostViewStore View)
 /// </param>
 public sealed record RouteReadModel(
     ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> Peers,
-    IReadOnlyList<HopAd> Own,
+    IReadOnlyList<HopAdvertisement> Own,
     ImmutableSortedDictionary<string, long> Rejected
 )
 {
@@ -181,11 +182,11 @@ public sealed record RouteReadModel(
         );
 
     /// <summary>Kernel routes from the previous run, kept until their owners send an update.</summary>
-    public IReadOnlyList<Route> Kept { get; init; } = [];
+    public IReadOnlyList<Route> Retained { get; init; } = [];
 
     /// <summary>The routes to hosts that have advertised their next hops.</summary>
-    public IEnumerable<(HostId Owner, Prefix Block, RouteVerdict Verdict)> Told =>
-        Peers.SelectMany(p => p.Value.Where(v => v.Value.IsTold).Select(v => (p.Key, v.Key, v.Value)));
+    public IEnumerable<(HostId Owner, Prefix Block, RouteVerdict Verdict)> Advertised =>
+        Peers.SelectMany(p => p.Value.Where(v => v.Value.IsAdvertised).Select(v => (p.Key, v.Key, v.Value)));
 }
 
 /// <param name="Dead">Hops whose routes are withdrawn.</param>
@@ -199,12 +200,12 @@ public sealed record PeerReadModel(
     public static PeerReadModel Empty { get; } = new([], [], "");
 
     /// <summary>Returns a peer's state. A peer that has not been a member since this node started is stale.</summary>
-    public PeerState StateOf(HostId host) => Peers.TryGetValue(host, out var health) ? health.State : PeerState.Stale;
+    public PeerState GetState(HostId host) => Peers.TryGetValue(host, out var health) ? health.State : PeerState.Stale;
 }
 
 /// <param name="Registry">The address of the member that runs the registry, or null if unknown.</param>
-/// <param name="Trouble">The reason this host is not in a cluster, or null if it is.</param>
-public sealed record ClusterReadModel(ImmutableArray<ClusterMember> Members, string? Registry, string? Trouble = null)
+/// <param name="Problem">The reason this host is not in a cluster, or null if it is.</param>
+public sealed record ClusterReadModel(ImmutableArray<ClusterMember> Members, string? Registry, string? Problem = null)
 {
     public static ClusterReadModel Empty { get; } = new([], null);
 
@@ -212,7 +213,7 @@ public sealed record ClusterReadModel(ImmutableArray<ClusterMember> Members, str
 }
 
 /// <param name="Status">The Akka member status: Joining, WeaklyUp, Up, Leaving, Exiting or Down.</param>
-/// <param name="Elder">
+/// <param name="OlderDuplicate">
 /// The address of an older reachable member with the same host ID, or null. The older member takes precedence, and this
 /// one is treated as a copy.
 /// </param>
@@ -221,9 +222,9 @@ public sealed record ClusterMember(
     string Address,
     string Status,
     bool Reachable,
-    bool MayRegistry,
+    bool CanRunRegistry,
     bool IsSelf,
-    string? Elder = null
+    string? OlderDuplicate = null
 )
 {
     /// <summary>Whether the member's certificate was issued before roles were introduced.</summary>
@@ -241,8 +242,8 @@ public sealed record ClusterMember(
 }
 
 /// <param name="Refusal">The registry's refusal, or null if it accepted this host or has not replied yet.</param>
-/// <param name="Later">The incarnation recorded by the registry if it is ahead of this journal, otherwise 0.</param>
-public sealed record RegistrationReadModel(Refusal? Refusal, long Later)
+/// <param name="NewerIncarnation">The incarnation recorded by the registry if it is ahead of this journal, otherwise 0.</param>
+public sealed record RegistrationReadModel(Refusal? Refusal, long NewerIncarnation)
 {
     public static RegistrationReadModel Initial { get; } = new(null, 0);
 
@@ -252,31 +253,31 @@ public sealed record RegistrationReadModel(Refusal? Refusal, long Later)
     /// <summary>
     /// Whether the registry was operational at the last registration, which repeats every few seconds.
     /// </summary>
-    public bool IsServed =>
+    public bool IsRegistryAvailable =>
         Refusal
             is not {
                 Code: RefusalCodes.RegistryUnreachable or RefusalCodes.JournalFailed or RefusalCodes.OutcomeUnknown
             };
 
     /// <summary>Whether the host has rebooted and still expects the cluster to confirm its blocks.</summary>
-    public bool IsAwaited { get; init; }
+    public bool IsAwaitingConfirmation { get; init; }
 }
 
-/// <param name="Trouble">Which database is unavailable, since when and why. Empty if it is available.</param>
-/// <param name="AwaySince">Null if the database responds or the registry does not run here.</param>
+/// <param name="Problem">Which database is unavailable, since when and why. Empty if it is available.</param>
+/// <param name="UnavailableSince">Null if the database responds or the registry does not run here.</param>
 /// <param name="Advice">A recommendation for the database administrator, or empty.</param>
 /// <param name="Failures">The number of failed registry writes.</param>
-public sealed record DatabaseReadModel(string Trouble, DateTimeOffset? AwaySince, string Advice, long Failures)
+public sealed record DatabaseReadModel(string Problem, DateTimeOffset? UnavailableSince, string Advice, long Failures)
 {
-    public static DatabaseReadModel Fine { get; } = new("", null, "", 0);
+    public static DatabaseReadModel Healthy { get; } = new("", null, "", 0);
 }
 
 /// <summary>Holds the latest value that an actor has published for concurrent readers.</summary>
-public sealed class Latest<T>(T first)
+public sealed class Latest<T>(T initial)
     where T : class
 {
     private readonly ChangeSignal _changed = new();
-    private T _current = first;
+    private T _current = initial;
 
     public T Current
     {
@@ -292,13 +293,13 @@ public sealed class Latest<T>(T first)
     public Task NextChange => _changed.Next;
 
     /// <summary>Updates the value atomically. Use this when there are several writers.</summary>
-    public void Change(Func<T, T> change)
+    public void Update(Func<T, T> change)
     {
-        T seen;
+        T snapshot;
         do
         {
-            seen = Current;
-        } while (!ReferenceEquals(Interlocked.CompareExchange(ref _current, change(seen), seen), seen));
+            snapshot = Current;
+        } while (!ReferenceEquals(Interlocked.CompareExchange(ref _current, change(snapshot), snapshot), snapshot));
         _changed.Raise();
     }
 }

@@ -18,51 +18,51 @@ internal sealed class RegistryWait(NodeContext node)
         Joining,
 
         /// <summary>A request has been sent to the registry, which may be down.</summary>
-        Asking,
+        Registering,
     }
 
     private readonly long _started = node.Clock.GetTimestamp();
-    private long _since = node.Clock.GetTimestamp();
+    private long _stepStarted = node.Clock.GetTimestamp();
     private Step _step;
-    private bool _hasMet;
+    private bool _hasPeerResponded;
 
     public TimeSpan Elapsed => node.Clock.GetElapsedTime(_started);
 
-    /// <summary>Whether the step found by the last <see cref="Look"/> is still within its timeout.</summary>
-    public bool IsComing => node.Clock.GetElapsedTime(_since) < PatienceWith(_step);
+    /// <summary>Whether the step found by the last <see cref="Update"/> is still within its timeout.</summary>
+    public bool IsReplyExpected => node.Clock.GetElapsedTime(_stepStarted) < GetTimeout(_step);
 
     /// <summary>Records that another host of the cluster has responded.</summary>
-    public void Meet()
+    public void OnPeerResponded()
     {
-        _hasMet = true;
-        Look();
+        _hasPeerResponded = true;
+        Update();
     }
 
-    public void Look()
+    public void Update()
     {
-        if (Now() is var step && step != _step)
-            (_step, _since) = (step, node.Clock.GetTimestamp());
+        if (GetCurrentStep() is var step && step != _step)
+            (_step, _stepStarted) = (step, node.Clock.GetTimestamp());
     }
 
-    private Step Now()
+    private Step GetCurrentStep()
     {
         var cluster = node.ReadModels.Cluster.Current;
         return cluster.Members.FirstOrDefault(m => m.IsSelf) is { } self
             ? self.Status is "Joining" or "WeaklyUp"
                 ? Step.Joining
-                : Step.Asking
-            : _hasMet
+                : Step.Registering
+            : _hasPeerResponded
                 ? Step.Joining
-                : _step == Step.Opening && cluster.Trouble is null
+                : _step == Step.Opening && cluster.Problem is null
                     ? Step.Opening
                     : Step.Searching;
     }
 
-    private static TimeSpan PatienceWith(Step step) =>
+    private static TimeSpan GetTimeout(Step step) =>
         step switch
         {
             Step.Searching => TimeSpan.FromSeconds(5),
-            Step.Asking => TimeSpan.FromSeconds(10),
+            Step.Registering => TimeSpan.FromSeconds(10),
             _ => TimeSpan.FromSeconds(30),
         };
 }

@@ -22,11 +22,11 @@ public sealed class RevocationListState(ReadModels models)
     /// <summary>Waits until the list is known. Returns false on timeout or cancellation.</summary>
     public async Task<bool> Wait(TimeSpan timeout, CancellationToken cancel)
     {
-        var end = Task.Delay(timeout, cancel);
+        var deadline = Task.Delay(timeout, cancel);
         while (true)
         {
-            Task[] changes = [models.View.NextChange, models.Compared.NextChange, models.Cluster.NextChange, end];
-            if (IsKnown || end.IsCompleted)
+            Task[] changes = [models.View.NextChange, models.Compared.NextChange, models.Cluster.NextChange, deadline];
+            if (IsKnown || deadline.IsCompleted)
                 return IsKnown;
             await Task.WhenAny(changes);
         }

@@ -15,8 +15,8 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         IDateTimeOffsetNowTimeProvider,
         IDisposable
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromDays(40); // Within the limit of .NET timers.
-    private static readonly TimeSpan Beat = TimeSpan.FromMilliseconds(100); // Aligns periodic work.
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromDays(40); // Within the limit of .NET timers.
+    private static readonly TimeSpan AlignmentInterval = TimeSpan.FromMilliseconds(100); // Aligns periodic work.
 
     private volatile bool _isStopped;
 
@@ -74,20 +74,20 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         if (cancelable is not { IsCancellationRequested: true })
         {
             new Entry(this, action, isOnce: interval is null, cancelable).Start(
-                Within(interval >= Beat ? ToBeat(delay) : delay),
-                Within(interval ?? Timeout.InfiniteTimeSpan)
+                Clamp(interval >= AlignmentInterval ? Align(delay) : delay),
+                Clamp(interval ?? Timeout.InfiniteTimeSpan)
             );
         }
     }
 
     /// <summary>Rounds a delay up to the next shared wakeup on the clock that .NET timers use.</summary>
-    private static TimeSpan ToBeat(TimeSpan delay)
+    private static TimeSpan Align(TimeSpan delay)
     {
         var due = Environment.TickCount64 + (long)delay.TotalMilliseconds;
-        return delay + Beat - TimeSpan.FromMilliseconds(due % (long)Beat.TotalMilliseconds);
+        return delay + AlignmentInterval - TimeSpan.FromMilliseconds(due % (long)AlignmentInterval.TotalMilliseconds);
     }
 
-    private static TimeSpan Within(TimeSpan time) => time < Longest ? time : Longest;
+    private static TimeSpan Clamp(TimeSpan time) => time < MaxDelay ? time : MaxDelay;
 
     /// <summary>A scheduled action. The timer queue keeps it alive while it is pending.</summary>
     private sealed class Entry
@@ -103,7 +103,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         {
             (_scheduler, _action, _isOnce) = (scheduler, action, isOnce);
             _timer = TimeProvider.System.CreateTimer(
-                static entry => ((Entry)entry!).Come(),
+                static entry => ((Entry)entry!).OnTimer(),
                 this,
                 Timeout.InfiniteTimeSpan,
                 Timeout.InfiniteTimeSpan
@@ -115,10 +115,10 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         public void Start(TimeSpan delay, TimeSpan interval) => _timer.Change(delay, interval);
 
         /// <summary>Runs the action, unless its previous invocation is still running.</summary>
-        private void Come()
+        private void OnTimer()
         {
             if (_isOnce || _scheduler._isStopped)
-                End();
+                Stop();
             if (
                 _scheduler._isStopped
                 || _cancellation.Token.IsCancellationRequested
@@ -140,7 +140,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
             Volatile.Write(ref _isRunning, 0);
         }
 
-        private void End()
+        private void Stop()
         {
             _timer.Dispose();
             _cancellation.Unregister();

@@ -11,25 +11,25 @@ namespace IpvlanActors.Runtime;
 internal sealed record Supervised(Props Actor)
 {
     /// <summary>Message types whose latest message is replayed to each new instance, as it is not resent.</summary>
-    public ImmutableArray<Type> Remembered { get; init; } = [];
+    public ImmutableArray<Type> ReplayedTypes { get; init; } = [];
 
     /// <summary>
     /// Matches external messages. Those that an instance leaves unprocessed are passed to the next instance.
     /// </summary>
-    public Func<object, bool> IsForAnyInstance { get; init; } = static _ => false;
+    public Func<object, bool> ShouldRedeliver { get; init; } = static _ => false;
 
     /// <summary>Matches shutdown messages. Once one has been forwarded, the child is not restarted.</summary>
-    public Func<object, bool> IsLast { get; init; } = static _ => false;
+    public Func<object, bool> IsShutdownMessage { get; init; } = static _ => false;
 
     /// <summary>The refusal for requests that arrive while the actor is waiting to restart.</summary>
-    public Refusal WhileDown { get; init; } =
+    public Refusal RestartingRefusal { get; init; } =
         new(
             RefusalCodes.NotReady,
             "an ipvland component failed and is restarting (see the ipvland log). Nothing was changed. Retry in a "
                 + "few seconds."
         );
 
-    public Func<Refusal, object> Refuse { get; init; } = Unanswered.InHost;
+    public Func<Refusal, object> ToReply { get; init; } = FailureReplies.ToLocalReply;
 
     public Props Props => Props.Create<SupervisingActor>(this);
 }
@@ -43,15 +43,15 @@ internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IW
 {
     public const string InstanceName = "live";
 
-    private static readonly TimeSpan FirstBackOff = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan LastBackOff = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MinBackOff = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxBackOff = TimeSpan.FromSeconds(10);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly Dictionary<Type, object> _told = [];
-    private IActorRef? _live;
+    private readonly Dictionary<Type, object> _replayMessages = [];
+    private IActorRef? _child;
     private TimeSpan _backOff = TimeSpan.Zero;
-    private long _since;
-    private bool _isOver;
+    private long _startedAt;
+    private bool _isStopping;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -59,7 +59,7 @@ internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IW
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(e =>
         {
-            _isOver |= e is ActorKilledException;
+            _isStopping |= e is ActorKilledException;
             return Directive.Stop;
         });
 
@@ -73,80 +73,76 @@ internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IW
     {
         switch (message)
         {
-            case Terminated ended when ended.ActorRef.Equals(_live):
-                Ended();
+            case Terminated terminated when terminated.ActorRef.Equals(_child):
+                OnChildTerminated();
                 break;
             case DeadLetter letter when letter.Recipient.Path.Parent == Self.Path:
-                Undelivered(letter);
+                OnDeadLetter(letter);
                 break;
             case DeadLetter or Terminated:
                 break;
-            case Again:
+            case RestartChild:
                 Start();
                 break;
             default:
-                Pass(message, Sender);
+                ForwardToChild(message, Sender);
                 break;
         }
     }
 
     private void Start()
     {
-        _since = Stopwatch.GetTimestamp();
-        _live = Context.Watch(Context.ActorOf(supervised.Actor, InstanceName));
-        foreach (var told in _told.Values)
-            _live.Tell(told, ActorRefs.NoSender);
+        _startedAt = Stopwatch.GetTimestamp();
+        _child = Context.Watch(Context.ActorOf(supervised.Actor, InstanceName));
+        foreach (var message in _replayMessages.Values)
+            _child.Tell(message, ActorRefs.NoSender);
     }
 
-    private void Ended()
+    private void OnChildTerminated()
     {
-        _live = null;
-        if (_isOver)
+        _child = null;
+        if (_isStopping)
         {
             Context.Stop(Self);
             return;
         }
 
-        if (Stopwatch.GetElapsedTime(_since) > LastBackOff)
+        if (Stopwatch.GetElapsedTime(_startedAt) > MaxBackOff)
             _backOff = TimeSpan.Zero;
-        _log.Warning(
-            "{Actor} failed; restarting it after {BackOff}",
-            Self.Path.Name,
-            _backOff
-        );
+        _log.Warning("{Actor} failed; restarting it after {BackOff}", Self.Path.Name, _backOff);
         if (_backOff == TimeSpan.Zero)
             Start();
         else
-            Timers.StartSingleTimer(Again.Instance, Again.Instance, _backOff);
+            Timers.StartSingleTimer(RestartChild.Instance, RestartChild.Instance, _backOff);
         _backOff =
-            _backOff == TimeSpan.Zero ? FirstBackOff
-            : _backOff * 2 < LastBackOff ? _backOff * 2
-            : LastBackOff;
+            _backOff == TimeSpan.Zero ? MinBackOff
+            : _backOff * 2 < MaxBackOff ? _backOff * 2
+            : MaxBackOff;
     }
 
-    private void Undelivered(DeadLetter letter)
+    private void OnDeadLetter(DeadLetter letter)
     {
-        if (supervised.IsForAnyInstance(letter.Message))
-            Pass(letter.Message, letter.Sender);
+        if (supervised.ShouldRedeliver(letter.Message))
+            ForwardToChild(letter.Message, letter.Sender);
         else
-            Unanswered.Tell(letter.Sender, supervised.Refuse(Unanswered.Interrupted));
+            FailureReplies.Tell(letter.Sender, supervised.ToReply(FailureReplies.Interrupted));
     }
 
-    private void Pass(object message, IActorRef sender)
+    private void ForwardToChild(object message, IActorRef sender)
     {
-        if (supervised.Remembered.Contains(message.GetType()))
-            _told[message.GetType()] = message;
-        _isOver |= supervised.IsLast(message);
-        if (_live is not null)
-            _live.Tell(message, sender);
-        else if (_isOver)
+        if (supervised.ReplayedTypes.Contains(message.GetType()))
+            _replayMessages[message.GetType()] = message;
+        _isStopping |= supervised.IsShutdownMessage(message);
+        if (_child is not null)
+            _child.Tell(message, sender);
+        else if (_isStopping)
             Context.Stop(Self);
         else
-            Unanswered.Tell(sender, supervised.Refuse(supervised.WhileDown));
+            FailureReplies.Tell(sender, supervised.ToReply(supervised.RestartingRefusal));
     }
 
-    private sealed class Again : INoSerializationVerificationNeeded
+    private sealed class RestartChild : INoSerializationVerificationNeeded
     {
-        public static readonly Again Instance = new();
+        public static readonly RestartChild Instance = new();
     }
 }

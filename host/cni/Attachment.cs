@@ -8,23 +8,23 @@ namespace IpvlanActors.Cni;
 /// <remarks>Dots within NETWORK and IFNAME are doubled to keep names unique.</remarks>
 internal static class Attachment
 {
-    public static string Name(Configuration configuration, string container, string ifName) =>
-        $"{Prefix(configuration)}{Doubled(ifName)}.{container}";
+    public static string GetEndpointName(Configuration configuration, string container, string ifName) =>
+        $"{GetPrefix(configuration)}{EscapeDots(ifName)}.{container}";
 
     /// <summary>Whether an endpoint of the configuration's network is an attachment of this configuration.</summary>
     /// <remarks>
     /// A dot after the prefix is the second half of an escaped dot: <c>cni-a..b.eth0.c1</c> belongs to configuration
     /// a.b, not to a. An interface name that starts with a dot is indistinguishable, so it does not match either.
     /// </remarks>
-    public static bool IsOf(Configuration configuration, string endpoint)
+    public static bool BelongsTo(Configuration configuration, string endpoint)
     {
-        var prefix = Prefix(configuration);
+        var prefix = GetPrefix(configuration);
         return endpoint.StartsWith(prefix, StringComparison.Ordinal)
             && !endpoint.AsSpan(prefix.Length).StartsWith(".", StringComparison.Ordinal);
     }
 
-    private static string Prefix(Configuration configuration) =>
-        configuration.Name == configuration.Network ? "cni." : $"cni-{Doubled(configuration.Name)}.";
+    private static string GetPrefix(Configuration configuration) =>
+        configuration.Name == configuration.Network ? "cni." : $"cni-{EscapeDots(configuration.Name)}.";
 
-    private static string Doubled(string text) => text.Replace(".", "..", StringComparison.Ordinal);
+    private static string EscapeDots(string text) => text.Replace(".", "..", StringComparison.Ordinal);
 }

@@ -1,7 +1,7 @@
 namespace IpvlanActors.Cni;
 
 /// <summary>
-/// An error reported to the container runtime. The operation had no effect unless <see cref="IsUnsure"/> is set.
+/// An error reported to the container runtime. The operation had no effect unless <see cref="IsOutcomeUnknown"/> is set.
 /// </summary>
 internal sealed class CniException(int code, string message, string details = "") : Exception(message)
 {
@@ -13,17 +13,17 @@ internal sealed class CniException(int code, string message, string details = ""
     public string Reason { get; init; } = "";
 
     /// <summary>All error messages combined, for protocols with a single error field.</summary>
-    public string Whole
+    public string FullMessage
     {
         get => field.Length > 0 ? field : Message;
         init;
     } = "";
 
     /// <summary>Whether the request was sent but its outcome is unknown.</summary>
-    public bool IsUnsure { get; init; }
+    public bool IsOutcomeUnknown { get; init; }
 
     /// <summary>Whether the node is unreachable or closed the connection.</summary>
-    public bool IsGone { get; init; }
+    public bool IsNodeUnreachable { get; init; }
 }
 
 /// <summary>Error codes. Those below 100 are defined by the CNI specification; the rest are ours.</summary>
@@ -36,7 +36,7 @@ internal static class CniCode
     public const int ContainerUnknown = 3;
     public const int Environment = 4;
     public const int Io = 5;
-    public const int Undecodable = 6;
+    public const int DecodingFailure = 6;
     public const int InvalidConfiguration = 7;
     public const int TryAgain = 11;
 
@@ -44,13 +44,13 @@ internal static class CniCode
     public const int Unavailable = 50;
 
     /// <summary>No container can be added, and existing containers may have limited connectivity.</summary>
-    public const int Limited = 51;
+    public const int LimitedConnectivity = 51;
 
     /// <summary>The address, interface or attachment already exists.</summary>
-    public const int InTheWay = 100;
+    public const int Conflict = 100;
 
     /// <summary>CHECK found missing or different configuration.</summary>
-    public const int Missing = 101;
+    public const int CheckFailed = 101;
 
     /// <summary>The kernel rejected the operation.</summary>
     public const int Kernel = 102;

@@ -8,42 +8,42 @@ namespace IpvlanActors.Cni;
 /// <param name="Root">The parsed document. Delegated plugins receive the original bytes.</param>
 internal sealed record Configuration(byte[] Bytes, JsonElement Root)
 {
-    public const string Newest = "1.1.0";
+    public const string LatestVersion = "1.1.0";
 
     /// <summary>The supported CNI versions, oldest first.</summary>
-    public static readonly string[] Versions = ["0.3.1", "0.4.0", "1.0.0", Newest];
+    public static readonly string[] SupportedVersions = ["0.3.1", "0.4.0", "1.0.0", LatestVersion];
 
     public const string DefaultSocket = "/run/ipvland/api.sock";
 
     /// <summary>The IPAM type that selects cluster allocation instead of a delegated plugin.</summary>
-    private const string OwnIpam = "ipvland";
+    private const string BuiltInIpamType = "ipvland";
 
-    public string Version => Root.Text("cniVersion");
+    public string Version => Root.ReadString("cniVersion");
 
-    public string Name => Root.Text("name");
+    public string Name => Root.ReadString("name");
 
     /// <summary>
     /// The cluster network: the existing one given by <c>network</c>, or else one named after the configuration.
     /// </summary>
-    public string Network => Root.Text("network") is { Length: > 0 } named ? named : Name;
+    public string Network => Root.ReadString("network") is { Length: > 0 } named ? named : Name;
 
-    public bool IsMadeOnFirstUse => Root.Text("network").Length == 0;
+    public bool IsCreatedOnFirstUse => Root.ReadString("network").Length == 0;
 
-    public string Socket => Root.Text("socket");
+    public string Socket => Root.ReadString("socket");
 
     /// <summary>Whether this interface provides the default route, or null to use the network's setting.</summary>
-    public bool? BringsDefaultRoute => Root.Get("defaultRoute") is null ? null : Root.Flag("defaultRoute");
+    public bool? ProvidesDefaultRoute => Root.Get("defaultRoute") is null ? null : Root.ReadBoolean("defaultRoute");
 
     public JsonElement Ipam => Root.Get("ipam") ?? default;
 
     /// <summary>The delegated IPAM plugin, or empty if ipvland allocates the addresses.</summary>
-    public string ForeignIpam => Ipam.Text("type") is var type && type != OwnIpam ? type : "";
+    public string DelegatedIpamType => Ipam.ReadString("type") is var type && type != BuiltInIpamType ? type : "";
 
     public JsonElement? Previous => Root.Get("prevResult");
 
     /// <summary>Whether addresses come from the previous plugin in the chain, because no IPAM is configured.</summary>
-    public bool TakesPreviousAddresses =>
-        Root.Get("ipam") is null && Previous is { } previous && previous.List("ips").Any();
+    public bool UsesPreviousAddresses =>
+        Root.Get("ipam") is null && Previous is { } previous && previous.ReadArray("ips").Any();
 
     public static Configuration Read(byte[] bytes)
     {
@@ -52,30 +52,33 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
             var root = JsonDocument.Parse(bytes).RootElement;
             return root.ValueKind == JsonValueKind.Object
                 ? new(bytes, root)
-                : throw new CniException(CniCode.Undecodable, "the network configuration on stdin must be an object");
+                : throw new CniException(
+                    CniCode.DecodingFailure,
+                    "the network configuration on stdin must be an object"
+                );
         }
         catch (JsonException)
         {
-            throw new CniException(CniCode.Undecodable, "the network configuration on stdin is not valid JSON");
+            throw new CniException(CniCode.DecodingFailure, "the network configuration on stdin is not valid JSON");
         }
     }
 
-    /// <param name="since">The CNI version that introduced the command.</param>
-    public void MustBe(string since, string command)
+    /// <param name="minVersion">The CNI version that introduced the command.</param>
+    public void Validate(string minVersion, string command)
     {
-        if (!Versions.Contains(Version))
+        if (!SupportedVersions.Contains(Version))
         {
             throw new CniException(
                 CniCode.IncompatibleVersion,
-                $"unsupported cniVersion '{Version}'. Supported versions: {string.Join(", ", Versions)}"
+                $"unsupported cniVersion '{Version}'. Supported versions: {string.Join(", ", SupportedVersions)}"
             );
         }
 
-        if (!IsSince(since))
+        if (!IsVersionAtLeast(minVersion))
         {
             throw new CniException(
                 CniCode.IncompatibleVersion,
-                $"{command} requires cniVersion {since} or later, but the configuration specifies {Version}"
+                $"{command} requires cniVersion {minVersion} or later, but the configuration specifies {Version}"
             );
         }
 
@@ -93,10 +96,11 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
         }
     }
 
-    public bool IsSince(string version) => Array.IndexOf(Versions, Version) >= Array.IndexOf(Versions, version);
+    public bool IsVersionAtLeast(string version) =>
+        Array.IndexOf(SupportedVersions, Version) >= Array.IndexOf(SupportedVersions, version);
 
     /// <summary>Returns the node's socket path from the configuration, IPVLAND_SOCKET or the default.</summary>
-    public string SocketOr(string? variable) =>
+    public string ResolveSocketPath(string? variable) =>
         Socket.Length > 0 ? Socket
         : string.IsNullOrEmpty(variable) ? DefaultSocket
         : variable;
@@ -105,15 +109,19 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
     /// <param name="isCheck">
     /// True for CHECK, where prevResult is our own ADD result and names the slave, not the parent.
     /// </param>
-    public string Master(bool isCheck)
+    public string ResolveMaster(bool isCheck)
     {
         const string Auto = "auto";
-        if (Root.Text("master") is { Length: > 0 } master)
+        if (Root.ReadString("master") is { Length: > 0 } master)
             return master;
-        if (isCheck || !TakesPreviousAddresses)
+        if (isCheck || !UsesPreviousAddresses)
             return Auto;
-        var named = Previous!.Value.List("interfaces").Select(i => i.Text("name")).Where(n => n.Length > 0).ToList();
-        return named is [var only]
+        var interfaceNames = Previous!
+            .Value.ReadArray("interfaces")
+            .Select(i => i.ReadString("name"))
+            .Where(n => n.Length > 0)
+            .ToList();
+        return interfaceNames is [var only]
             ? only
             : throw new CniException(
                 CniCode.InvalidConfiguration,

@@ -8,67 +8,75 @@ namespace IpvlanActors.Cni;
 internal sealed record ExpectedNetwork(
     Configuration Configuration,
     IReadOnlyDictionary<string, string> Options,
-    OwnIpam Ipam
+    BuiltInIpamConfig Ipam
 )
 {
     /// <summary>
     /// The configured host-local ranges. host-local moves to the next subnet when one is full, and a network's subnets
     /// are immutable, so the network must be created with all of them.
     /// </summary>
-    private IReadOnlyList<GivenAddress> HostLocalRanges { get; init; } = [];
+    private IReadOnlyList<CniIpamAddress> HostLocalRanges { get; init; } = [];
 
     /// <exception cref="CniException">A key has an invalid value.</exception>
     public static ExpectedNetwork Read(Configuration configuration, bool isCheck = false)
     {
         var root = configuration.Root;
         var options = new Dictionary<string, string>();
-        Say("parent", configuration.IsMadeOnFirstUse ? configuration.Master(isCheck) : root.Text("master"));
-        Say("parent_in", root.Flag("linkInContainer") ? "container" : "");
-        Say(
+        SetOption(
+            "parent",
+            configuration.IsCreatedOnFirstUse ? configuration.ResolveMaster(isCheck) : root.ReadString("master")
+        );
+        SetOption("parent_in", root.ReadBoolean("linkInContainer") ? "container" : "");
+        SetOption(
             "ipvlan_mode",
-            root.Text("mode") is { Length: > 0 } mode ? mode
-                : configuration.IsMadeOnFirstUse ? "l2"
+            root.ReadString("mode") is { Length: > 0 } mode ? mode
+                : configuration.IsCreatedOnFirstUse ? "l2"
                 : ""
         );
-        Say("ipvlan_flag", root.Text("flag"));
-        var mtu = root.Number("mtu");
-        Say("mtu", mtu == 0 ? "" : mtu.ToString(CultureInfo.InvariantCulture));
-        var own = configuration.ForeignIpam.Length == 0 && !configuration.TakesPreviousAddresses;
-        return new(configuration, options, OwnIpam.Read(own ? root.Object("ipam") ?? default : default))
+        SetOption("ipvlan_flag", root.ReadString("flag"));
+        var mtu = root.ReadInt32("mtu");
+        SetOption("mtu", mtu == 0 ? "" : mtu.ToString(CultureInfo.InvariantCulture));
+        var usesBuiltInIpam = configuration.DelegatedIpamType.Length == 0 && !configuration.UsesPreviousAddresses;
+        return new(
+            configuration,
+            options,
+            BuiltInIpamConfig.Read(usesBuiltInIpam ? root.ReadObject("ipam") ?? default : default)
+        )
         {
-            HostLocalRanges = configuration.ForeignIpam == "host-local" ? [.. RangesIn(configuration.Ipam)] : [],
+            HostLocalRanges =
+                configuration.DelegatedIpamType == "host-local" ? [.. ReadRanges(configuration.Ipam)] : [],
         };
 
-        void Say(string option, string value)
+        void SetOption(string option, string value)
         {
             if (value.Length > 0)
                 options[option] = value;
         }
     }
 
-    private static IEnumerable<GivenAddress> RangesIn(JsonElement ipam) =>
+    private static IEnumerable<CniIpamAddress> ReadRanges(JsonElement ipam) =>
         RangeSets
-            .In(ipam)
+            .Read(ipam)
             .SelectMany(set => set)
-            .Select(range => new GivenAddress(range.Text("subnet"), range.Text("gateway")))
+            .Select(range => new CniIpamAddress(range.ReadString("subnet"), range.ReadString("gateway")))
             .Where(range => range.Address.Length > 0);
 
-    /// <param name="given">
+    /// <param name="ipamResult">
     /// Externally allocated addresses. The network gets their subnets and the remaining host-local ranges.
     /// </param>
-    public WantedNetwork ToWanted(GivenAddresses? given)
+    public WantedNetwork ToWantedNetwork(CniIpamResult? ipamResult)
     {
-        List<GivenAddress> all = given is null
+        List<CniIpamAddress> addresses = ipamResult is null
             ? []
-            : [.. given.Ips, .. HostLocalRanges.Where(r => !given.Ips.Any(i => i.Subnet == r.Subnet))];
-        var subnets = given is null ? Ipam.Subnets : [.. all.Select(i => i.Subnet).Distinct()];
-        var gateways = given is null
+            : [.. ipamResult.Ips, .. HostLocalRanges.Where(r => !ipamResult.Ips.Any(i => i.Subnet == r.Subnet))];
+        var subnets = ipamResult is null ? Ipam.Subnets : [.. addresses.Select(i => i.Subnet).Distinct()];
+        var gateways = ipamResult is null
             ? Ipam.Gateways
-            : [.. all.Select(i => i.Gateway).Where(g => g.Length > 0).Distinct()];
+            : [.. addresses.Select(i => i.Gateway).Where(g => g.Length > 0).Distinct()];
         var options =
-            given is null ? Options
-            : gateways.Count == 0 ? With("gateway", "none")
-            : all.Exists(i => i.HasGatewayOutside) ? With("gateway", "onlink")
+            ipamResult is null ? Options
+            : gateways.Count == 0 ? WithOption("gateway", "none")
+            : addresses.Exists(i => i.IsGatewayOutsideSubnet) ? WithOption("gateway", "onlink")
             : Options;
         var isV6Only = subnets.Count > 0 && subnets.All(s => s.Contains(':', StringComparison.Ordinal));
         return new(
@@ -83,9 +91,9 @@ internal sealed record ExpectedNetwork(
                 options,
                 new Dictionary<string, string>()
             ),
-            Configuration.IsMadeOnFirstUse
+            Configuration.IsCreatedOnFirstUse
         );
     }
 
-    private Dictionary<string, string> With(string option, string value) => new(Options) { [option] = value };
+    private Dictionary<string, string> WithOption(string option, string value) => new(Options) { [option] = value };
 }

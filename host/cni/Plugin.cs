@@ -8,59 +8,62 @@ namespace IpvlanActors.Cni;
 /// </summary>
 internal sealed class Plugin
 {
-    private readonly Surroundings _around;
+    private readonly CniEnvironment _environment;
     private readonly Configuration _configuration;
-    private readonly Call _call;
+    private readonly CniInvocation _call;
     private readonly string _socket;
     private readonly NodeApi _node;
 
-    private Plugin(Surroundings around, Configuration configuration, Call call)
+    private Plugin(CniEnvironment environment, Configuration configuration, CniInvocation call)
     {
-        (_around, _configuration, _call) = (around, configuration, call);
-        _socket = configuration.SocketOr(around.Variable("IPVLAND_SOCKET"));
-        _node = new(new NodeSocket(_socket, around.Patience, Asker));
+        (_environment, _configuration, _call) = (environment, configuration, call);
+        _socket = configuration.ResolveSocketPath(environment.Variable("IPVLAND_SOCKET"));
+        _node = new(new NodeSocket(_socket, environment.RequestTimeout, Caller));
     }
 
     /// <summary>
     /// The caller, sent in an HTTP header. GC and STATUS have no container; other commands have validated its ID.
     /// </summary>
-    private string Asker => _call.ContainerId.Length > 0 ? $"CNI, container {_call.ContainerId}" : "CNI";
+    private string Caller => _call.ContainerId.Length > 0 ? $"CNI, container {_call.ContainerId}" : "CNI";
 
     private string Network => _configuration.Network;
 
-    private string Endpoint => Attachment.Name(_configuration, _call.ContainerId, _call.IfName);
+    private string Endpoint => Attachment.GetEndpointName(_configuration, _call.ContainerId, _call.IfName);
 
-    private Delegate? Ipam => _configuration.ForeignIpam.Length > 0 ? new(_configuration, _call) : null;
+    private DelegatedIpamPlugin? Ipam =>
+        _configuration.DelegatedIpamType.Length > 0 ? new(_configuration, _call) : null;
 
     /// <returns>The exit code.</returns>
-    public static int Run(Surroundings around)
+    public static int Run(CniEnvironment environment)
     {
-        var version = Configuration.Newest;
+        var version = Configuration.LatestVersion;
         try
         {
-            var call = Call.Read(around.Variable);
+            var call = CniInvocation.Read(environment.Variable);
             if (call.Command == "VERSION")
             {
-                Results.Versions(around.Output);
+                CniResultWriter.WriteVersions(environment.Output);
                 return 0;
             }
 
-            var configuration = Configuration.Read(Input.Read(around.Input, "the network configuration on stdin"));
-            if (Configuration.Versions.Contains(configuration.Version))
+            var configuration = Configuration.Read(
+                BoundedInputReader.Read(environment.Input, "the network configuration on stdin")
+            );
+            if (Configuration.SupportedVersions.Contains(configuration.Version))
                 version = configuration.Version;
-            new Plugin(around, configuration, call).Do();
+            new Plugin(environment, configuration, call).Dispatch();
             return 0;
         }
         catch (CniException e)
         {
-            Results.Error(around.Output, version, e);
+            CniResultWriter.WriteError(environment.Output, version, e);
             return 1;
         }
         catch (Exception e)
         {
             // The runtime expects every failure as a JSON error object.
-            Results.Error(
-                around.Output,
+            CniResultWriter.WriteError(
+                environment.Output,
                 version,
                 new(
                     CniCode.Other,
@@ -72,28 +75,28 @@ internal sealed class Plugin
         }
     }
 
-    private void Do()
+    private void Dispatch()
     {
         switch (_call.Command)
         {
             case "ADD":
-                _configuration.MustBe("0.3.1", _call.Command);
+                _configuration.Validate("0.3.1", _call.Command);
                 Add();
                 break;
             case "DEL":
-                _configuration.MustBe("0.3.1", _call.Command);
+                _configuration.Validate("0.3.1", _call.Command);
                 Delete();
                 break;
             case "CHECK":
-                _configuration.MustBe("0.4.0", _call.Command);
+                _configuration.Validate("0.4.0", _call.Command);
                 Check();
                 break;
             case "STATUS":
-                _configuration.MustBe("1.1.0", _call.Command);
+                _configuration.Validate("1.1.0", _call.Command);
                 Status();
                 break;
             case "GC":
-                _configuration.MustBe("1.1.0", _call.Command);
+                _configuration.Validate("1.1.0", _call.Command);
                 CollectGarbage();
                 break;
         }
@@ -101,21 +104,21 @@ internal sealed class Plugin
 
     private void Add()
     {
-        var wish = ExpectedNetwork.Read(_configuration);
+        var expected = ExpectedNetwork.Read(_configuration);
         var bandwidth = RequestedBandwidth.Read(_configuration);
         var ips = Ipam is null ? RequestedIps.Read(_configuration, _call.Args) : new RequestedIps([]);
         var ipam = Ipam;
-        var given =
-            ipam is not null ? GivenBy(ipam)
-            : _configuration.TakesPreviousAddresses ? GivenAddresses.Read(_configuration.Previous!.Value, "prevResult")
+        var ipamResult =
+            ipam is not null ? AllocateAddresses(ipam)
+            : _configuration.UsesPreviousAddresses ? CniIpamResult.Read(_configuration.Previous!.Value, "prevResult")
             : null;
         try
         {
-            Tell(Join(wish, ips, given, bandwidth), given);
+            WriteResult(Join(expected, ips, ipamResult, bandwidth), ipamResult);
         }
         catch
         {
-            ipam?.Run("DEL", mayFail: true);
+            ipam?.Run("DEL", ignoreErrors: true);
             throw;
         }
     }
@@ -124,42 +127,44 @@ internal sealed class Plugin
     /// Runs the IPAM plugin's ADD, and DEL after a failure or an unusable result, since it may have allocated an
     /// address.
     /// </summary>
-    private static GivenAddresses GivenBy(Delegate ipam)
+    private static CniIpamResult AllocateAddresses(DelegatedIpamPlugin ipam)
     {
         try
         {
-            return GivenAddresses.Read(ipam.Add(), ipam.Name);
+            return CniIpamResult.Read(ipam.Add(), ipam.Name);
         }
         catch
         {
-            ipam.Run("DEL", mayFail: true);
+            ipam.Run("DEL", ignoreErrors: true);
             throw;
         }
     }
 
     private EndpointDetail Join(
-        ExpectedNetwork wish,
+        ExpectedNetwork expected,
         RequestedIps ips,
-        GivenAddresses? given,
+        CniIpamResult? ipamResult,
         EndpointBandwidth? bandwidth
     )
     {
         var request = new JoinEndpointRequest(Network, _call.Netns, Endpoint, IfName: _call.IfName)
         {
-            Addresses = given is not null
-                ? RequestedIps.Of(given.Ips.Select(i => i.Address)).Ips
-                : ips.Beside(wish.Ipam.Sets),
-            Wish = wish.ToWanted(given),
+            Addresses = ipamResult is not null
+                ? RequestedIps.From(ipamResult.Ips.Select(i => i.Address)).Ips
+                : ips.CombineWithRangeSets(expected.Ipam.Sets),
+            Wish = expected.ToWantedNetwork(ipamResult),
             MustBeNew = true,
-            DefaultRoute = _configuration.BringsDefaultRoute,
+            DefaultRoute = _configuration.ProvidesDefaultRoute,
             Bandwidth = bandwidth,
-            Routes = given is not null ? given.RouteTexts() : wish.Ipam.Routes?.Select(r => r.ToString()).ToList(),
+            Routes = ipamResult is not null
+                ? ipamResult.FormatRoutes()
+                : expected.Ipam.Routes?.Select(r => r.ToString()).ToList(),
         };
         try
         {
             return _node.Join(request);
         }
-        catch (CniException e) when (e.IsUnsure)
+        catch (CniException e) when (e.IsOutcomeUnknown)
         {
             Remove(); // the join may have succeeded
             throw;
@@ -170,11 +175,11 @@ internal sealed class Plugin
     /// Writes the result. An invalid prevResult is only detected here and fails the ADD, so the endpoint is rolled
     /// back.
     /// </summary>
-    private void Tell(EndpointDetail joined, GivenAddresses? given)
+    private void WriteResult(EndpointDetail joined, CniIpamResult? ipamResult)
     {
         try
         {
-            Results.Added(_around.Output, _configuration, joined, given);
+            CniResultWriter.WriteAddResult(_environment.Output, _configuration, joined, ipamResult);
         }
         catch
         {
@@ -186,18 +191,21 @@ internal sealed class Plugin
     private void Delete()
     {
         Remove();
-        Ipam?.Run("DEL", mayFail: false);
+        Ipam?.Run("DEL", ignoreErrors: false);
     }
 
-    private void Remove() => LaterRemoval.Remove(_node, _socket, Network, Endpoint);
+    private void Remove() => DeferredEndpointRemover.Remove(_node, _socket, Network, Endpoint);
 
     private void Check()
     {
         if (_configuration.Previous is not { } previous)
             throw new CniException(CniCode.InvalidConfiguration, "CHECK requires prevResult, the result of ADD");
-        Ipam?.Run("CHECK", mayFail: false);
-        var wish = ExpectedNetwork.Read(_configuration, isCheck: true);
-        var endpoint = _node.CheckEndpoint(Endpoint, new CheckRequest(Network) { Wish = wish.ToWanted(null) });
+        Ipam?.Run("CHECK", ignoreErrors: false);
+        var expected = ExpectedNetwork.Read(_configuration, isCheck: true);
+        var endpoint = _node.CheckEndpoint(
+            Endpoint,
+            new CheckRequest(Network) { Wish = expected.ToWantedNetwork(null) }
+        );
         PreviousResult.Compare(previous, endpoint, _call);
     }
 
@@ -205,18 +213,18 @@ internal sealed class Plugin
     {
         try
         {
-            var wish = ExpectedNetwork.Read(_configuration);
+            var expected = ExpectedNetwork.Read(_configuration);
             _node.CheckNetwork(
                 Network,
-                new CheckRequest(Network) { Wish = wish.ToWanted(null), Addresses = wish.Ipam.Sets }
+                new CheckRequest(Network) { Wish = expected.ToWantedNetwork(null), Addresses = expected.Ipam.Sets }
             );
         }
-        catch (CniException why)
+        catch (CniException error)
         {
-            throw Refusals.ToStatus(why);
+            throw CniErrorMapper.ToStatus(error);
         }
 
-        Ipam?.Run("STATUS", mayFail: false);
+        Ipam?.Run("STATUS", ignoreErrors: false);
     }
 
     /// <summary>
@@ -226,28 +234,28 @@ internal sealed class Plugin
     private void CollectGarbage()
     {
         var valid = PreviousResult
-            .ValidAttachments(_configuration)
-            .Select(a => Attachment.Name(_configuration, a.Container, a.IfName))
+            .ReadValidAttachments(_configuration)
+            .Select(a => Attachment.GetEndpointName(_configuration, a.Container, a.IfName))
             .ToHashSet();
-        var failed = new List<CniException>();
-        IEnumerable<string> there = [];
-        Try(() => there = _node.Endpoints(Network), failed);
-        foreach (var endpoint in there.Where(e => Attachment.IsOf(_configuration, e) && !valid.Contains(e)))
-            Try(() => _node.Remove(endpoint, Network), failed);
-        Ipam?.Run("GC", mayFail: false);
-        if (failed is [var only])
+        var errors = new List<CniException>();
+        IEnumerable<string> existing = [];
+        Try(() => existing = _node.ListEndpoints(Network), errors);
+        foreach (var endpoint in existing.Where(e => Attachment.BelongsTo(_configuration, e) && !valid.Contains(e)))
+            Try(() => _node.Remove(endpoint, Network), errors);
+        Ipam?.Run("GC", ignoreErrors: false);
+        if (errors is [var only])
             throw only;
-        if (failed is [var first, ..])
+        if (errors is [var first, ..])
         {
             throw new CniException(
                 first.Code,
-                $"failed to remove {failed.Count} attachments: {first.Message}",
+                $"failed to remove {errors.Count} attachments: {first.Message}",
                 first.Details
             );
         }
     }
 
-    private static void Try(Action step, List<CniException> failed)
+    private static void Try(Action step, List<CniException> errors)
     {
         try
         {
@@ -255,7 +263,7 @@ internal sealed class Plugin
         }
         catch (CniException e)
         {
-            failed.Add(e);
+            errors.Add(e);
         }
     }
 }

@@ -12,7 +12,7 @@ using var pipe = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAc
 // A FileStream tracks its own file offset, so the next writer to the same file would overwrite our output.
 using var output = pipe.CanSeek ? Console.OpenStandardOutput() : pipe;
 using var warnings = new FileStream(new SafeFileHandle(2, ownsHandle: false), FileAccess.Write, bufferSize: 0);
-var around = new Surroundings(input, output, Environment.GetEnvironmentVariable) { Warnings = warnings };
+var environment = new CniEnvironment(input, output, Environment.GetEnvironmentVariable) { Warnings = warnings };
 
 // CNI passes the command in the environment, while netavark passes it as an argument.
-return args.Length == 0 ? Plugin.Run(around) : NetavarkPlugin.Run(around, args);
+return args.Length == 0 ? Plugin.Run(environment) : NetavarkPlugin.Run(environment, args);

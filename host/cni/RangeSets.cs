@@ -11,8 +11,8 @@ internal static class RangeSets
     /// <summary>
     /// Reads <c>ranges</c>, a list of sets of ranges. A range directly in <c>ipam</c> forms the first set.
     /// </summary>
-    public static IEnumerable<List<JsonElement>> In(JsonElement ipam) =>
-        ipam.List("ranges")
+    public static IEnumerable<List<JsonElement>> Read(JsonElement ipam) =>
+        ipam.ReadArray("ranges")
             .Select(s => s.ValueKind == JsonValueKind.Array ? s.EnumerateArray().ToList() : [s])
             .Prepend([ipam]);
 
@@ -22,16 +22,18 @@ internal static class RangeSets
     /// </summary>
     /// <param name="sets">The subnets of each set, all of the same family.</param>
     /// <exception cref="CniException">A prefix also contains a subnet of another set.</exception>
-    public static IReadOnlyList<string> Prefixes(IEnumerable<List<string>> sets)
+    public static IReadOnlyList<string> GetPrefixes(IEnumerable<List<string>> sets)
     {
-        var all = sets.Select(set => set.ConvertAll(Parse)).ToList();
+        var parsedSets = sets.Select(set => set.ConvertAll(Parse)).ToList();
         return
         [
-            .. all.Select(set => Around(set, all.Where(other => other != set).SelectMany(other => other)).ToString()),
+            .. parsedSets.Select(set =>
+                GetEnclosingPrefix(set, parsedSets.Where(other => other != set).SelectMany(other => other)).ToString()
+            ),
         ];
     }
 
-    private static IPNetwork Around(List<IPNetwork> set, IEnumerable<IPNetwork> others)
+    private static IPNetwork GetEnclosingPrefix(List<IPNetwork> set, IEnumerable<IPNetwork> others)
     {
         var prefix = set.MinBy(s => s.PrefixLength);
         while (!set.TrueForAll(s => prefix.Contains(s.BaseAddress)))
@@ -47,7 +49,7 @@ internal static class RangeSets
     }
 
     private static IPNetwork Parse(string subnet) =>
-        IPNetwork.TryParse(new GivenAddress(subnet, "").Subnet, out var network)
+        IPNetwork.TryParse(new CniIpamAddress(subnet, "").Subnet, out var network)
             ? network
             : throw new CniException(
                 CniCode.InvalidConfiguration,

@@ -13,16 +13,16 @@ internal static class RequestedBandwidth
     /// Annotations have no burst, so runtimes send the largest 31-bit or 32-bit value, in bits or bytes, to mean
     /// "unset". Taken literally, it would allow half a gigabyte before the limit applies.
     /// </summary>
-    private const long NoBurst = int.MaxValue;
+    private const long UnsetBurst = int.MaxValue;
 
-    private static readonly string[] Subnets = ["shapedSubnets", "unshapedSubnets"];
+    private static readonly string[] SubnetKeys = ["shapedSubnets", "unshapedSubnets"];
 
     /// <returns>The limits, or null if there are none.</returns>
     public static EndpointBandwidth? Read(Configuration configuration)
     {
-        if ((configuration.Root.Object("runtimeConfig") ?? default).Object("bandwidth") is not { } given)
+        if ((configuration.Root.ReadObject("runtimeConfig") ?? default).ReadObject("bandwidth") is not { } bandwidth)
             return null;
-        if (Array.Find(Subnets, s => given.Texts(s).Any()) is { } subnets)
+        if (Array.Find(SubnetKeys, s => bandwidth.ReadStrings(s).Any()) is { } subnets)
         {
             throw new CniException(
                 CniCode.Unsupported,
@@ -33,14 +33,14 @@ internal static class RequestedBandwidth
 
         var limits = new EndpointBandwidth
         {
-            IngressRate = given.LongNumber("ingressRate"),
-            IngressBurst = Burst(given, "ingressBurst"),
-            EgressRate = given.LongNumber("egressRate"),
-            EgressBurst = Burst(given, "egressBurst"),
+            IngressRate = bandwidth.ReadInt64("ingressRate"),
+            IngressBurst = ReadBurst(bandwidth, "ingressBurst"),
+            EgressRate = bandwidth.ReadInt64("egressRate"),
+            EgressBurst = ReadBurst(bandwidth, "egressBurst"),
         };
         return limits == new EndpointBandwidth() ? null : limits;
     }
 
-    private static long Burst(JsonElement given, string name) =>
-        given.LongNumber(name) is var burst and < NoBurst ? burst : 0;
+    private static long ReadBurst(JsonElement bandwidth, string name) =>
+        bandwidth.ReadInt64(name) is var burst and < UnsetBurst ? burst : 0;
 }

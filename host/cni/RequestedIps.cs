@@ -9,30 +9,32 @@ namespace IpvlanActors.Cni;
 /// <param name="Ips">The addresses in order. Prefix lengths are dropped, because the subnet determines them.</param>
 internal sealed record RequestedIps(IReadOnlyList<string> Ips)
 {
-    private static readonly string[] AnyOfEachFamily = ["0.0.0.0/0", "::/0"];
+    private static readonly string[] WildcardPrefixes = ["0.0.0.0/0", "::/0"];
 
     public static RequestedIps Read(Configuration configuration, string args)
     {
-        var runtime = configuration.Root.Object("runtimeConfig") ?? default;
-        RefuseMac(runtime.Text("mac"));
-        return Of(
+        var runtime = configuration.Root.ReadObject("runtimeConfig") ?? default;
+        ThrowIfMacRequested(runtime.ReadString("mac"));
+        return From(
             runtime
-                .Texts("ips")
-                .Concat(((configuration.Root.Object("args") ?? default).Object("cni") ?? default).Texts("ips"))
+                .ReadStrings("ips")
+                .Concat(
+                    ((configuration.Root.ReadObject("args") ?? default).ReadObject("cni") ?? default).ReadStrings("ips")
+                )
                 .Concat(FromArgs(args))
         );
     }
 
-    public static RequestedIps Of(IEnumerable<string> ips) => new([.. ips.Select(i => i.Split('/')[0]).Distinct()]);
+    public static RequestedIps From(IEnumerable<string> ips) => new([.. ips.Select(i => i.Split('/')[0]).Distinct()]);
 
     /// <summary>
     /// Returns the requested addresses, plus the prefix of each range set that contains none of them.
     /// </summary>
     /// <param name="sets">The prefixes that each supply one address, or empty for one address per family.</param>
-    public IReadOnlyList<string> Beside(IReadOnlyList<string> sets) =>
-        [.. Ips, .. (sets.Count > 0 ? sets : AnyOfEachFamily).Where(s => !Ips.Any(i => IsIn(i, s)))];
+    public IReadOnlyList<string> CombineWithRangeSets(IReadOnlyList<string> sets) =>
+        [.. Ips, .. (sets.Count > 0 ? sets : WildcardPrefixes).Where(s => !Ips.Any(i => IsInSubnet(i, s)))];
 
-    private static bool IsIn(string ip, string subnet) =>
+    private static bool IsInSubnet(string ip, string subnet) =>
         IPNetwork.TryParse(subnet, out var network)
         && IPAddress.TryParse(ip, out var address)
         && network.Contains(address);
@@ -43,8 +45,8 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
     private static IEnumerable<string> FromArgs(string args)
     {
         var pairs = args.Split(';', StringSplitOptions.RemoveEmptyEntries).Select(a => a.Split('=', 2)).ToList();
-        if (pairs.Find(p => p.Length < 2) is [var lone])
-            throw new CniException(CniCode.Environment, $"CNI_ARGS: '{lone}' is not of the form KEY=VALUE");
+        if (pairs.Find(p => p.Length < 2) is [var malformed])
+            throw new CniException(CniCode.Environment, $"CNI_ARGS: '{malformed}' is not of the form KEY=VALUE");
         var ignore = pairs.Exists(p =>
             p[0] == "IgnoreUnknown" && p[1] is "1" or "true" or "TRUE" or "True" or "t" or "T"
         );
@@ -57,7 +59,7 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
                         yield return ip;
                     break;
                 case "MAC":
-                    RefuseMac(pair[1]);
+                    ThrowIfMacRequested(pair[1]);
                     break;
                 case "IgnoreUnknown":
                     break;
@@ -75,7 +77,7 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
         }
     }
 
-    private static void RefuseMac(string mac)
+    private static void ThrowIfMacRequested(string mac)
     {
         if (mac.Length > 0)
         {

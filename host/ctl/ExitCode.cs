@@ -3,7 +3,7 @@ namespace IpvlanActors.Ctl;
 /// <summary>Stable exit codes for scripts. After Ctrl-C the shell reports 130 (terminated by SIGINT).</summary>
 internal static class ExitCode
 {
-    public const int Done = 0;
+    public const int Success = 0;
 
     /// <summary>The node refused the request, or <c>doctor</c> found an error.</summary>
     public const int Refused = 1;

@@ -9,11 +9,11 @@ using var error = new StreamWriter(Console.OpenStandardError()) { AutoFlush = tr
 try
 {
     var output = new StreamWriter(Console.OpenStandardOutput());
-    var code = await CommandLine.Invoke(args, new Surroundings(output, error) { TerminalType = terminal });
+    var code = await CommandLine.Invoke(args, new CliEnvironment(output, error) { TerminalType = terminal });
     await output.FlushAsync();
     return code;
 }
-catch (Exception full) when (full is IOException or UnauthorizedAccessException)
+catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
 {
     // The disk is full or the stream is closed. Requests already sent to the node still took effect.
     await error.WriteLineAsync("ipvlanctl: failed to write output [output]");

@@ -24,7 +24,7 @@ internal sealed class Session : IDisposable
         }
     );
 
-    private static readonly ProblemReason NotUnderstood = new(
+    private static readonly ProblemReason InvalidResponse = new(
         "reply",
         "invalid response from ipvland. Run 'ipvlanctl version' to check that both programs are the same version"
     );
@@ -33,23 +33,26 @@ internal sealed class Session : IDisposable
     private readonly NodeClient _node;
     private readonly CancellationToken _cancel;
 
-    public Session(ParseResult parsed, Globals globals, CancellationToken cancel)
+    public Session(ParseResult parsed, GlobalOptions globals, CancellationToken cancel)
     {
         Parsed = parsed;
         _cancel = cancel;
         _format = parsed.GetValue(globals.Format);
-        if (Template.IsOne(_format) && Command.Fields is { } fields)
-            Template = Template.Read(_format!, fields(ContractJson.Default)).Template;
-        Around = globals.Around;
-        var named = parsed.GetValue(globals.Socket) ?? Around.Variable(Globals.SocketVariable);
-        _node = new NodeClient(string.IsNullOrEmpty(named) ? Globals.DefaultSocket : named, Around.Patience);
+        if (Template.IsTemplate(_format) && Command.Fields is { } fields)
+            Template = Template.Parse(_format!, fields(ContractJson.Default)).Template;
+        Environment = globals.Environment;
+        var socketPath = parsed.GetValue(globals.Socket) ?? Environment.GetVariable(GlobalOptions.SocketVariable);
+        _node = new NodeClient(
+            string.IsNullOrEmpty(socketPath) ? GlobalOptions.DefaultSocket : socketPath,
+            Environment.RequestTimeout
+        );
     }
 
-    public Surroundings Around { get; }
+    public CliEnvironment Environment { get; }
 
     public ParseResult Parsed { get; }
 
-    public TextWriter Out => Around.Out;
+    public TextWriter Out => Environment.Out;
 
     public bool Json => _format == "json";
 
@@ -59,7 +62,7 @@ internal sealed class Session : IDisposable
     /// <summary>The validated --format template, or null for table and json.</summary>
     public Template? Template { get; }
 
-    public Page Page => On(Out);
+    public OutputTarget Page => CreateOutput(Out);
 
     private Verb Command => (Verb)Parsed.CommandResult.Command;
 
@@ -70,99 +73,113 @@ internal sealed class Session : IDisposable
     public static string Escape(string text) => Uri.EscapeDataString(text);
 
     /// <summary>Creates a page for text that will eventually be written to standard output.</summary>
-    public Page On(TextWriter output, bool isWhole = false) =>
-        Around.Terminal() is { } terminal
-            ? new(output, isWhole ? null : terminal.Width, HasColours, isWhole)
-            : new(output, IsWhole: isWhole);
+    public OutputTarget CreateOutput(TextWriter output, bool noTruncate = false) =>
+        Environment.Terminal() is { } terminal
+            ? new(output, noTruncate ? null : terminal.Width, HasColours, noTruncate)
+            : new(output, NoTruncate: noTruncate);
 
     /// <summary>Whether to use colours on a terminal. Honours NO_COLOR (no-color.org).</summary>
-    public bool HasColours => string.IsNullOrEmpty(Around.Variable("NO_COLOR")) && Around.TerminalType is not "dumb";
+    public bool HasColours =>
+        string.IsNullOrEmpty(Environment.GetVariable("NO_COLOR")) && Environment.TerminalType is not "dumb";
 
-    public Task<Answer> Send(HttpMethod method, string path) => _node.Send(method, path, null, _cancel);
+    public Task<NodeCallResult> Send(HttpMethod method, string path) => _node.Send(method, path, null, _cancel);
 
     /// <summary>Sends a request and shows progress on the terminal while waiting.</summary>
-    public Task<Answer> SendAndWait(HttpMethod method, string path, byte[]? request = null) =>
+    public Task<NodeCallResult> SendWithProgress(HttpMethod method, string path, byte[]? request = null) =>
         Progress.Watch(
             () => _node.Send(method, path, request, _cancel),
-            () => Task.FromResult(_node.IsPutOff ? "ipvland is busy, retrying" : Command.Waiting),
-            Around
+            () => Task.FromResult(_node.IsWaitingToRetry ? "ipvland is busy, retrying" : Command.ProgressText),
+            Environment
         );
 
     /// <summary>Sends a GET request and prints the response as JSON or formatted text.</summary>
-    public Task<int> Show<T>(string path, Func<ContractJson, JsonTypeInfo<T>> type, Action<T, Page> draw) =>
-        Ask(HttpMethod.Get, path, null, body => Draw(body, Json, type, draw));
+    public Task<int> Show<T>(string path, Func<ContractJson, JsonTypeInfo<T>> type, Action<T, OutputTarget> render) =>
+        SendAndHandle(HttpMethod.Get, path, null, body => Render(body, Json, type, render));
 
     /// <summary>Sends a POST request and prints the response as JSON, or only its identifier.</summary>
-    public Task<int> Make<TRequest, T>(
+    public Task<int> Create<TRequest, T>(
         string path,
         TRequest request,
         Func<ContractJson, (JsonTypeInfo<TRequest> Request, JsonTypeInfo<T> Reply)> types,
         Func<T, string> id
     ) =>
-        Ask(
+        SendAndHandle(
             HttpMethod.Post,
             path,
             JsonSerializer.SerializeToUtf8Bytes(request, types(ContractJson.Default).Request),
             body =>
-                Draw(body, Json, c => types(c).Reply, (reply, page) => page.Out.WriteLine(Table.Printable(id(reply))))
+                Render(body, Json, c => types(c).Reply, (reply, page) => page.Out.WriteLine(Table.Sanitize(id(reply))))
         );
 
     /// <summary>Sends a change request and echoes the name of its subject, as Docker does.</summary>
-    /// <param name="how">Returns the progress text for a terminal.</param>
-    public async Task<int> Do(HttpMethod method, string path, string done, Func<Task<string>>? how = null) =>
-        Told(
-            await (how is null ? SendAndWait(method, path) : Progress.Watch(() => Send(method, path), how, Around)),
-            body => Print(Json ? JsonText.Of(body) : $"{PrintableText.Of(done)}\n")
+    /// <param name="getStatus">Returns the progress text for a terminal.</param>
+    public async Task<int> Execute(
+        HttpMethod method,
+        string path,
+        string successText,
+        Func<Task<string>>? getStatus = null
+    ) =>
+        HandleResponse(
+            await (
+                getStatus is null
+                    ? SendWithProgress(method, path)
+                    : Progress.Watch(() => Send(method, path), getStatus, Environment)
+            ),
+            body => Print(Json ? JsonText.Format(body) : $"{PrintableText.Sanitize(successText)}\n")
         );
 
     /// <summary>Runs the action for each name. Continues after errors unless the node is unreachable.</summary>
-    public static async Task<int> Each(IEnumerable<string> names, Func<string, Task<int>> act)
+    public static async Task<int> RunForEach(IEnumerable<string> names, Func<string, Task<int>> action)
     {
-        var worst = ExitCode.Done;
+        var exitCode = ExitCode.Success;
         foreach (var name in names)
         {
-            worst = Math.Max(worst, await act(name));
-            if (worst == ExitCode.Unreachable)
+            exitCode = Math.Max(exitCode, await action(name));
+            if (exitCode == ExitCode.Unreachable)
                 break;
         }
 
-        return worst;
+        return exitCode;
     }
 
-    public async Task<int> Ask(HttpMethod method, string path, byte[]? request, Func<byte[], int> answered) =>
-        Told(await SendAndWait(method, path, request), answered);
+    public async Task<int> SendAndHandle(
+        HttpMethod method,
+        string path,
+        byte[]? request,
+        Func<byte[], int> onSuccess
+    ) => HandleResponse(await SendWithProgress(method, path, request), onSuccess);
 
-    private int Told(Answer answer, Func<byte[], int> answered) =>
-        answer is Answered(var body) ? Reading(() => answered(body)) : Complain(answer);
+    private int HandleResponse(NodeCallResult response, Func<byte[], int> onSuccess) =>
+        response is NodeCallSuccess(var body) ? CatchInvalidResponse(() => onSuccess(body)) : ReportError(response);
 
     /// <summary>Follows server-sent events, and reports an error if the callback cannot parse one.</summary>
-    public async Task<Answer> Follow(string path, string? last, Action<SseItem<string>> each)
+    public async Task<NodeCallResult> Follow(string path, string? lastEventId, Action<SseItem<string>> onEvent)
     {
         try
         {
-            return await _node.Follow(path, last, each, _cancel);
+            return await _node.Follow(path, lastEventId, onEvent, _cancel);
         }
         catch (JsonException)
         {
-            return new Declined([NotUnderstood]);
+            return new NodeCallError([InvalidResponse]);
         }
     }
 
     /// <summary>Waits before reconnecting to an unreachable node.</summary>
-    public Task ComeBack() => Task.Delay(Around.ComeBack, _cancel);
+    public Task WaitBeforeReconnect() => Task.Delay(Environment.ReconnectDelay, _cancel);
 
-    public int Complain(Answer answer) =>
-        answer switch
+    public int ReportError(NodeCallResult response) =>
+        response switch
         {
-            Declined(var reasons) => reasons.Aggregate(ExitCode.Refused, (code, reason) =>
-                Complain(reason.Text, reason.Code, code)
+            NodeCallError(var reasons) => reasons.Aggregate(ExitCode.Refused, (code, reason) =>
+                ReportError(reason.Text, reason.Code, code)
             ),
-            NotReached(var text) => Complain(text, "unreachable", ExitCode.Unreachable),
+            NodeCallUnreachable(var text) => ReportError(text, "unreachable", ExitCode.Unreachable),
             _ => throw new UnreachableException(),
         };
 
     /// <summary>Runs a callback that prints responses, and reports an error if one cannot be parsed.</summary>
-    public int Reading(Func<int> show)
+    public int CatchInvalidResponse(Func<int> show)
     {
         try
         {
@@ -170,11 +187,11 @@ internal sealed class Session : IDisposable
         }
         catch (JsonException)
         {
-            return Complain(new Declined([NotUnderstood]));
+            return ReportError(new NodeCallError([InvalidResponse]));
         }
     }
 
-    public async Task<int> Reading(Func<Task<int>> show)
+    public async Task<int> CatchInvalidResponse(Func<Task<int>> show)
     {
         try
         {
@@ -182,22 +199,27 @@ internal sealed class Session : IDisposable
         }
         catch (JsonException)
         {
-            return Complain(new Declined([NotUnderstood]));
+            return ReportError(new NodeCallError([InvalidResponse]));
         }
     }
 
-    public int Draw<T>(byte[] body, bool json, Func<ContractJson, JsonTypeInfo<T>> type, Action<T, Page> draw)
+    public int Render<T>(
+        byte[] body,
+        bool json,
+        Func<ContractJson, JsonTypeInfo<T>> type,
+        Action<T, OutputTarget> render
+    )
     {
         if (json)
-            Out.Write(JsonText.Of(body));
+            Out.Write(JsonText.Format(body));
         else if (Template is { } template)
-            Fill(template, [body]);
+            RenderTemplate(template, [body]);
         else
-            draw(Read(body, type), Page);
-        return ExitCode.Done;
+            render(Read(body, type), Page);
+        return ExitCode.Success;
     }
 
-    public void Fill(Template template, IEnumerable<byte[]> replies)
+    public void RenderTemplate(Template template, IEnumerable<byte[]> replies)
     {
         var documents = replies.Select(r => JsonDocument.Parse(r)).ToList();
         template.Write(documents.Select(d => d.RootElement), Page, _ => null);
@@ -218,20 +240,21 @@ internal sealed class Session : IDisposable
     public int Print(string text)
     {
         Out.Write(PrintableText.Escape(text));
-        return ExitCode.Done;
+        return ExitCode.Success;
     }
 
-    public void Note(string text) => Around.Error.WriteLine($"ipvlanctl: note: {PrintableText.Of(text)}");
+    public void WriteNote(string text) =>
+        Environment.Error.WriteLine($"ipvlanctl: note: {PrintableText.Sanitize(text)}");
 
     /// <summary>Writes an error line to stderr, as a <see cref="ProblemReason"/> if the format is JSON.</summary>
-    public int Complain(string text, string code, int exit)
+    public int ReportError(string text, string code, int exitCode)
     {
-        Around.Error.WriteLine(
+        Environment.Error.WriteLine(
             Json
                 ? JsonSerializer.Serialize(new ProblemReason(code, text), ContractJson.Default.ProblemReason)
-                : $"ipvlanctl: {Table.Printable(text)} [{Table.Printable(code)}]"
+                : $"ipvlanctl: {Table.Sanitize(text)} [{Table.Sanitize(code)}]"
         );
-        return exit;
+        return exitCode;
     }
 
     public void Dispose() => _node.Dispose();

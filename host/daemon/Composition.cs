@@ -33,7 +33,7 @@ public static class Composition
     /// <param name="current">Returns the settings after any reloads. Null if they are never reloaded.</param>
     public static async Task<Node> Start(DaemonSettings settings, Func<DaemonSettings>? current = null)
     {
-        StderrLogger.Least = LogLine.LevelOf(settings.LogLevel);
+        StderrLogger.MinLevel = LogLine.ParseLevel(settings.LogLevel);
         Directory.CreateDirectory(settings.Data);
         var system = ActorSystem.Create("host", HostConfig(settings));
         try
@@ -49,47 +49,47 @@ public static class Composition
 
     private static async Task<Node> Start(ActorSystem system, DaemonSettings settings, Func<DaemonSettings> current)
     {
-        var parts = NodeParts.Choose(system.Log);
-        MacvlanInstead.Warn(system.Log);
+        var parts = NodeParts.Create(system.Log);
+        MacvlanOverride.Warn(system.Log);
 
         // Lock the journal before reading it: a restore between this read and the first write would go unnoticed.
         var sqlite = SqliteSettings.From(system.Settings.Config.GetConfig(SqlitePersistence.JournalPlugin));
         using var journal = SqliteDatabase.Open(settings.JournalPath, sqlite);
-        await journal.Ready();
+        await journal.WhenReady();
         var view = HostJournal.LoadView(settings.JournalPath, new ReplayLog(system.Log, TimeProvider.System));
         var host = view.Host.Id ?? new HostId(Guid.NewGuid());
         var models = new ReadModels(new HostViewStore(view)) { FenceRule = parts.Fence };
         var context = new NodeContext(
             host,
             settings.HostName,
-            Surroundings.BootId(),
+            MachineEnvironment.ReadBootId(),
             parts.Clock,
             models,
             settings.AddressCooldown,
             parts.CrashPoint
         )
         {
-            Journal = JournalIdentity.Of(settings.JournalPath),
+            Journal = JournalIdentity.Read(settings.JournalPath),
             Machine = MachineIdentity.Hash,
             BlockCooldown = settings.BlockCooldown,
-            Pools = DefaultPools.Of(host, settings.Pools),
+            Pools = DefaultPools.Create(host, settings.Pools),
             BgpTable = settings.BgpTable,
             Fabric = settings.Fabric,
-            Remembered = endpoints => HostJournal.Remembered(settings.JournalPath, endpoints),
+            FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(settings.JournalPath, endpoints),
             CheckBlocks = parts.CheckBlocks,
             FindNetworks = isKnown => settings.Journal.FindNetworks(settings.JournalPath, isKnown),
         };
 
         var machine = new NodeMachine(
-            () => parts.Kernel(new LinuxKernel(asMacvlan: MacvlanInstead.IsWanted)),
-            Surroundings.DefaultLink,
-            Surroundings.Taken,
+            () => parts.Kernel(new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled)),
+            MachineEnvironment.FindDefaultLink,
+            MachineEnvironment.GetUsedPrefixes,
             ClusterConfig(settings, host)
         )
         {
-            ClusterSetup = ClusterSetup(current, RegistryJournal.Monitor(models)),
+            ClusterSetup = ClusterSetup(current, RegistryJournal.CreateMonitor(models)),
             RegistryStore = settings is { Registry: true, Journal.IsShared: true } ? settings.Journal.Identify : null,
-            Probe = Probe(settings),
+            Probe = CreateProbeSettings(settings),
             ServesClients = settings.ServesClients,
             OpenHistory = () => new HostHistory(settings.JournalPath),
         };
@@ -101,25 +101,25 @@ public static class Composition
     /// <summary>
     /// Disables probing on a loopback-only node, which has no remote next hops and must not open a public port.
     /// </summary>
-    private static ProbeSettings Probe(DaemonSettings settings)
+    private static ProbeSettings CreateProbeSettings(DaemonSettings settings)
     {
         var (port, interval, count) = settings.Probe;
         return new(
             interval,
             count,
-            port == 0 || IPAddress.IsLoopback(settings.Bind) ? null : answered => UdpEcho.Open(port, answered)
+            port == 0 || IPAddress.IsLoopback(settings.Bind) ? null : onReply => UdpEcho.Open(port, onReply)
         );
     }
 
     private static Akka.Configuration.Config HostConfig(DaemonSettings settings) =>
-        Log(settings)
+        LogConfig(settings)
             .WithFallback(SqlitePersistence.ConfigFor(settings.JournalPath))
             .WithFallback(HoconFiles.Host)
             .WithFallback(JournalSerializer.Config);
 
     private static Akka.Configuration.Config ClusterConfig(DaemonSettings settings, HostId host)
     {
-        var self = $"{HostPart(settings.Bind.ToString())}:{settings.Port}";
+        var self = $"{FormatUriHost(settings.Bind.ToString())}:{settings.Port}";
         var seeds =
             settings.Seeds.Count > 0 ? settings.Seeds
             : settings.Port > 0 ? [self]
@@ -127,7 +127,7 @@ public static class Composition
         string[] roles =
         [
             MemberRoles.Host(host),
-            MemberRoles.Speaks(settings.Journal.Kind),
+            MemberRoles.ProtocolRole(settings.Journal.Kind),
             .. settings.Registry ? [MemberRoles.Registry] : Array.Empty<string>(),
         ];
         var scheme = settings.Tls is null ? "akka.tcp" : "akka.ssl.tcp";
@@ -144,8 +144,8 @@ public static class Composition
             )
             .WithFallback(settings.Tls is null ? Akka.Configuration.Config.Empty : HoconFiles.ClusterTls)
             .WithFallback(settings.Journal.IsShared ? HoconFiles.ClusterSql : Akka.Configuration.Config.Empty)
-            .WithFallback(Log(settings))
-            .WithFallback(settings.Journal.Persistence(settings.JournalPath, settings.HostName))
+            .WithFallback(LogConfig(settings))
+            .WithFallback(settings.Journal.GetPersistenceConfig(settings.JournalPath, settings.HostName))
             .WithFallback(HoconFiles.Cluster)
             .WithFallback(JournalSerializer.Config)
             .WithFallback(ClusterSerializer.Config)
@@ -164,10 +164,10 @@ public static class Composition
                 ? ActorSystemSetup.Create(monitor, HostCredentials.Load(files).ForRemoting())
                 : ActorSystemSetup.Create(monitor);
 
-    private static string HostPart(string address) =>
+    private static string FormatUriHost(string address) =>
         address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address;
 
-    private static Akka.Configuration.Config Log(DaemonSettings settings) =>
+    private static Akka.Configuration.Config LogConfig(DaemonSettings settings) =>
         ConfigurationFactory.ParseString(
             $"""
             akka.loglevel = {(settings.LogsDebug ? "DEBUG" : "INFO")}
@@ -181,14 +181,23 @@ public static class Composition
 public sealed record Node(ActorSystem System, NodeContext Context, IActorRef Commands, long Incarnation)
 {
     /// <summary>Sends a command on behalf of the current caller.</summary>
-    /// <param name="gone">Cancelled when the caller disconnects. A queued command is then not started.</param>
-    public Task<object> Ask(INodeCommand command, TimeSpan patience, CancellationToken gone = default) =>
-        Ask(Asker.Current, command, patience, gone);
+    /// <param name="cancellationToken">Cancelled when the caller disconnects. A queued command is then not started.</param>
+    public Task<object> Ask(INodeCommand command, TimeSpan timeout, CancellationToken cancellationToken = default) =>
+        Ask(Principal.Current, command, timeout, cancellationToken);
 
-    public Task<object> Ask(Asker asker, INodeCommand command, TimeSpan patience, CancellationToken gone = default) =>
+    public Task<object> Ask(
+        Principal principal,
+        INodeCommand command,
+        TimeSpan timeout,
+        CancellationToken cancellationToken = default
+    ) =>
         Commands.Ask<object>(
-            new Traced(command, Activity.Current?.Context ?? default) { Gone = gone, Asker = asker },
-            patience,
+            new CommandEnvelope(command, Activity.Current?.Context ?? default)
+            {
+                Cancellation = cancellationToken,
+                Principal = principal,
+            },
+            timeout,
             CancellationToken.None
         );
 

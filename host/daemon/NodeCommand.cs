@@ -23,27 +23,32 @@ public static class NodeCommand
 {
     private const string DefaultConfigFile = "/etc/ipvland/ipvland.conf";
 
-    public static async Task<int> Run(string? configFile, string? data, string? socket, CancellationToken cancelled)
+    public static async Task<int> Run(
+        string? configFile,
+        string? data,
+        string? socket,
+        CancellationToken cancellationToken
+    )
     {
         var started = Stopwatch.GetTimestamp();
         try
         {
             using var reloads = new ReloadSignal();
-            configFile ??= ConfigFile();
+            configFile ??= FindConfigFile();
             var config = HoconFiles.Load(configFile, Environment.GetEnvironmentVariables());
             var settings = DaemonSettings.Read(config, data, socket);
-            foreach (var said in PrivateFiles.Protect(configFile, settings.JournalPath))
-                await Console.Error.WriteLineAsync($"ipvland: {said}");
-            using var only = NamespaceLock.Take(NamespaceLock.Patience);
+            foreach (var message in PrivateFiles.Protect(configFile, settings.JournalPath))
+                await Console.Error.WriteLineAsync($"ipvland: {message}");
+            using var namespaceLock = NamespaceLock.Acquire(NamespaceLock.DefaultTimeout);
             await using var journal = new JournalShutdown(settings.JournalPath, Console.Error);
             await using var docker = await DockerIntegration.Open(settings.Docker, settings.Data);
-            NodeFacts? facts = null;
+            DaemonContext? facts = null;
             var node = await Composition.Start(settings, () => facts?.Settings ?? settings);
-            facts = new NodeFacts(node, settings, started, DateTimeOffset.UtcNow);
+            facts = new DaemonContext(node, settings, started, DateTimeOffset.UtcNow);
             facts.Reload = new(facts, config, configFile, data, socket);
             docker?.Serve(node);
-            var removals = new LateRemovals(settings.Socket, node.Commands);
-            await removals.CarryOut();
+            var removals = new DeferredCniRemovals(settings.Socket, node.Commands);
+            await removals.Apply();
             await using var api = await ApiServer.Start(facts);
             await using var tcp = await TcpApi.Open(facts);
             await Console.Out.WriteLineAsync(
@@ -54,21 +59,21 @@ public static class NodeCommand
                         + $"{settings.Data}"
                 )
             );
-            await removals.CarryOut();
-            using var telemetry = new NodeTelemetry(facts, scraped: settings.Web.Port > 0);
+            await removals.Apply();
+            using var telemetry = new NodeTelemetry(facts, enableScraping: settings.Web.Port > 0);
             await using var web = await WebServer.Start(facts, telemetry);
-            node.System.ActorOf(Props.Create<PulseActor>((Action)Systemd.Works), "pulse");
+            node.System.ActorOf(Props.Create<WatchdogActor>((Action)Systemd.NotifyWatchdog), "pulse");
             node.System.ActorOf(Props.Create<TunnelEchoActor>(node.Context), "tunnel-echo");
-            Systemd.Ready();
-            reloads.Begin(facts.Reload);
-            using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-            _ = RevocationListWatch.Run(facts, stopping.Token);
-            _ = KernelWatch.Run(facts, Doctor.Abilities, stopping.Token);
+            Systemd.NotifyReady();
+            reloads.Start(facts.Reload);
+            using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            _ = RevocationListMonitor.Run(facts, stopping.Token);
+            _ = KernelFeatureMonitor.Run(facts, Doctor.ProbeKernel, stopping.Token);
             var monitor = Task.Run(() => HealthMonitor.Run(facts, stopping.Token), CancellationToken.None);
-            await Stopped(cancelled);
-            Systemd.Stopping();
+            await WaitForShutdown(cancellationToken);
+            Systemd.NotifyStopping();
             await stopping.CancelAsync();
-            await LastAnswers.Give(api, tcp?.App, docker?.Server);
+            await ServerShutdown.Drain(api, tcp?.App, docker?.Server);
             await api.DisposeAsync();
             if (tcp is not null)
                 await tcp.DisposeAsync();
@@ -81,30 +86,30 @@ public static class NodeCommand
         }
         catch (ConfigException e)
         {
-            var all = ConfigCheck.Problems(configFile, Environment.GetEnvironmentVariables());
-            foreach (var problem in all.Count > 0 ? all : [e.Message])
+            var problems = ConfigCheck.FindProblems(configFile, Environment.GetEnvironmentVariables());
+            foreach (var problem in problems.Count > 0 ? problems : [e.Message])
                 await Console.Error.WriteLineAsync($"ipvland: {problem}");
             return 2;
         }
         catch (Exception e)
         {
-            await Console.Error.WriteLineAsync($"ipvland: cannot start: {Reason(e)}");
+            await Console.Error.WriteLineAsync($"ipvland: cannot start: {GetErrorMessage(e)}");
             return 1;
         }
     }
 
     /// <summary>Returns the default configuration file, or null if it does not exist.</summary>
-    internal static string? ConfigFile() => File.Exists(DefaultConfigFile) ? DefaultConfigFile : null;
+    internal static string? FindConfigFile() => File.Exists(DefaultConfigFile) ? DefaultConfigFile : null;
 
-    private static string Reason(Exception e) =>
-        e is AggregateException { InnerException: { } inner } ? Reason(inner) : e.Message;
+    private static string GetErrorMessage(Exception e) =>
+        e is AggregateException { InnerException: { } inner } ? GetErrorMessage(inner) : e.Message;
 
-    private static async Task Stopped(CancellationToken cancelled)
+    private static async Task WaitForShutdown(CancellationToken cancellationToken)
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, c => Stop(c));
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, c => Stop(c));
-        await using var cancel = cancelled.Register(() => stopped.TrySetResult());
+        await using var cancel = cancellationToken.Register(() => stopped.TrySetResult());
         await stopped.Task;
 
         void Stop(PosixSignalContext signal)

@@ -12,19 +12,19 @@ using IpvlanActors.Daemon.Security;
 
 [assembly: SupportedOSPlatform("linux")]
 
-const int Usage = 2;
+const int UsageExitCode = 2;
 
-PrivateFiles.MakeNew();
+PrivateFiles.SetUmask();
 
 // Only the progress line may send control sequences to the terminal.
 var terminal = Console.IsErrorRedirected ? null : Console.Error;
 Console.SetOut(new EscapingWriter(Console.Out));
 Console.SetError(new EscapingWriter(Console.Error));
 
-if (args is ["journal", .. var rest])
-    return JournalCommand.Run([.. rest], Console.Out, Console.Error, terminal);
-if (args is ["certs", .. var words])
-    return CertificatesCommand.Run([.. words], Console.Out, Console.Error);
+if (args is ["journal", .. var journalArgs])
+    return JournalCommand.Run([.. journalArgs], Console.Out, Console.Error, terminal);
+if (args is ["certs", .. var certsArgs])
+    return CertificatesCommand.Run([.. certsArgs], Console.Out, Console.Error);
 
 var config = new Option<string?>("--config")
 {
@@ -69,13 +69,13 @@ var root = new RootCommand(
     InstallCommand.Build(),
 };
 root.SetAction(
-    (parsed, cancelled) =>
-        NodeCommand.Run(parsed.GetValue(config), parsed.GetValue(data), parsed.GetValue(socket), cancelled)
+    (parsed, cancellationToken) =>
+        NodeCommand.Run(parsed.GetValue(config), parsed.GetValue(data), parsed.GetValue(socket), cancellationToken)
 );
-var line = root.Parse(args);
+var parseResult = root.Parse(args);
 
 // Leave the stop timeout to systemd. System.CommandLine would abort after two seconds.
-var code = await line.InvokeAsync(new() { ProcessTerminationTimeout = TimeSpan.FromMinutes(10) });
+var code = await parseResult.InvokeAsync(new() { ProcessTerminationTimeout = TimeSpan.FromMinutes(10) });
 
 // System.CommandLine returns 1 for usage errors, but ipvland uses 1 for a failed start.
-return line.Action is ParseErrorAction ? Usage : code;
+return parseResult.Action is ParseErrorAction ? UsageExitCode : code;

@@ -58,28 +58,28 @@ public static class UninstallCommand
         return command;
     }
 
-    private static int Run(string? given, bool dryRun, bool json, TextWriter output, TextWriter error)
+    private static int Run(string? dataOption, bool dryRun, bool json, TextWriter output, TextWriter error)
     {
         try
         {
-            var data = given ?? DaemonSettings.ConfiguredData();
-            using var only = NamespaceLock.Take(NamespaceLock.Patience);
+            var data = dataOption ?? DaemonSettings.GetConfiguredDataDirectory();
+            using var namespaceLock = NamespaceLock.Acquire(NamespaceLock.DefaultTimeout);
             using var kernel = new LinuxKernel();
-            var ops = KernelDelta.Between(DesiredKernel.Nothing, kernel.Observe(Sandboxes(data, kernel, error))).Ops;
-            var left = dryRun ? ops.Length : Apply(kernel, ops, error);
+            var ops = KernelDelta.Between(DesiredKernel.Empty, kernel.Observe(FindSandboxes(data, kernel, error))).Ops;
+            var remaining = dryRun ? ops.Length : Apply(kernel, ops, error);
             if (json)
             {
                 output.WriteLine(
                     new JsonObject
                     {
-                        ["ours"] = new JsonArray([.. ops.Select(o => JsonValue.Create(KernelText.Of(o)))]),
-                        ["left"] = left,
+                        ["ours"] = new JsonArray([.. ops.Select(o => JsonValue.Create(KernelText.Format(o)))]),
+                        ["left"] = remaining,
                     }.ToJsonString()
                 );
             }
             else
             {
-                Tell(ops, left, dryRun, output);
+                PrintResult(ops, remaining, dryRun, output);
             }
 
             if (!json && !dryRun && File.Exists(Path.Combine(data, JournalCommand.FileName)))
@@ -90,7 +90,7 @@ public static class UninstallCommand
                 );
             }
 
-            return left == 0 || dryRun ? 0 : 1;
+            return remaining == 0 || dryRun ? 0 : 1;
         }
         catch (Exception e) when (e is InvalidOperationException or IOException or ConfigException)
         {
@@ -99,21 +99,21 @@ public static class UninstallCommand
         }
     }
 
-    private static void Tell(ImmutableArray<KernelOp> ops, int left, bool dryRun, TextWriter output)
+    private static void PrintResult(ImmutableArray<KernelOp> ops, int remaining, bool dryRun, TextWriter output)
     {
         foreach (var op in ops)
-            output.WriteLine(KernelText.Of(op));
+            output.WriteLine(KernelText.Format(op));
         if (ops.IsEmpty)
             output.WriteLine("Nothing to remove: the kernel has no ipvland objects.");
         else if (!dryRun)
-            output.WriteLine($"{ops.Length - left} of {ops.Length} removed.");
+            output.WriteLine($"{ops.Length - remaining} of {ops.Length} removed.");
     }
 
     /// <summary>
     /// Returns the journaled and the named namespaces. If the journal is unreadable, the named ones are still cleaned
     /// up.
     /// </summary>
-    private static ImmutableArray<Sandbox> Sandboxes(string data, LinuxKernel kernel, TextWriter error)
+    private static ImmutableArray<Sandbox> FindSandboxes(string data, LinuxKernel kernel, TextWriter error)
     {
         var view = HostView.Empty;
         try
@@ -128,7 +128,7 @@ public static class UninstallCommand
             );
         }
 
-        return Containers(
+        return ResolveSandboxes(
             [
                 .. view.Endpoints.Values.Select(e => e.Sandbox?.Path).OfType<string>(),
                 .. NamedNamespaces.Where(Directory.Exists).SelectMany(Directory.EnumerateFiles),
@@ -141,14 +141,14 @@ public static class UninstallCommand
     /// Resolves paths to their current namespaces, since the journal has only the path for links handed to Docker. A
     /// reused path is safe, because only ipvland's links are removed. The host namespace is handled separately.
     /// </summary>
-    internal static ImmutableArray<Sandbox> Containers(IEnumerable<string> paths, IKernel kernel)
+    internal static ImmutableArray<Sandbox> ResolveSandboxes(IEnumerable<string> paths, IKernel kernel)
     {
-        var host = kernel.Identify(Sandbox.HostPath).Sandbox;
+        var host = kernel.ResolveSandbox(Sandbox.HostPath).Sandbox;
         return
         [
             .. paths
                 .Distinct()
-                .Select(path => kernel.Identify(path).Sandbox)
+                .Select(path => kernel.ResolveSandbox(path).Sandbox)
                 .OfType<Sandbox>()
                 .Where(s => s.Inode != host?.Inode)
                 .DistinctBy(s => s.Inode),
@@ -158,13 +158,13 @@ public static class UninstallCommand
     /// <returns>The number of failed operations, ignoring objects that no longer exist.</returns>
     private static int Apply(LinuxKernel kernel, ImmutableArray<KernelOp> ops, TextWriter error)
     {
-        var left = 0;
+        var remaining = 0;
         foreach (var fault in kernel.Apply(ops).Where(f => f is not null && f.Class != FaultClass.NotFound))
         {
-            left++;
+            remaining++;
             error.WriteLine($"ipvland uninstall: {fault!.Text}");
         }
 
-        return left;
+        return remaining;
     }
 }

@@ -20,31 +20,31 @@ namespace IpvlanActors.Netlink;
 /// </summary>
 public sealed class LinuxKernel : IKernel
 {
-    private readonly KernelLane _lane;
+    private readonly NetlinkConnection _connection;
     private readonly HostLinks _links;
     private readonly SlaveCreator _creator;
     private readonly SlaveMaintainer _slaves;
-    private readonly SlaveSurvey _survey;
+    private readonly SlaveScanner _scanner;
     private readonly RouteOps _routes;
-    private readonly NeighbourLook _neighbours;
+    private readonly NeighbourProber _neighbours;
     private readonly TunnelOps _tunnels;
 
     /// <param name="asMacvlan">Creates macvlan links instead, for benchmarks on kernels without ipvlan.</param>
     /// <exception cref="IOException">A netlink socket cannot be opened.</exception>
     public LinuxKernel(bool asMacvlan = false)
     {
-        _lane = new();
-        _links = new(_lane);
-        _creator = new(_lane) { AsMacvlan = asMacvlan };
-        _slaves = new(_lane);
-        _survey = new(_lane, _slaves);
-        _routes = new(_lane);
-        _neighbours = new(_lane);
-        _tunnels = new(_lane, _links);
+        _connection = new();
+        _links = new(_connection);
+        _creator = new(_connection) { AsMacvlan = asMacvlan };
+        _slaves = new(_connection);
+        _scanner = new(_connection, _slaves);
+        _routes = new(_connection);
+        _neighbours = new(_connection);
+        _tunnels = new(_connection, _links);
     }
 
     /// <summary>The kinds of batch. Adjacent operations of the same kind are applied together.</summary>
-    private enum Run
+    private enum BatchKind
     {
         HostLink,
         DeleteLinks,
@@ -56,20 +56,20 @@ public sealed class LinuxKernel : IKernel
     }
 
     /// <summary>The namespace that this instance treats as the host's.</summary>
-    public Sandbox HostNamespace => _lane.HostIdentity;
+    public Sandbox HostNamespace => _connection.HostIdentity;
 
     public ImmutableArray<KernelFault?> Apply(IReadOnlyList<KernelOp> ops)
     {
         KernelOp[] all = [.. ops];
         var results = new KernelFault?[all.Length];
-        _lane.ForgetIndexes();
+        _connection.ClearIndexCache();
         for (var start = 0; start < all.Length; )
         {
-            var run = RunOf(all[start]);
+            var kind = GetBatchKind(all[start]);
             var end = start + 1;
-            while (end < all.Length && RunOf(all[end]) == run)
+            while (end < all.Length && GetBatchKind(all[end]) == kind)
                 end++;
-            Apply(run, all.AsSpan(start..end), results.AsSpan(start..end));
+            Apply(kind, all.AsSpan(start..end), results.AsSpan(start..end));
             start = end;
         }
 
@@ -79,25 +79,25 @@ public sealed class LinuxKernel : IKernel
     public ObservedKernel Observe(IReadOnlyCollection<Sandbox> sandboxes)
     {
         // Read links last, so that a route or address with an unknown link must belong to one that was just deleted.
-        var addresses = Tables.Addresses(_lane.Host);
-        var routes = Tables.Routes(_lane.Host, Ownership.RouteProtocol, anyTable: true);
-        var links = Tables.Links(_lane.Host).ConvertAll(l => l.Link);
+        var addresses = KernelTables.Addresses(_connection.Host);
+        var routes = KernelTables.Routes(_connection.Host, Ownership.RouteProtocol, anyTable: true);
+        var links = KernelTables.Links(_connection.Host).ConvertAll(l => l.Link);
         var names = links.ToDictionary(l => l.Index, l => l.Name);
         var tunnels = links.Exists(l => Ownership.IsTunnelAlias(l.Alias))
-            ? _tunnels.Read().AsTunnels(index => names.TryGetValue(index, out var name) ? name : null)
+            ? _tunnels.Read().ToTunnels(index => names.TryGetValue(index, out var name) ? name : null)
             : null;
-        var beyond = new Dictionary<(LinkName?, Ip?), Ip>();
+        var tunnelHosts = new Dictionary<(LinkName?, Ip?), Ip>();
         foreach (var hop in tunnels?.Hops ?? [])
-            beyond[(hop.Link, hop.Gateway)] = hop.Host;
+            tunnelHosts[(hop.Link, hop.Gateway)] = hop.Host;
         return new(
             [.. links],
             [.. addresses.Where(a => names.ContainsKey(a.LinkIndex))],
             [
                 .. routes
                     .Where(r => r.LinkIndex == 0 || names.ContainsKey(r.LinkIndex))
-                    .Select(r => r.ToRoute(NameOf(names, r.LinkIndex)))
+                    .Select(r => r.ToRoute(GetLinkName(names, r.LinkIndex)))
                     .Select(r =>
-                        beyond.TryGetValue((r.Device, r.NextHop), out var host) ? r with { Tunnel = host } : r
+                        tunnelHosts.TryGetValue((r.Device, r.NextHop), out var host) ? r with { Tunnel = host } : r
                     ),
             ],
             [.. sandboxes.Select(_slaves.Observe)]
@@ -109,24 +109,25 @@ public sealed class LinuxKernel : IKernel
 
     public ObservedKernel ObserveLinks()
     {
-        var addresses = Tables.Addresses(_lane.Host); // links last, as above
-        var links = Tables.Links(_lane.Host).ConvertAll(l => l.Link);
+        var addresses = KernelTables.Addresses(_connection.Host); // links last, as above
+        var links = KernelTables.Links(_connection.Host).ConvertAll(l => l.Link);
         var indexes = links.Select(l => l.Index).ToHashSet();
         return new([.. links], [.. addresses.Where(a => indexes.Contains(a.LinkIndex))], [], []);
     }
 
-    public ObservedLink? Find(LinkName name) => Tables.Find(_lane.Host, name)?.Link;
+    public ObservedLink? Find(LinkName name) => KernelTables.FindLink(_connection.Host, name)?.Link;
 
-    public ObservedSandbox Look(Sandbox sandbox) => _slaves.Observe(sandbox);
+    public ObservedSandbox ObserveSandbox(Sandbox sandbox) => _slaves.Observe(sandbox);
 
-    public ImmutableArray<ObservedSandbox> Survey(IReadOnlySet<ulong> but) => _survey.Run(but);
+    public ImmutableArray<ObservedSandbox> ScanNamespaces(IReadOnlySet<ulong> excludedInodes) =>
+        _scanner.Run(excludedInodes);
 
-    public (Sandbox? Sandbox, KernelFault? Fault) Identify(string path)
+    public (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path)
     {
         try
         {
-            using var found = NetworkNamespace.Open(path);
-            return (found.Identity, null);
+            using var netns = NetworkNamespace.Open(path);
+            return (netns.Identity, null);
         }
         catch (NetlinkException e)
         {
@@ -134,65 +135,69 @@ public sealed class LinuxKernel : IKernel
         }
     }
 
-    public ImmutableArray<NeighbourState> Neighbours(IReadOnlyList<Hop> hops)
+    public ImmutableArray<NeighbourState> CheckNeighbours(IReadOnlyList<Hop> hops)
     {
-        _lane.ForgetIndexes();
-        return [.. hops.Select(_neighbours.At)];
+        _connection.ClearIndexCache();
+        return [.. hops.Select(_neighbours.Check)];
     }
 
-    public ImmutableDictionary<Ip, string> WhoHas(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses) =>
-        new OccupancyProbe(_lane).Ask(link, mode, addresses);
+    public ImmutableDictionary<Ip, string> ProbeAddresses(
+        LinkName link,
+        IpvlanMode mode,
+        ImmutableArray<Ip> addresses
+    ) => new OccupancyProbe(_connection).Run(link, mode, addresses);
 
-    public ImmutableArray<RouteOverruled> Overruled(ImmutableArray<Route> ours) =>
-        new RouteLookup(_lane).Overruled(ours);
+    public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes) =>
+        new RouteLookup(_connection).FindShadowedRoutes(ownRoutes);
 
-    public KernelAbilities Probe() => KernelProbe.Run();
+    public KernelFeatures Probe() => KernelProbe.Run();
 
-    public IDisposable Watch(Action<KernelChanges> changed) => Watch(changed, MonitorBuffer);
+    public IDisposable Watch(Action<KernelChanges> onChanged) => Watch(onChanged, MonitorBuffer);
 
     public void Dispose()
     {
         _neighbours.Dispose();
-        _lane.Dispose();
+        _connection.Dispose();
     }
 
     /// <summary>The monitor's receive buffer size, enough for a burst of 100,000 route messages.</summary>
     private const int MonitorBuffer = 32 * 1024 * 1024;
 
-    internal IDisposable Watch(Action<KernelChanges> changed, int receiveBuffer) =>
-        new NetlinkMonitor(() => _lane.OpenInHost(receiveBuffer), changed);
+    internal IDisposable Watch(Action<KernelChanges> onChanged, int receiveBuffer) =>
+        new NetlinkMonitor(() => _connection.OpenInHost(receiveBuffer), onChanged);
 
-    private static LinkName? NameOf(Dictionary<int, LinkName> names, int index) => index == 0 ? null : names[index];
+    private static LinkName? GetLinkName(Dictionary<int, LinkName> names, int index) =>
+        index == 0 ? null : names[index];
 
-    private static Run RunOf(KernelOp op) =>
+    private static BatchKind GetBatchKind(KernelOp op) =>
         op switch
         {
-            CreateDummy or CreateVlan or CreateRuntimeLink or SetLinkUp or SetLinkMtu => Run.HostLink,
-            DeleteLink => Run.DeleteLinks,
-            PlugSlave => Run.Plug,
-            RepairSlave => Run.Repair,
-            UnplugSlave => Run.Unplug,
-            AddRoute or DeleteRoute => Run.Routes,
-            SetTunnels => Run.Tunnels,
+            CreateDummy or CreateVlan or CreateRuntimeLink or SetLinkUp or SetLinkMtu => BatchKind.HostLink,
+            DeleteLink => BatchKind.DeleteLinks,
+            PlugSlave => BatchKind.Plug,
+            RepairSlave => BatchKind.Repair,
+            UnplugSlave => BatchKind.Unplug,
+            AddRoute or DeleteRoute => BatchKind.Routes,
+            SetTunnels => BatchKind.Tunnels,
             _ => throw new ArgumentException($"Unsupported kernel operation: {op}.", nameof(op)),
         };
 
-    private void Apply(Run run, ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
+    private void Apply(BatchKind kind, ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
     {
         try
         {
-            switch (run)
+            switch (kind)
             {
-                case Run.DeleteLinks:
+                case BatchKind.DeleteLinks:
                     _links.Delete(ops, results);
                     break;
-                case Run.Plug:
+                case BatchKind.Plug:
                     _creator.Plug(ops, results);
                     break;
-                case Run.Unplug:
+                case BatchKind.Unplug:
                     _slaves.Unplug(ops, results);
                     break;
-                case Run.Routes:
+                case BatchKind.Routes:
                     _routes.Run(ops, results);
                     break;
                 default:
@@ -207,8 +212,8 @@ public sealed class LinuxKernel : IKernel
                 result ??= e.Fault;
         }
 
-        if (run is Run.HostLink or Run.DeleteLinks)
-            _lane.ForgetIndexes();
+        if (kind is BatchKind.HostLink or BatchKind.DeleteLinks)
+            _connection.ClearIndexCache();
     }
 
     private void ApplyEach(ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)

@@ -23,9 +23,9 @@ public static class HostJournal
     {
         if (!SqliteJournalFile.Exists(path))
             return HostView.Empty;
-        using var journal = SqliteJournalMoment.Open(path);
-        var view = Replay(journal.Events(PersistenceIds.Host), HostView.Empty);
-        foreach (var id in journal.Ids(PersistenceIds.HostNetworks))
+        using var journal = SqliteJournalView.Open(path);
+        var view = Replay(journal.ReadEvents(PersistenceIds.Host), HostView.Empty);
+        foreach (var id in journal.ListIds(PersistenceIds.HostNetworks))
             view = LoadNetwork(id, journal, view, progress);
         foreach (var endpoint in view.Networks.Values.SelectMany(n => n.Holders.Keys))
             view = LoadEndpoint(endpoint, journal, view);
@@ -35,12 +35,12 @@ public static class HostJournal
     /// <summary>
     /// Replays an endpoint separately and adds its final state, which avoids creating a new view for each event.
     /// </summary>
-    private static HostView LoadEndpoint(EndpointId endpoint, SqliteJournalMoment journal, HostView view)
+    private static HostView LoadEndpoint(EndpointId endpoint, SqliteJournalView journal, HostView view)
     {
         var (state, count) = (EndpointDecider.Initial, 0);
         foreach (
             var row in journal
-                .Events(PersistenceIds.Endpoint(endpoint))
+                .ReadEvents(PersistenceIds.Endpoint(endpoint))
                 .Where(r => r.SerializerId == JournalSerializer.Id)
         )
         {
@@ -54,17 +54,17 @@ public static class HostJournal
     }
 
     /// <summary>Returns the endpoints that have any events in the journal, including removed endpoints.</summary>
-    public static ImmutableHashSet<EndpointId> Remembered(string path, ImmutableArray<EndpointId> endpoints)
+    public static ImmutableHashSet<EndpointId> FindJournaledEndpoints(string path, ImmutableArray<EndpointId> endpoints)
     {
         if (!SqliteJournalFile.Exists(path))
             return [];
-        using var journal = SqliteJournalMoment.Open(path);
+        using var journal = SqliteJournalView.Open(path);
         return [.. endpoints.Where(e => journal.LastSequenceNr(PersistenceIds.Endpoint(e)) > 0)];
     }
 
     private static HostView LoadNetwork(
         string id,
-        SqliteJournalMoment journal,
+        SqliteJournalView journal,
         HostView view,
         IProgress<JournalProgress>? progress
     )
@@ -72,19 +72,19 @@ public static class HostJournal
         var from = 1L;
         if (
             PersistenceIds.IsHostNetwork(id, out var network)
-            && journal.Snapshot(id) is { SerializerId: SnapshotSerializer.Id } kept
-            && SnapshotSerializer.ReadHostNetwork(kept.Payload, kept.Manifest) is { } state
+            && journal.LoadSnapshot(id) is { SerializerId: SnapshotSerializer.Id } snapshot
+            && SnapshotSerializer.ReadHostNetwork(snapshot.Payload, snapshot.Manifest) is { } state
         )
         {
-            (view, from) = (view.With(network, state, events: 0), kept.SequenceNr + 1);
+            (view, from) = (view.With(network, state, events: 0), snapshot.SequenceNr + 1);
         }
 
-        var all = progress is null ? 0 : journal.LastSequenceNr(id);
+        var total = progress is null ? 0 : journal.LastSequenceNr(id);
         return Replay(
-            JournalProgress.Tell(
-                journal.Events(id, from),
+            JournalProgress.Track(
+                journal.ReadEvents(id, from),
                 row => row.SequenceNr,
-                all,
+                total,
                 "replaying the journal",
                 progress
             ),

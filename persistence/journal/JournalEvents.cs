@@ -16,104 +16,104 @@ namespace IpvlanActors.Journal;
 /// </summary>
 public static class JournalEvents
 {
-    private static readonly Form[] Forms =
+    private static readonly EventCodec[] Codecs =
     [
-        Of("HostRegistered", Schema.HostRegistered.Parser, (HostRegistered e) => e.ToProto(), p => p.ToDomain()),
-        Of("ClusterFounded", Schema.ClusterFounded.Parser, (ClusterFounded e) => e.ToProto(), p => p.ToDomain()),
-        Of("HostForgotten", Schema.HostForgotten.Parser, (HostForgotten e) => e.ToProto(), p => p.ToDomain()),
-        Of("AccessRevoked", Schema.AccessRevoked.Parser, (AccessRevoked e) => e.ToProto(), p => p.ToDomain()),
-        Of("AccessAllowed", Schema.AccessAllowed.Parser, (AccessAllowed e) => e.ToProto(), p => p.ToDomain()),
-        Of("RegistryDoubted", Schema.RegistryDoubted.Parser, (RegistryDoubted e) => e.ToProto(), p => p.ToDomain()),
-        Of("TestimonyAdopted", Schema.TestimonyAdopted.Parser, (TestimonyAdopted e) => e.ToProto(), p => p.ToDomain()),
-        Of("RegistryTrusted", Schema.RegistryTrusted.Parser, (RegistryTrusted e) => e.ToProto(), p => p.ToDomain()),
-        Of(
+        Map("HostRegistered", Schema.HostRegistered.Parser, (HostRegistered e) => e.ToProto(), p => p.ToDomain()),
+        Map("ClusterFounded", Schema.ClusterFounded.Parser, (ClusterFounded e) => e.ToProto(), p => p.ToDomain()),
+        Map("HostForgotten", Schema.HostForgotten.Parser, (HostForgotten e) => e.ToProto(), p => p.ToDomain()),
+        Map("AccessRevoked", Schema.AccessRevoked.Parser, (AccessRevoked e) => e.ToProto(), p => p.ToDomain()),
+        Map("AccessAllowed", Schema.AccessAllowed.Parser, (AccessAllowed e) => e.ToProto(), p => p.ToDomain()),
+        Map("RegistryDoubted", Schema.RegistryDoubted.Parser, (RegistryDoubted e) => e.ToProto(), p => p.ToDomain()),
+        Map("TestimonyAdopted", Schema.TestimonyAdopted.Parser, (TestimonyAdopted e) => e.ToProto(), p => p.ToDomain()),
+        Map("RegistryTrusted", Schema.RegistryTrusted.Parser, (RegistryTrusted e) => e.ToProto(), p => p.ToDomain()),
+        Map(
             "NetworkNameReserved",
             Schema.NetworkNameReserved.Parser,
             (NetworkNameReserved e) => e.ToProto(),
             p => p.ToDomain()
         ),
-        Of("NetworkNameFreed", Schema.NetworkNameFreed.Parser, (NetworkNameFreed e) => e.ToProto(), p => p.ToDomain()),
-        Of("NetworkCreated", Schema.NetworkCreated.Parser, (NetworkCreated e) => e.ToProto(), p => p.ToDomain()),
-        Of("BlockClaimed", Schema.BlockClaimed.Parser, (BlockClaimed e) => e.ToProto(), p => p.ToDomain()),
-        Of("BlockReleased", Schema.BlockReleased.Parser, (BlockReleased e) => e.ToProto(), p => p.ToDomain()),
-        Of("EpochsSkipped", Schema.EpochsSkipped.Parser, (EpochsSkipped e) => e.ToProto(), p => p.ToDomain()),
-        Of("BlockFenced", Schema.BlockFenced.Parser, (BlockFenced e) => e.ToProto(), p => p.ToDomain()),
-        Of("LoanOffered", Schema.LoanOffered.Parser, (LoanOffered e) => e.ToProto(), p => p.ToDomain()),
-        Of("AddressLent", Schema.AddressLent.Parser, (AddressLent e) => e.ToProto(), p => p.ToDomain()),
-        Of("AddressReturned", Schema.AddressReturned.Parser, (AddressReturned e) => e.ToProto(), p => p.ToDomain()),
-        Of("NetworkRemoved", Schema.NetworkRemoved.Parser, (NetworkRemoved e) => e.ToProto(), p => p.ToDomain()),
-        Of(
+        Map("NetworkNameFreed", Schema.NetworkNameFreed.Parser, (NetworkNameFreed e) => e.ToProto(), p => p.ToDomain()),
+        Map("NetworkCreated", Schema.NetworkCreated.Parser, (NetworkCreated e) => e.ToProto(), p => p.ToDomain()),
+        Map("BlockClaimed", Schema.BlockClaimed.Parser, (BlockClaimed e) => e.ToProto(), p => p.ToDomain()),
+        Map("BlockReleased", Schema.BlockReleased.Parser, (BlockReleased e) => e.ToProto(), p => p.ToDomain()),
+        Map("EpochsSkipped", Schema.EpochsSkipped.Parser, (EpochsSkipped e) => e.ToProto(), p => p.ToDomain()),
+        Map("BlockFenced", Schema.BlockFenced.Parser, (BlockFenced e) => e.ToProto(), p => p.ToDomain()),
+        Map("LoanOffered", Schema.LoanOffered.Parser, (LoanOffered e) => e.ToProto(), p => p.ToDomain()),
+        Map("AddressLent", Schema.AddressLent.Parser, (AddressLent e) => e.ToProto(), p => p.ToDomain()),
+        Map("AddressReturned", Schema.AddressReturned.Parser, (AddressReturned e) => e.ToProto(), p => p.ToDomain()),
+        Map("NetworkRemoved", Schema.NetworkRemoved.Parser, (NetworkRemoved e) => e.ToProto(), p => p.ToDomain()),
+        Map(
             "TombstoneRecorded",
             Schema.TombstoneRecorded.Parser,
             (TombstoneRecorded e) => e.ToProto(),
             p => p.ToDomain()
         ),
-        Of("VersionsSkipped", Schema.VersionsSkipped.Parser, (VersionsSkipped e) => e.ToProto(), p => p.ToDomain()),
-        Of("ConflictsChanged", Schema.ConflictsChanged.Parser, (ConflictsChanged e) => e.ToProto(), p => p.ToDomain()),
-        Of("ClaimRecovered", Schema.ClaimRecovered.Parser, (ClaimRecovered e) => e.ToProto(), p => p.ToDomain()),
-        Of("ClaimsMerged", Schema.ClaimsMerged.Parser, (ClaimsMerged e) => e.ToProto(), p => p.ToDomain()),
-        Of("BlockContested", Schema.BlockContested.Parser, (BlockContested e) => e.ToProto(), p => p.ToDomain()),
-        Of("ContestResolved", Schema.ContestResolved.Parser, (ContestResolved e) => e.ToProto(), p => p.ToDomain()),
-        Of("HostBorn", Schema.HostBorn.Parser, (HostBorn e) => e.ToProto(), p => p.ToDomain()),
-        Of("HostStarted", Schema.HostStarted.Parser, (HostStarted e) => e.ToProto(), p => p.ToDomain()),
-        Of("HostConfirmed", Schema.HostConfirmed.Parser, (HostConfirmed e) => e.ToProto(), p => p.ToDomain()),
-        Of(
+        Map("VersionsSkipped", Schema.VersionsSkipped.Parser, (VersionsSkipped e) => e.ToProto(), p => p.ToDomain()),
+        Map("ConflictsChanged", Schema.ConflictsChanged.Parser, (ConflictsChanged e) => e.ToProto(), p => p.ToDomain()),
+        Map("ClaimRecovered", Schema.ClaimRecovered.Parser, (ClaimRecovered e) => e.ToProto(), p => p.ToDomain()),
+        Map("ClaimsMerged", Schema.ClaimsMerged.Parser, (ClaimsMerged e) => e.ToProto(), p => p.ToDomain()),
+        Map("BlockContested", Schema.BlockContested.Parser, (BlockContested e) => e.ToProto(), p => p.ToDomain()),
+        Map("ContestResolved", Schema.ContestResolved.Parser, (ContestResolved e) => e.ToProto(), p => p.ToDomain()),
+        Map("HostBorn", Schema.HostBorn.Parser, (HostBorn e) => e.ToProto(), p => p.ToDomain()),
+        Map("HostStarted", Schema.HostStarted.Parser, (HostStarted e) => e.ToProto(), p => p.ToDomain()),
+        Map("HostConfirmed", Schema.HostConfirmed.Parser, (HostConfirmed e) => e.ToProto(), p => p.ToDomain()),
+        Map(
             "ClusterRemembered",
             Schema.ClusterRemembered.Parser,
             (ClusterRemembered e) => e.ToProto(),
             p => p.ToDomain()
         ),
-        Of("RegistryAllowed", Schema.RegistryAllowed.Parser, (RegistryAllowed e) => e.ToProto(), p => p.ToDomain()),
-        Of("RegistryPromoted", Schema.RegistryPromoted.Parser, (RegistryPromoted e) => e.ToProto(), p => p.ToDomain()),
-        Of("NetworkAttached", Schema.NetworkAttached.Parser, (NetworkAttached e) => e.ToProto(), p => p.ToDomain()),
-        Of(
+        Map("RegistryAllowed", Schema.RegistryAllowed.Parser, (RegistryAllowed e) => e.ToProto(), p => p.ToDomain()),
+        Map("RegistryPromoted", Schema.RegistryPromoted.Parser, (RegistryPromoted e) => e.ToProto(), p => p.ToDomain()),
+        Map("NetworkAttached", Schema.NetworkAttached.Parser, (NetworkAttached e) => e.ToProto(), p => p.ToDomain()),
+        Map(
             "ParentLinkCreated",
             Schema.ParentLinkCreated.Parser,
             (ParentLinkCreated e) => e.ToProto(),
             p => p.ToDomain()
         ),
-        Of("BlockReceived", Schema.BlockReceived.Parser, (BlockReceived e) => e.ToProto(), p => p.ToDomain()),
-        Of("AddressAllocated", Schema.AddressAllocated.Parser, (AddressAllocated e) => e.ToProto(), p => p.ToDomain()),
-        Of("AddressReleased", Schema.AddressReleased.Parser, (AddressReleased e) => e.ToProto(), p => p.ToDomain()),
-        Of("BlockSurrendered", Schema.BlockSurrendered.Parser, (BlockSurrendered e) => e.ToProto(), p => p.ToDomain()),
-        Of("BlockLost", Schema.BlockLost.Parser, (BlockLost e) => e.ToProto(), p => p.ToDomain()),
-        Of("AddressLentOut", Schema.AddressLentOut.Parser, (AddressLentOut e) => e.ToProto(), p => p.ToDomain()),
-        Of("AddressCameBack", Schema.AddressCameBack.Parser, (AddressCameBack e) => e.ToProto(), p => p.ToDomain()),
-        Of("NetworkBound", Schema.NetworkBound.Parser, (NetworkBound e) => e.ToProto(), p => p.ToDomain()),
-        Of("NetworkUnbound", Schema.NetworkUnbound.Parser, (NetworkUnbound e) => e.ToProto(), p => p.ToDomain()),
-        Of("NetworkDetached", Schema.NetworkDetached.Parser, (NetworkDetached e) => e.ToProto(), p => p.ToDomain()),
-        Of("EndpointCreated", Schema.EndpointCreated.Parser, (EndpointCreated e) => e.ToProto(), p => p.ToDomain()),
-        Of("EndpointJoined", Schema.EndpointJoined.Parser, (EndpointJoined e) => e.ToProto(), p => p.ToDomain()),
-        Of(
+        Map("BlockReceived", Schema.BlockReceived.Parser, (BlockReceived e) => e.ToProto(), p => p.ToDomain()),
+        Map("AddressAllocated", Schema.AddressAllocated.Parser, (AddressAllocated e) => e.ToProto(), p => p.ToDomain()),
+        Map("AddressReleased", Schema.AddressReleased.Parser, (AddressReleased e) => e.ToProto(), p => p.ToDomain()),
+        Map("BlockSurrendered", Schema.BlockSurrendered.Parser, (BlockSurrendered e) => e.ToProto(), p => p.ToDomain()),
+        Map("BlockLost", Schema.BlockLost.Parser, (BlockLost e) => e.ToProto(), p => p.ToDomain()),
+        Map("AddressLentOut", Schema.AddressLentOut.Parser, (AddressLentOut e) => e.ToProto(), p => p.ToDomain()),
+        Map("AddressCameBack", Schema.AddressCameBack.Parser, (AddressCameBack e) => e.ToProto(), p => p.ToDomain()),
+        Map("NetworkBound", Schema.NetworkBound.Parser, (NetworkBound e) => e.ToProto(), p => p.ToDomain()),
+        Map("NetworkUnbound", Schema.NetworkUnbound.Parser, (NetworkUnbound e) => e.ToProto(), p => p.ToDomain()),
+        Map("NetworkDetached", Schema.NetworkDetached.Parser, (NetworkDetached e) => e.ToProto(), p => p.ToDomain()),
+        Map("EndpointCreated", Schema.EndpointCreated.Parser, (EndpointCreated e) => e.ToProto(), p => p.ToDomain()),
+        Map("EndpointJoined", Schema.EndpointJoined.Parser, (EndpointJoined e) => e.ToProto(), p => p.ToDomain()),
+        Map(
             "EndpointHandedOver",
             Schema.EndpointHandedOver.Parser,
             (EndpointHandedOver e) => e.ToProto(),
             p => p.ToDomain()
         ),
-        Of(
+        Map(
             "EndpointJoinFailed",
             Schema.EndpointJoinFailed.Parser,
             (EndpointJoinFailed e) => e.ToProto(),
             p => p.ToDomain()
         ),
-        Of("EndpointLeft", Schema.EndpointLeft.Parser, (EndpointLeft e) => e.ToProto(), p => p.ToDomain()),
-        Of("EndpointRemoved", Schema.EndpointRemoved.Parser, (EndpointRemoved e) => e.ToProto(), p => p.ToDomain()),
+        Map("EndpointLeft", Schema.EndpointLeft.Parser, (EndpointLeft e) => e.ToProto(), p => p.ToDomain()),
+        Map("EndpointRemoved", Schema.EndpointRemoved.Parser, (EndpointRemoved e) => e.ToProto(), p => p.ToDomain()),
     ];
 
     // A type with several stored formats is written in the latest one.
-    private static readonly FrozenDictionary<Type, Form> ByType = Forms
+    private static readonly FrozenDictionary<Type, EventCodec> ByType = Codecs
         .GroupBy(f => f.Type)
         .ToFrozenDictionary(g => g.Key, g => g.Last());
 
-    private static readonly FrozenDictionary<string, Form> ByManifest = Forms.ToFrozenDictionary(
+    private static readonly FrozenDictionary<string, EventCodec> ByManifest = Codecs.ToFrozenDictionary(
         f => f.Manifest,
         StringComparer.Ordinal
     );
 
     /// <summary>All manifests that this version can read.</summary>
-    public static ImmutableArray<string> Manifests { get; } = [.. Forms.Select(f => f.Manifest)];
+    public static ImmutableArray<string> Manifests { get; } = [.. Codecs.Select(f => f.Manifest)];
 
-    public static string Manifest(object @event) => FormOf(@event).Manifest;
+    public static string Manifest(object @event) => GetCodec(@event).Manifest;
 
     /// <summary>
     /// Serializes an event and reads it back, so that an unreadable event fails the command instead of the next
@@ -121,19 +121,19 @@ public static class JournalEvents
     /// </summary>
     public static byte[] Write(object @event)
     {
-        var form = FormOf(@event);
-        var bytes = form.Write(@event);
-        form.Read(bytes);
+        var codec = GetCodec(@event);
+        var bytes = codec.Write(@event);
+        codec.Read(bytes);
         return bytes;
     }
 
     /// <exception cref="UnreadableEventException">The manifest is unknown or the payload is invalid.</exception>
     public static object Read(string manifest, byte[] bytes) =>
-        ByManifest.TryGetValue(manifest, out var form)
-            ? form.Read(bytes)
+        ByManifest.TryGetValue(manifest, out var codec)
+            ? codec.Read(bytes)
             : throw new UnreadableEventException(manifest, "this version does not support the event type");
 
-    public static Stamp StampOf(object @event) =>
+    public static Stamp GetStamp(object @event) =>
         @event switch
         {
             RegistryEvent e => e.Stamp,
@@ -141,16 +141,16 @@ public static class JournalEvents
             HostEvent e => e.Stamp,
             HostNetworkEvent e => e.Stamp,
             EndpointEvent e => e.Stamp,
-            _ => throw NotOurs(@event),
+            _ => throw UnknownEventError(@event),
         };
 
-    private static Form FormOf(object @event) =>
-        ByType.TryGetValue(@event.GetType(), out var form) ? form : throw NotOurs(@event);
+    private static EventCodec GetCodec(object @event) =>
+        ByType.TryGetValue(@event.GetType(), out var codec) ? codec : throw UnknownEventError(@event);
 
-    private static ArgumentException NotOurs(object @event) =>
+    private static ArgumentException UnknownEventError(object @event) =>
         new($"{@event.GetType().Name} is not a journal event type.");
 
-    private static Form Of<TEvent, TProto>(
+    private static EventCodec Map<TEvent, TProto>(
         string manifest,
         MessageParser<TProto> parser,
         Func<TEvent, TProto> write,
@@ -183,5 +183,5 @@ public static class JournalEvents
         );
 
     /// <summary>The stored format of one event type.</summary>
-    private sealed record Form(string Manifest, Type Type, Func<object, byte[]> Write, Func<byte[], object> Read);
+    private sealed record EventCodec(string Manifest, Type Type, Func<object, byte[]> Write, Func<byte[], object> Read);
 }

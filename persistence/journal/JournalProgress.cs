@@ -3,42 +3,42 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Journal;
 
 /// <summary>The progress of a long-running journal operation.</summary>
-/// <param name="What">The current step, such as "checking the file".</param>
+/// <param name="Step">The current step, such as "checking the file".</param>
 /// <param name="Total">The total number of events, or 0 if unknown.</param>
-public readonly record struct JournalProgress(string What, long Done = 0, long Total = 0)
+public readonly record struct JournalProgress(string Step, long Done = 0, long Total = 0)
 {
-    private const int Every = 1024;
+    private const int RowsPerReport = 1024;
 
     public override string ToString() =>
         Total == 0
-            ? What
-            : FormattableString.Invariant($"{What}: {Done:N0} of {Total:N0} events ({100 * Done / Total} %)");
+            ? Step
+            : FormattableString.Invariant($"{Step}: {Done:N0} of {Total:N0} events ({100 * Done / Total} %)");
 
     /// <summary>Passes through the rows of a whole file and reports progress periodically.</summary>
-    internal static IEnumerable<JournalRow> Tell(
+    internal static IEnumerable<JournalRow> Track(
         IEnumerable<JournalRow> rows,
         string path,
-        string what,
-        IProgress<JournalProgress>? to
-    ) => Tell(rows, row => row.Ordering, to is null ? 0 : SqliteJournalFile.MaxOrdering(path), what, to);
+        string step,
+        IProgress<JournalProgress>? progress
+    ) => Track(rows, row => row.Ordering, progress is null ? 0 : SqliteJournalFile.MaxOrdering(path), step, progress);
 
-    /// <param name="place">Returns a row's position out of <paramref name="total"/>.</param>
-    internal static IEnumerable<JournalRow> Tell(
+    /// <param name="position">Returns a row's position out of <paramref name="total"/>.</param>
+    internal static IEnumerable<JournalRow> Track(
         IEnumerable<JournalRow> rows,
-        Func<JournalRow, long> place,
+        Func<JournalRow, long> position,
         long total,
-        string what,
-        IProgress<JournalProgress>? to
+        string step,
+        IProgress<JournalProgress>? progress
     )
     {
-        if (to is null)
+        if (progress is null)
             return rows;
-        to.Report(new(what, 0, total));
+        progress.Report(new(step, 0, total));
         return rows.Select(
             (row, n) =>
             {
-                if (n % Every == Every - 1)
-                    to.Report(new(what, Math.Min(place(row), total), total)); // the journal may grow during the read
+                if (n % RowsPerReport == RowsPerReport - 1)
+                    progress.Report(new(step, Math.Min(position(row), total), total)); // the journal may grow during the read
                 return row;
             }
         );

@@ -26,16 +26,16 @@ public sealed class JournalSerializer(ExtendedActorSystem system) : SerializerWi
         ConfigurationFactory.ParseString(
             $$"""
             akka.actor {
-              serializers.ipvlan-journal = "{{Name(typeof(JournalSerializer))}}"
-              serializers.ipvlan-snapshot = "{{Name(typeof(SnapshotSerializer))}}"
+              serializers.ipvlan-journal = "{{GetTypeName(typeof(JournalSerializer))}}"
+              serializers.ipvlan-snapshot = "{{GetTypeName(typeof(SnapshotSerializer))}}"
               serialization-identifiers {
-                "{{Name(typeof(JournalSerializer))}}" = {{Id}}
-                "{{Name(typeof(SnapshotSerializer))}}" = {{SnapshotSerializer.Id}}
+                "{{GetTypeName(typeof(JournalSerializer))}}" = {{Id}}
+                "{{GetTypeName(typeof(SnapshotSerializer))}}" = {{SnapshotSerializer.Id}}
               }
               serialization-bindings {
-                "{{Name(typeof(Catalogue))}}" = ipvlan-snapshot
-                "{{Name(typeof(HostNetworkState))}}" = ipvlan-snapshot
-                {{string.Join("\n    ", EventTypes.Select(t => $"\"{Name(t)}\" = ipvlan-journal"))}}
+                "{{GetTypeName(typeof(Catalogue))}}" = ipvlan-snapshot
+                "{{GetTypeName(typeof(HostNetworkState))}}" = ipvlan-snapshot
+                {{string.Join("\n    ", EventTypes.Select(t => $"\"{GetTypeName(t)}\" = ipvlan-journal"))}}
               }
             }
             """
@@ -49,5 +49,5 @@ public sealed class JournalSerializer(ExtendedActorSystem system) : SerializerWi
 
     public override object FromBinary(byte[] bytes, string manifest) => JournalEvents.Read(manifest, bytes);
 
-    private static string Name(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
+    private static string GetTypeName(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 }

@@ -11,35 +11,39 @@ namespace IpvlanActors.Journal;
 /// </summary>
 public static class JournaledNetworks
 {
-    private static readonly string Removed = JournalEvents.Manifest(new NetworkRemoved(default));
+    private static readonly string RemovedManifest = JournalEvents.Manifest(new NetworkRemoved(default));
 
     /// <param name="isKnown">Matches the networks to skip.</param>
-    public static ImmutableArray<NetworkId> In(string path, Func<NetworkId, bool> isKnown)
+    public static ImmutableArray<NetworkId> Find(string path, Func<NetworkId, bool> isKnown)
     {
         if (!SqliteJournalFile.Exists(path))
             return [];
-        using var journal = SqliteJournalMoment.Open(path);
-        return Of(
+        using var journal = SqliteJournalView.Open(path);
+        return FromLastEvents(
             journal
-                .Ids(PersistenceIds.Networks)
-                .Where(id => IsOther(id, isKnown))
+                .ListIds(PersistenceIds.Networks)
+                .Where(id => IsUnknownNetwork(id, isKnown))
                 .Select(id =>
-                    (id, journal.Events(id, journal.LastSequenceNr(id)).LastOrDefault()?.Manifest ?? Removed)
+                    (
+                        id,
+                        journal.ReadEvents(id, journal.LastSequenceNr(id)).LastOrDefault()?.Manifest ?? RemovedManifest
+                    )
                 ),
             isKnown
         );
     }
 
-    /// <param name="last">The manifest of the last event of each id.</param>
-    public static ImmutableArray<NetworkId> Of(
-        IEnumerable<(string Id, string Last)> last,
+    /// <param name="lastEvents">The manifest of the last event of each id.</param>
+    public static ImmutableArray<NetworkId> FromLastEvents(
+        IEnumerable<(string Id, string Last)> lastEvents,
         Func<NetworkId, bool> isKnown
     ) =>
         [
-            .. last.Where(l => l.Last != Removed && IsOther(l.Id, isKnown))
+            .. lastEvents
+                .Where(l => l.Last != RemovedManifest && IsUnknownNetwork(l.Id, isKnown))
                 .Select(l => NetworkId.Parse(l.Id[PersistenceIds.Networks.Length..])),
         ];
 
-    private static bool IsOther(string id, Func<NetworkId, bool> isKnown) =>
+    private static bool IsUnknownNetwork(string id, Func<NetworkId, bool> isKnown) =>
         PersistenceIds.IsNetwork(id, out var network) && !isKnown(network);
 }

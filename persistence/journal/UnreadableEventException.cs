@@ -6,11 +6,11 @@ namespace IpvlanActors.Journal;
 /// </summary>
 public sealed class UnreadableEventException : Exception
 {
-    internal UnreadableEventException(string manifest, string why, Exception? cause = null)
-        : base($"Failed to read event '{manifest}': {why}.", cause) => Manifest = manifest;
+    internal UnreadableEventException(string manifest, string reason, Exception? cause = null)
+        : base($"Failed to read event '{manifest}': {reason}.", cause) => Manifest = manifest;
 
-    internal UnreadableEventException(string place, UnreadableEventException cause)
-        : base($"{place}: {cause.Message}", cause) => Manifest = cause.Manifest;
+    internal UnreadableEventException(string location, UnreadableEventException cause)
+        : base($"{location}: {cause.Message}", cause) => Manifest = cause.Manifest;
 
     public string Manifest { get; }
 }

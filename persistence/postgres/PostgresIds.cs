@@ -6,7 +6,7 @@ namespace IpvlanActors.Postgres;
 public static class PostgresIds
 {
     /// <summary>Takes two index lookups per ID, regardless of its number of events.</summary>
-    private const string LastOfEach = """
+    private const string LastEventsSql = """
         WITH RECURSIVE ids (id) AS (
             (SELECT MIN(persistence_id) FROM journal)
             UNION ALL
@@ -16,10 +16,10 @@ public static class PostgresIds
         """;
 
     /// <returns>Each id, with the manifest of its last event.</returns>
-    public static async Task<IReadOnlyList<(string Id, string Last)>> LastEvents(string connectionString)
+    public static async Task<IReadOnlyList<(string Id, string Last)>> GetLastEvents(string connectionString)
     {
-        await using var source = Database.Source(connectionString);
-        await using var command = source.CreateCommand(LastOfEach);
+        await using var source = Database.CreateDataSource(connectionString);
+        await using var command = source.CreateCommand(LastEventsSql);
         await using var rows = await command.ExecuteReaderAsync();
         var ids = new List<(string, string)>();
         while (await rows.ReadAsync())

@@ -23,21 +23,21 @@ namespace IpvlanActors.Postgres;
 public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
 {
     /// <summary>Health check intervals. Checks are more frequent during an outage, as callers may be waiting.</summary>
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan HealthCheckInterval = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan LookForAwayEvery = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan OutageCheckInterval = TimeSpan.FromMilliseconds(300);
 
     private readonly PayloadSerialization _serialization = new((ExtendedActorSystem)Context.System);
     private readonly Dictionary<string, Gap> _gaps = new(StringComparer.Ordinal);
     private readonly Database _database;
     private readonly Writer _writer;
-    private readonly string _termOf;
+    private readonly string _termPersistenceId;
 
     public PostgresJournal(Config config)
     {
-        var (connection, monitor) = (config.GetString("connection-string"), PostgresMonitor.Of(Context.System));
-        _termOf = config.GetString("term-of");
-        _database = new(connection, new(ConnectionDefaults.NameOf(connection), monitor, Context.GetLogger()));
+        var (connection, monitor) = (config.GetString("connection-string"), PostgresMonitor.Get(Context.System));
+        _termPersistenceId = config.GetString("term-of");
+        _database = new(connection, new(ConnectionDefaults.GetDisplayName(connection), monitor, Context.GetLogger()));
         _writer = new(_database, config.GetString("host"), monitor);
     }
 
@@ -50,11 +50,11 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
         CancellationToken cancellationToken
     )
     {
-        if (persistenceId == _termOf)
-            await _writer.Begin(cancellationToken);
-        return await _database.First(
+        if (persistenceId == _termPersistenceId)
+            await _writer.BeginTerm(cancellationToken);
+        return await _database.ReadFirst(
             persistenceId,
-            () => Statements.Highest(persistenceId),
+            () => Statements.HighestSequenceNr(persistenceId),
             row => row.GetInt64(0),
             cancellationToken
         );
@@ -82,14 +82,14 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
         var batch = new WriteBatch(_serialization);
         var writes = messages.ToList();
         writes.ForEach(batch.Add);
-        var after = Before(writes[0]);
+        var predecessor = GetPredecessor(writes[0]);
         if (batch.Rejections is { } rejections)
-            Remember(writes, rejections, after);
+            RecordGap(writes, rejections, predecessor);
 
         if (batch.Rows is [var first, ..] rows)
         {
-            var append = new Append(rows, first.SequenceNr == writes[0].LowestSequenceNr ? after : 0);
-            await _database.Take(first.PersistenceId, () => _writer.Write(append));
+            var append = new PendingAppend(rows, first.SequenceNr == writes[0].LowestSequenceNr ? predecessor : 0);
+            await _database.Enqueue(first.PersistenceId, () => _writer.Write(append));
         }
 
         return batch.Rejections;
@@ -103,25 +103,27 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
 
     protected override void PreStart()
     {
-        if (_termOf.Length > 0)
-            Self.Tell(Look.Instance);
+        if (_termPersistenceId.Length > 0)
+            Self.Tell(CheckHealth.Instance);
         base.PreStart();
     }
 
     protected override bool ReceivePluginInternal(object message)
     {
-        if (message is Looked)
+        if (message is HealthChecked)
         {
             Timers.StartSingleTimer(
-                Look.Instance,
-                Look.Instance,
-                _database.Health.IsAway ? LookForAwayEvery : LookEvery
+                CheckHealth.Instance,
+                CheckHealth.Instance,
+                _database.Health.IsUnavailable ? OutageCheckInterval : HealthCheckInterval
             );
         }
 
-        if (message is not Look)
-            return message is Looked;
-        _ = _writer.Look().PipeTo(Self, success: () => Looked.Instance, failure: _ => Looked.Instance);
+        if (message is not CheckHealth)
+            return message is HealthChecked;
+        _ = _writer
+            .CheckHealth()
+            .PipeTo(Self, success: () => HealthChecked.Instance, failure: _ => HealthChecked.Instance);
         return true;
     }
 
@@ -136,38 +138,38 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
     /// <summary>
     /// Returns the sequence number of the row that must precede this write, skipping rejected writes.
     /// </summary>
-    private long Before(AtomicWrite write)
+    private long GetPredecessor(AtomicWrite write)
     {
-        var before = write.LowestSequenceNr - 1;
-        return _gaps.Remove(write.PersistenceId, out var gap) && gap.To == before ? gap.After : before;
+        var previous = write.LowestSequenceNr - 1;
+        return _gaps.Remove(write.PersistenceId, out var gap) && gap.To == previous ? gap.After : previous;
     }
 
     /// <summary>
     /// Records a trailing gap for the next write. Rejected writes use up sequence numbers but store no rows.
     /// </summary>
-    private void Remember(List<AtomicWrite> writes, IImmutableList<Exception?> rejections, long after)
+    private void RecordGap(List<AtomicWrite> writes, IImmutableList<Exception?> rejections, long predecessor)
     {
         for (var n = 0; n < writes.Count; n++)
         {
             if (rejections[n] is null)
-                after = writes[n].HighestSequenceNr;
+                predecessor = writes[n].HighestSequenceNr;
         }
 
         var last = writes[^1];
-        if (after != last.HighestSequenceNr)
-            _gaps[last.PersistenceId] = new(after, last.HighestSequenceNr);
+        if (predecessor != last.HighestSequenceNr)
+            _gaps[last.PersistenceId] = new(predecessor, last.HighestSequenceNr);
     }
 
     /// <param name="After">The last stored sequence number before the gap.</param>
     private readonly record struct Gap(long After, long To);
 
-    private sealed class Looked : INoSerializationVerificationNeeded
+    private sealed class HealthChecked : INoSerializationVerificationNeeded
     {
-        public static readonly Looked Instance = new();
+        public static readonly HealthChecked Instance = new();
     }
 
-    private sealed class Look : INoSerializationVerificationNeeded
+    private sealed class CheckHealth : INoSerializationVerificationNeeded
     {
-        public static readonly Look Instance = new();
+        public static readonly CheckHealth Instance = new();
     }
 }

@@ -6,9 +6,9 @@ namespace IpvlanActors.Postgres;
 
 /// <summary>The database's health as observed by the journal.</summary>
 /// <param name="Name">The database and server names, without credentials.</param>
-/// <param name="AwaySince">The start of the outage, or null if the database is available.</param>
-/// <param name="Why">The cause of the outage.</param>
-public sealed record DatabaseStatus(string Name, DateTimeOffset? AwaySince, string Why)
+/// <param name="UnavailableSince">The start of the outage, or null if the database is available.</param>
+/// <param name="Reason">The cause of the outage.</param>
+public sealed record DatabaseStatus(string Name, DateTimeOffset? UnavailableSince, string Reason)
 {
     /// <summary>The number of failed writes.</summary>
     public long Failures { get; init; }
@@ -17,9 +17,9 @@ public sealed record DatabaseStatus(string Name, DateTimeOffset? AwaySince, stri
     public string Advice { get; init; } = "";
 
     public override string ToString() =>
-        AwaySince is { } since
+        UnavailableSince is { } since
             ? FormattableString.Invariant(
-                $"{Name} has been unavailable since {since.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC ({Why})"
+                $"{Name} has been unavailable since {since.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC ({Reason})"
             )
             : Name;
 }
@@ -28,23 +28,23 @@ public sealed record DatabaseStatus(string Name, DateTimeOffset? AwaySince, stri
 /// An actor system setup that receives database health notifications. Reuse one instance across a process's successive
 /// actor systems, because it also tracks what the previous one committed.
 /// </summary>
-/// <param name="changed">Called when the database's status changes.</param>
-/// <param name="lost">
+/// <param name="onStatusChanged">Called when the database's status changes.</param>
+/// <param name="onCommitsLost">
 /// Called when committed writes are missing, after a restore or a failover to a lagging replica.
 /// </param>
-public sealed class PostgresMonitor(Action<DatabaseStatus> changed, Action<string> lost) : Setup
+public sealed class PostgresMonitor(Action<DatabaseStatus> onStatusChanged, Action<string> onCommitsLost) : Setup
 {
     /// <summary>Returns the actor system's monitor, or a no-op monitor if it has none.</summary>
-    internal static PostgresMonitor Of(ActorSystem system) =>
-        system.Settings.Setup.Get<PostgresMonitor>() is { HasValue: true } given ? given.Value : Nobody;
+    internal static PostgresMonitor Get(ActorSystem system) =>
+        system.Settings.Setup.Get<PostgresMonitor>() is { HasValue: true } setup ? setup.Value : NoOp;
 
     /// <summary>Creates a no-op monitor. Instances cannot be shared, because each tracks a term.</summary>
-    internal static PostgresMonitor Nobody => new(static _ => { }, static _ => { });
+    internal static PostgresMonitor NoOp => new(static _ => { }, static _ => { });
 
     /// <summary>The term as last written by this process.</summary>
     internal Term? Term { get; set; }
 
-    internal void Changed(DatabaseStatus status) => changed(status);
+    internal void OnStatusChanged(DatabaseStatus status) => onStatusChanged(status);
 
-    internal void Lost(string what) => lost(what);
+    internal void OnCommitsLost(string details) => onCommitsLost(details);
 }

@@ -25,7 +25,7 @@ public sealed class PostgresSnapshotStore : SnapshotStore
         var connection = config.GetString("connection-string");
         _database = new(
             connection,
-            new(ConnectionDefaults.NameOf(connection), PostgresMonitor.Nobody, Context.GetLogger())
+            new(ConnectionDefaults.GetDisplayName(connection), PostgresMonitor.NoOp, Context.GetLogger())
         );
     }
 
@@ -35,11 +35,11 @@ public sealed class PostgresSnapshotStore : SnapshotStore
         CancellationToken cancellationToken
     )
     {
-        var range = SnapshotRange.Of(persistenceId, criteria);
-        var found = await _database.First(
+        var range = SnapshotRange.Create(persistenceId, criteria);
+        var found = await _database.ReadFirst(
             persistenceId,
             () => Statements.Load(range),
-            row => Statements.Snapshot(persistenceId, row),
+            row => Statements.ReadSnapshot(persistenceId, row),
             cancellationToken
         );
         return found is null ? null : _serialization.Deserialize(found);
@@ -57,7 +57,7 @@ public sealed class PostgresSnapshotStore : SnapshotStore
         );
 
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) =>
-        _database.Write(metadata.PersistenceId, [Statements.Delete(SnapshotRange.Of(metadata))], cancellationToken);
+        _database.Write(metadata.PersistenceId, [Statements.Delete(SnapshotRange.Create(metadata))], cancellationToken);
 
     protected override Task DeleteAsync(
         string persistenceId,
@@ -66,7 +66,7 @@ public sealed class PostgresSnapshotStore : SnapshotStore
     ) =>
         _database.Write(
             persistenceId,
-            [Statements.Delete(SnapshotRange.Of(persistenceId, criteria))],
+            [Statements.Delete(SnapshotRange.Create(persistenceId, criteria))],
             cancellationToken
         );
 

@@ -13,18 +13,23 @@ internal sealed class PayloadSerialization(ExtendedActorSystem system)
     private readonly Serialization _serialization = system.Serialization;
 
     public SerializedPayload Serialize(object payload) =>
-        Serialization.WithTransport(system, (_serialization, payload), static asked =>
+        Serialization.WithTransport(system, (_serialization, payload), static state =>
         {
-            var serializer = asked._serialization.FindSerializerFor(asked.payload);
+            var serializer = state._serialization.FindSerializerFor(state.payload);
             return new SerializedPayload(
                 serializer.Identifier,
-                Serialization.ManifestFor(serializer, asked.payload),
-                serializer.ToBinary(asked.payload)
+                Serialization.ManifestFor(serializer, state.payload),
+                serializer.ToBinary(state.payload)
             );
         });
 
     public SnapshotRow Serialize(SnapshotMetadata metadata, object snapshot) =>
-        new(metadata.PersistenceId, metadata.SequenceNr, SnapshotRange.Ticks(metadata.Timestamp), Serialize(snapshot));
+        new(
+            metadata.PersistenceId,
+            metadata.SequenceNr,
+            SnapshotRange.ToUtcTicks(metadata.Timestamp),
+            Serialize(snapshot)
+        );
 
     public Persistent Deserialize(EventRow row) =>
         new(

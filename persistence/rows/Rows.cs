@@ -24,31 +24,31 @@ internal readonly record struct EventRange(string PersistenceId, long From, long
 /// <summary>Selects snapshots by sequence number and UTC ticks. All bounds are inclusive.</summary>
 internal readonly record struct SnapshotRange(string PersistenceId, long FromNr, long ToNr, long FromAt, long ToAt)
 {
-    public static SnapshotRange Of(string persistenceId, SnapshotSelectionCriteria criteria) =>
+    public static SnapshotRange Create(string persistenceId, SnapshotSelectionCriteria criteria) =>
         new(
             persistenceId,
             criteria.MinSequenceNr,
             criteria.MaxSequenceNr,
-            Ticks(criteria.MinTimestamp ?? DateTime.MinValue),
-            Ticks(criteria.MaxTimeStamp)
+            ToUtcTicks(criteria.MinTimestamp ?? DateTime.MinValue),
+            ToUtcTicks(criteria.MaxTimeStamp)
         );
 
     /// <summary>
     /// Selects one snapshot by sequence number and, if set, timestamp, so that cleanup after a failed overwrite does
     /// not delete the older snapshot.
     /// </summary>
-    public static SnapshotRange Of(SnapshotMetadata metadata)
+    public static SnapshotRange Create(SnapshotMetadata metadata)
     {
         var (from, to) =
             metadata.Timestamp == DateTime.MinValue
                 ? (long.MinValue, long.MaxValue)
-                : (Ticks(metadata.Timestamp), Ticks(metadata.Timestamp));
+                : (ToUtcTicks(metadata.Timestamp), ToUtcTicks(metadata.Timestamp));
         return new(metadata.PersistenceId, metadata.SequenceNr, metadata.SequenceNr, from, to);
     }
 
     /// <summary>
     /// Converts to UTC ticks. A time of unspecified kind, such as DateTime.MaxValue, is treated as UTC.
     /// </summary>
-    public static long Ticks(DateTime time) =>
+    public static long ToUtcTicks(DateTime time) =>
         time.Kind == DateTimeKind.Local ? time.ToUniversalTime().Ticks : time.Ticks;
 }

@@ -19,16 +19,16 @@ internal sealed class WriteBatch(PayloadSerialization serialization)
 
     public void Add(AtomicWrite write)
     {
-        var before = Rows.Count;
+        var initialCount = Rows.Count;
         try
         {
             foreach (var message in (IEnumerable<IPersistentRepresentation>)write.Payload)
-                Rows.Add(Row(message));
+                Rows.Add(ToRow(message));
             _results?.Add(null);
         }
         catch (Exception e)
         {
-            Rows.RemoveRange(before, Rows.Count - before);
+            Rows.RemoveRange(initialCount, Rows.Count - initialCount);
             _results ??= ImmutableList.CreateBuilder<Exception?>();
             _results.AddRange(Enumerable.Repeat<Exception?>(null, _count - _results.Count));
             _results.Add(e);
@@ -37,7 +37,7 @@ internal sealed class WriteBatch(PayloadSerialization serialization)
         _count++;
     }
 
-    private EventRow Row(IPersistentRepresentation message)
+    private EventRow ToRow(IPersistentRepresentation message)
     {
         var (payload, tags) = message.Payload is Tagged tagged
             ? (tagged.Payload, tagged.Tags)

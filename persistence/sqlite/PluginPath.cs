@@ -6,7 +6,7 @@ namespace IpvlanActors.Sqlite;
 /// <summary>Resolves a plugin's database path. The snapshot store defaults to the journal's file.</summary>
 internal static class PluginPath
 {
-    public static string Of(Config config, ActorSystem system)
+    public static string Resolve(Config config, ActorSystem system)
     {
         var path = config.GetString("path", "");
         if (path.Length == 0)

@@ -11,8 +11,8 @@ namespace IpvlanActors.Sqlite;
 public sealed class SqliteDatabase : IDisposable
 {
     private static readonly Lock Gate = new();
-    private static readonly Dictionary<string, Shared> Open_ = new(StringComparer.Ordinal);
-    private static readonly Dictionary<string, DatabaseFile> Closing = new(StringComparer.Ordinal);
+    private static readonly Dictionary<string, SharedFile> OpenFiles = new(StringComparer.Ordinal);
+    private static readonly Dictionary<string, DatabaseFile> ClosingFiles = new(StringComparer.Ordinal);
 
     private readonly DatabaseFile _file;
     private int _disposed;
@@ -41,22 +41,24 @@ public sealed class SqliteDatabase : IDisposable
     /// <param name="settings">Must match the current settings if the file is already open. Null accepts any.</param>
     public static SqliteDatabase Open(string path, SqliteSettings? settings = null)
     {
-        var full = FullPath(path);
+        var fullPath = ResolvePath(path);
         lock (Gate)
         {
-            if (!Open_.TryGetValue(full, out var shared))
+            if (!OpenFiles.TryGetValue(fullPath, out var shared))
             {
-                Open_[full] = shared = new(new(full, settings ?? new(), Closing.GetValueOrDefault(full)));
+                OpenFiles[fullPath] = shared = new(
+                    new(fullPath, settings ?? new(), ClosingFiles.GetValueOrDefault(fullPath))
+                );
             }
             else if (settings is not null && settings != shared.File.Settings)
             {
                 throw new InvalidOperationException(
-                    $"{full} is already open with different settings. Current: {shared.File.Settings}. Requested: "
+                    $"{fullPath} is already open with different settings. Current: {shared.File.Settings}. Requested: "
                         + $"{settings}."
                 );
             }
 
-            shared.Shares++;
+            shared.RefCount++;
             return new(shared.File);
         }
     }
@@ -64,7 +66,7 @@ public sealed class SqliteDatabase : IDisposable
     /// <summary>
     /// Completes when the file is open and all earlier writes are durable. Fails if the file cannot be opened.
     /// </summary>
-    public Task Ready() => _file.Flush();
+    public Task WhenReady() => _file.Flush();
 
     /// <summary>If <see cref="WriteFailure"/> is set, runs a test write that either clears it or throws.</summary>
     public Task ProbeAfterFailure() => _file.ProbeAfterFailure();
@@ -73,24 +75,24 @@ public sealed class SqliteDatabase : IDisposable
     /// Reads up to max events of all IDs after the given ordering. A single writer assigns orderings, so once one is
     /// visible, no lower one can appear.
     /// </summary>
-    public Task<List<JournalRow>> After(long ordering, int max) => _file.Read(c => c.After(ordering, max));
+    public Task<List<JournalRow>> ReadAfter(long ordering, int max) => _file.Read(c => c.ReadAfter(ordering, max));
 
     /// <summary>Returns the highest ordering ever assigned, including deleted events, or 0 if none.</summary>
     public Task<long> MaxOrdering() => _file.Read(c => c.MaxOrdering());
 
     /// <summary>Reads up to max events of one ID in order, starting at a sequence number.</summary>
-    public Task<List<JournalRow>> Of(string persistenceId, long fromSequenceNr, int max) =>
-        _file.Read(c => c.Of(persistenceId, fromSequenceNr, max));
+    public Task<List<JournalRow>> ReadStream(string persistenceId, long fromSequenceNr, int max) =>
+        _file.Read(c => c.ReadStream(persistenceId, fromSequenceNr, max));
 
     /// <summary>Completes when this process has fully closed the file.</summary>
     public static Task WhenClosed(string path)
     {
-        var full = FullPath(path);
+        var fullPath = ResolvePath(path);
         lock (Gate)
         {
-            if (Open_.TryGetValue(full, out var shared))
+            if (OpenFiles.TryGetValue(fullPath, out var shared))
                 return shared.File.Closed;
-            return Closing.TryGetValue(full, out var closing) ? closing.Closed : Task.CompletedTask;
+            return ClosingFiles.TryGetValue(fullPath, out var closing) ? closing.Closed : Task.CompletedTask;
         }
     }
 
@@ -101,40 +103,40 @@ public sealed class SqliteDatabase : IDisposable
 
         lock (Gate)
         {
-            if (--Open_[_file.Path].Shares > 0)
+            if (--OpenFiles[_file.Path].RefCount > 0)
                 return;
-            Open_.Remove(_file.Path);
-            Closing[_file.Path] = _file;
+            OpenFiles.Remove(_file.Path);
+            ClosingFiles[_file.Path] = _file;
         }
 
         _file.Close();
-        _ = Forget(_file);
+        _ = RemoveWhenClosed(_file);
     }
 
-    private static async Task Forget(DatabaseFile file)
+    private static async Task RemoveWhenClosed(DatabaseFile file)
     {
         await file.Closed;
         lock (Gate)
         {
-            if (Closing.GetValueOrDefault(file.Path) == file)
-                Closing.Remove(file.Path);
+            if (ClosingFiles.GetValueOrDefault(file.Path) == file)
+                ClosingFiles.Remove(file.Path);
         }
     }
 
     /// <summary>Returns the full path and resolves a symlink, so that each file has one key.</summary>
-    internal static string FullPath(string path)
+    internal static string ResolvePath(string path)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(path);
-        var full = System.IO.Path.GetFullPath(path);
-        return new FileInfo(full).LinkTarget is null
-            ? full
-            : System.IO.File.ResolveLinkTarget(full, returnFinalTarget: true)!.FullName;
+        var fullPath = System.IO.Path.GetFullPath(path);
+        return new FileInfo(fullPath).LinkTarget is null
+            ? fullPath
+            : System.IO.File.ResolveLinkTarget(fullPath, returnFinalTarget: true)!.FullName;
     }
 
-    private sealed class Shared(DatabaseFile file)
+    private sealed class SharedFile(DatabaseFile file)
     {
         public DatabaseFile File { get; } = file;
 
-        public int Shares { get; set; }
+        public int RefCount { get; set; }
     }
 }

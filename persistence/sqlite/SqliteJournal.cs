@@ -25,13 +25,13 @@ public sealed class SqliteJournal : AsyncWriteJournal
     private readonly SqliteDatabase _database;
 
     public SqliteJournal(Config config) =>
-        _database = SqliteDatabase.Open(PluginPath.Of(config, Context.System), SqliteSettings.From(config));
+        _database = SqliteDatabase.Open(PluginPath.Resolve(config, Context.System), SqliteSettings.From(config));
 
     public override Task<long> ReadHighestSequenceNrAsync(
         string persistenceId,
         long fromSequenceNr,
         CancellationToken cancellationToken
-    ) => _database.File.ReadAfterWritesOf(persistenceId, connection =>
+    ) => _database.File.ReadAfterPendingWrites(persistenceId, connection =>
         {
             cancellationToken.ThrowIfCancellationRequested();
             return connection.HighestSequenceNr(persistenceId);

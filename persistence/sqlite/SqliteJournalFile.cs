@@ -14,7 +14,7 @@ public static class SqliteJournalFile
     /// <summary>
     /// The number of rows per read transaction. Short transactions keep a slow consumer from blocking WAL reuse.
     /// </summary>
-    private const int Chunk = 1000;
+    private const int ChunkSize = 1000;
 
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
 
@@ -41,7 +41,7 @@ public static class SqliteJournalFile
         var after = fromOrdering - 1;
         for (
             List<JournalRow> chunk;
-            (chunk = ReadConnection.Journal(command.With(after, Chunk))).Count > 0;
+            (chunk = ReadConnection.ReadRows(command.Bind(after, ChunkSize))).Count > 0;
             after = chunk[^1].Ordering
         )
         {
@@ -51,18 +51,18 @@ public static class SqliteJournalFile
     }
 
     /// <summary>Reads all events of one ID in order, starting at a sequence number.</summary>
-    public static IEnumerable<JournalRow> ReadOf(string path, string persistenceId, long fromSequenceNr = 0)
+    public static IEnumerable<JournalRow> ReadStream(string path, string persistenceId, long fromSequenceNr = 0)
     {
         using var connection = Open(path);
         using var command = connection.Prepare(
-            Schema.ReadOf,
+            Schema.ReadStream,
             ("$id", SqliteType.Text),
             ("$from", SqliteType.Integer),
             ("$max", SqliteType.Integer)
         );
         for (
             List<JournalRow> chunk;
-            (chunk = ReadConnection.Journal(command.With(persistenceId, fromSequenceNr, Chunk))).Count > 0;
+            (chunk = ReadConnection.ReadRows(command.Bind(persistenceId, fromSequenceNr, ChunkSize))).Count > 0;
             fromSequenceNr = chunk[^1].SequenceNr + 1
         )
         {
@@ -98,7 +98,7 @@ public static class SqliteJournalFile
     /// Returns the random ID assigned to a backup, or 0 for an original or missing file. It is stored in the file, so
     /// it distinguishes a restored journal from the one it replaces.
     /// </summary>
-    public static int CopyNumber(string path)
+    public static int GetBackupId(string path)
     {
         if (new FileInfo(path) is not { Exists: true, Length: > 0 })
             return 0;
@@ -107,7 +107,7 @@ public static class SqliteJournalFile
     }
 
     /// <summary>
-    /// Takes a consistent online copy of the events and snapshots, with a new <see cref="CopyNumber"/>. The destination
+    /// Takes a consistent online copy of the events and snapshots, with a new <see cref="GetBackupId"/>. The destination
     /// appears only once the copy is complete and durable.
     /// </summary>
     /// <exception cref="IOException">The destination exists.</exception>
@@ -120,18 +120,15 @@ public static class SqliteJournalFile
         if (!Directory.Exists(Path.GetDirectoryName(target)))
             throw new IOException($"backup directory {Path.GetDirectoryName(target)} not found. Create it first.");
 
-        var unfinished = Path.Combine(
-            Path.GetDirectoryName(target)!,
-            $".{Path.GetFileName(target)}.{Guid.NewGuid():N}"
-        );
+        var tempPath = Path.Combine(Path.GetDirectoryName(target)!, $".{Path.GetFileName(target)}.{Guid.NewGuid():N}");
         try
         {
-            Copy(source, unfinished);
-            DurableFile.Name(unfinished, target);
+            Copy(source, tempPath);
+            DurableFile.Rename(tempPath, target);
         }
         finally
         {
-            File.Delete(unfinished);
+            File.Delete(tempPath);
         }
     }
 
@@ -139,11 +136,11 @@ public static class SqliteJournalFile
     {
         using (var connection = Open(source))
         using (var command = connection.Prepare("VACUUM INTO $destination", ("$destination", SqliteType.Text)))
-            command.With(destination).ExecuteNonQuery();
+            command.Bind(destination).ExecuteNonQuery();
         using (var connection = Connection.Open(destination, SqliteOpenMode.ReadWrite, BusyTimeout))
         {
             connection.Execute(
-                $"PRAGMA user_version = {Connection.Number(RandomNumberGenerator.GetInt32(1, int.MaxValue))}"
+                $"PRAGMA user_version = {Connection.FormatNumber(RandomNumberGenerator.GetInt32(1, int.MaxValue))}"
             );
         }
 
@@ -158,24 +155,24 @@ public static class SqliteJournalFile
     /// </summary>
     internal static SqliteConnection Open(string path)
     {
-        var full = Path.GetFullPath(path);
-        if (!File.Exists(full))
-            throw new FileNotFoundException($"Journal {full} not found.", full);
+        var fullPath = Path.GetFullPath(path);
+        if (!File.Exists(fullPath))
+            throw new FileNotFoundException($"Journal {fullPath} not found.", fullPath);
 
         try
         {
-            return Probe(Connection.Open(full, SqliteOpenMode.ReadOnly, BusyTimeout));
+            return Probe(Connection.Open(fullPath, SqliteOpenMode.ReadOnly, BusyTimeout));
         }
         catch (SqliteException e)
-            when (e.SqliteErrorCode is raw.SQLITE_CANTOPEN or raw.SQLITE_READONLY && !HasLog(full))
+            when (e.SqliteErrorCode is raw.SQLITE_CANTOPEN or raw.SQLITE_READONLY && !HasWal(fullPath))
         {
             return Probe(
-                Connection.Open($"{new Uri(full).AbsoluteUri}?immutable=1", SqliteOpenMode.ReadOnly, BusyTimeout)
+                Connection.Open($"{new Uri(fullPath).AbsoluteUri}?immutable=1", SqliteOpenMode.ReadOnly, BusyTimeout)
             );
         }
     }
 
-    private static bool HasLog(string path) => new FileInfo(path + "-wal") is { Exists: true, Length: > 0 };
+    private static bool HasWal(string path) => new FileInfo(path + "-wal") is { Exists: true, Length: > 0 };
 
     /// <summary>Runs a query to surface errors, because SQLite defers file access until the first statement.</summary>
     private static SqliteConnection Probe(SqliteConnection connection)

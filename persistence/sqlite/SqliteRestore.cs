@@ -16,28 +16,28 @@ public static class SqliteRestore
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The suffixes of the files that can hold a database's data.</summary>
-    private static readonly string[] DataFiles = ["", "-wal", "-journal"];
+    private static readonly string[] DataFileSuffixes = ["", "-wal", "-journal"];
 
-    /// <summary>Installs a copy of the backup under a new <see cref="SqliteJournalFile.CopyNumber"/>.</summary>
+    /// <summary>Installs a copy of the backup under a new <see cref="SqliteJournalFile.GetBackupId"/>.</summary>
     /// <returns>The path at which the previous journal was kept, or null if there was none.</returns>
     /// <exception cref="DatabaseInUseException">A node is running on the journal.</exception>
     public static string? Replace(string journal, string backup, DateTimeOffset now)
     {
-        var path = SqliteDatabase.FullPath(journal);
-        if (path == SqliteDatabase.FullPath(backup))
+        var path = SqliteDatabase.ResolvePath(journal);
+        if (path == SqliteDatabase.ResolvePath(backup))
             throw new IOException($"{backup} is the journal itself. Specify a file written by 'journal backup'.");
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        using var exclusive = LockFile.Take(path);
+        using var exclusive = LockFile.Acquire(path);
         var staged = $"{path}.restoring-{Guid.NewGuid():N}";
         try
         {
             SqliteJournalFile.Backup(backup, staged);
-            var kept = Exists(path) ? KeepAside(path, now) : null;
-            foreach (var suffix in DataFiles.Skip(1).Append("-shm"))
+            var preservedPath = Exists(path) ? PreserveCurrent(path, now) : null;
+            foreach (var suffix in DataFileSuffixes.Skip(1).Append("-shm"))
                 File.Delete(path + suffix);
             File.Move(staged, path, overwrite: true);
             Sync(path);
-            return kept;
+            return preservedPath;
         }
         finally
         {
@@ -46,31 +46,31 @@ public static class SqliteRestore
     }
 
     /// <summary>Copies the raw files before SQLite opens them, so that a damaged journal is kept unchanged.</summary>
-    private static string KeepAside(string path, DateTimeOffset now)
+    private static string PreserveCurrent(string path, DateTimeOffset now)
     {
         var name = string.Create(
             CultureInfo.InvariantCulture,
             $"{path}.before-restore-{now.UtcDateTime:yyyyMMdd-HHmmss}"
         );
-        var kept = name;
-        for (var n = 2; Exists(kept); n++)
-            kept = $"{name}.{Connection.Number(n)}";
+        var preservedPath = name;
+        for (var n = 2; Exists(preservedPath); n++)
+            preservedPath = $"{name}.{Connection.FormatNumber(n)}";
         try
         {
-            foreach (var suffix in DataFiles.Where(s => File.Exists(path + s)))
+            foreach (var suffix in DataFileSuffixes.Where(s => File.Exists(path + s)))
             {
-                File.Copy(path + suffix, kept + suffix);
-                Sync(kept + suffix);
+                File.Copy(path + suffix, preservedPath + suffix);
+                Sync(preservedPath + suffix);
             }
 
             if (TryCheckpoint(path))
-                TryCheckpoint(kept);
-            return kept;
+                TryCheckpoint(preservedPath);
+            return preservedPath;
         }
         catch
         {
-            foreach (var suffix in DataFiles)
-                File.Delete(kept + suffix);
+            foreach (var suffix in DataFileSuffixes)
+                File.Delete(preservedPath + suffix);
             throw;
         }
     }
@@ -93,7 +93,7 @@ public static class SqliteRestore
         }
     }
 
-    private static bool Exists(string path) => DataFiles.Any(suffix => File.Exists(path + suffix));
+    private static bool Exists(string path) => DataFileSuffixes.Any(suffix => File.Exists(path + suffix));
 
     private static void Sync(string path)
     {

@@ -32,19 +32,19 @@ public sealed record SqliteSettings
         return new()
         {
             Synchronous =
-                Enum.TryParse<Synchronous>(synchronous, ignoreCase: true, out var known) && Enum.IsDefined(known)
-                    ? known
+                Enum.TryParse<Synchronous>(synchronous, ignoreCase: true, out var parsed) && Enum.IsDefined(parsed)
+                    ? parsed
                     : throw new ConfigurationException($"synchronous = {synchronous}: must be FULL or NORMAL."),
-            Readers = AtLeastOne(config, "readers", defaults.Readers),
-            MaxGroup = AtLeastOne(config, "max-group", defaults.MaxGroup),
+            Readers = GetPositiveInt(config, "readers", defaults.Readers),
+            MaxGroup = GetPositiveInt(config, "max-group", defaults.MaxGroup),
             BusyTimeout = config.GetTimeSpan("busy-timeout", defaults.BusyTimeout),
-            WalAutocheckpoint = AtLeastOne(config, "wal-autocheckpoint", defaults.WalAutocheckpoint),
+            WalAutocheckpoint = GetPositiveInt(config, "wal-autocheckpoint", defaults.WalAutocheckpoint),
         };
     }
 
-    private static int AtLeastOne(Config config, string key, int otherwise)
+    private static int GetPositiveInt(Config config, string key, int defaultValue)
     {
-        var value = config.GetInt(key, otherwise);
+        var value = config.GetInt(key, defaultValue);
         return value > 0 ? value : throw new ConfigurationException($"{key} = {value}: must be at least 1.");
     }
 }

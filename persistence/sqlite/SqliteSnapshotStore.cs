@@ -16,7 +16,7 @@ public sealed class SqliteSnapshotStore : SnapshotStore
 
     public SqliteSnapshotStore(Config config)
     {
-        var path = PluginPath.Of(config, Context.System);
+        var path = PluginPath.Resolve(config, Context.System);
         _database = SqliteDatabase.Open(path, SettingsFor(config));
     }
 
@@ -26,10 +26,10 @@ public sealed class SqliteSnapshotStore : SnapshotStore
         CancellationToken cancellationToken
     )
     {
-        var row = await _database.File.ReadAfterWritesOf(persistenceId, connection =>
+        var row = await _database.File.ReadAfterPendingWrites(persistenceId, connection =>
         {
             cancellationToken.ThrowIfCancellationRequested();
-            return connection.LoadSnapshot(SnapshotRange.Of(persistenceId, criteria));
+            return connection.LoadSnapshot(SnapshotRange.Create(persistenceId, criteria));
         });
         return row is null ? null : _serialization.Deserialize(row);
     }
@@ -43,13 +43,13 @@ public sealed class SqliteSnapshotStore : SnapshotStore
     }
 
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken) =>
-        Delete(SnapshotRange.Of(metadata), cancellationToken);
+        Delete(SnapshotRange.Create(metadata), cancellationToken);
 
     protected override Task DeleteAsync(
         string persistenceId,
         SnapshotSelectionCriteria criteria,
         CancellationToken cancellationToken
-    ) => Delete(SnapshotRange.Of(persistenceId, criteria), cancellationToken);
+    ) => Delete(SnapshotRange.Create(persistenceId, criteria), cancellationToken);
 
     protected override void PostStop()
     {

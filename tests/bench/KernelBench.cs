@@ -60,7 +60,7 @@ internal static class KernelBench
         Array.ForEach(paths, p => Iproute($"netns add {p}"));
         KernelOp[] plugs =
         [
-            .. paths.Select((p, i) => new PlugSlave(SlaveOf(i, kernel.Identify($"/run/netns/{p}").Sandbox!))),
+            .. paths.Select((p, i) => new PlugSlave(SlaveOf(i, kernel.ResolveSandbox($"/run/netns/{p}").Sandbox!))),
         ];
         KernelOp[] unplugs =
         [
@@ -127,7 +127,7 @@ internal static class KernelBench
 
     private static Route RouteOf(int i) =>
         Route.ToPeer(
-            Prefix.Of(Ip.FromBits(0, 0x0B00_0000 + ((ulong)i << 6), IpFamily.V4), 26),
+            Prefix.Create(Ip.FromBits(0, 0x0B00_0000 + ((ulong)i << 6), IpFamily.V4), 26),
             Ip.Parse("10.0.0.2"),
             Eth0
         );

@@ -55,7 +55,7 @@ internal static class ScaleBench
             .Range(0, hosts)
             .Select(n => new HostId(new Guid(n, 0, 1, [1, 2, 3, 4, 5, 6, 7, 8])))
             .ToArray();
-        var writer = Feed.Start(new(0, 1), CatalogueItems.Changes(Catalogue.Empty, CatalogueOf(ids, blocks)));
+        var writer = Feed.Start(new(0, 1), CatalogueItems.Diff(Catalogue.Empty, CatalogueOf(ids, blocks)));
         Console.Out.WriteLine($"{hosts} hosts x {blocks} blocks:");
 
         var before = GC.GetTotalMemory(forceFullCollection: true);
@@ -67,11 +67,13 @@ internal static class ScaleBench
         );
 
         var (next, claim) = Claim(writer, ids[1], BlockOf(hosts * blocks));
-        var message = serializer.ToBinary(new FeedTold(FeedPart.Split(FeedId.Catalogue, next.Digest, claim)[0])).Length;
+        var message = serializer
+            .ToBinary(new FeedUpdate(FeedPart.Split(FeedId.Catalogue, next.Digest, claim)[0]))
+            .Length;
         var digest = serializer.ToBinary(new GossipedDigest(next.Digest)).Length;
-        var hop = Feed.Start(new(1, 1), []).Change(2, [HopItems.Put(HopOf(1))]);
+        var hop = Feed.Start(new(1, 1), []).Advance(2, [HopItems.Put(HopOf(1))]);
         var word = serializer
-            .ToBinary(new FeedTold(FeedPart.Split(FeedId.Routes(ids[1]), hop.Next.Digest, hop.Delta)[0]))
+            .ToBinary(new FeedUpdate(FeedPart.Split(FeedId.Routes(ids[1]), hop.Next.Digest, hop.Delta)[0]))
             .Length;
         Console.Out.WriteLine(
             $"  a claim, which is a route: {message} bytes to each host, {message * (hosts - 1L)} in all; its "
@@ -98,13 +100,13 @@ internal static class ScaleBench
         {
             Networks = empty.Networks.SetItem(Network, entry with { Blocks = entry.Blocks.Add(block, new(host, 2)) }),
         };
-        return writer.Change(writer.Mark.Version + 1, CatalogueItems.Changes(empty, claimed));
+        return writer.Advance(writer.Mark.Version + 1, CatalogueItems.Diff(empty, claimed));
     }
 
     /// <summary>The state of one simulated host and its handling of feed updates.</summary>
     private sealed class OneHost
     {
-        private FeedReader _copy = FeedReader.New(1_000_000);
+        private FeedReader _copy = FeedReader.Create(1_000_000);
         private Catalogue _catalogue = Catalogue.Empty;
         private bool _isThere = true;
 
@@ -124,9 +126,9 @@ internal static class ScaleBench
                     new NetworkAttached(stamp, Network, Spec, ParentLink.Given(LinkName.Parse("eth0")), stamp.At)
                 );
             Table = new(new(Catalogue.Empty, view, kernel));
-            Take(writer.Since(FeedMark.None), writer.Digest);
+            Take(writer.GetDeltaSince(FeedMark.None), writer.Digest);
             for (var n = 1; n < ids.Length; n++)
-                Table.Hear(ids[n], whole: true, [HopOf(n)], []);
+                Table.ApplyPeerUpdate(ids[n], isFullUpdate: true, [HopOf(n)], []);
             if (Table.Desired.Count != (ids.Length - 1) * blocks)
                 throw new InvalidOperationException("some routes were rejected");
         }
@@ -135,8 +137,8 @@ internal static class ScaleBench
 
         public void Take(FeedDelta delta, FeedDigest digest)
         {
-            (_copy, _, var changes) = _copy.Take(delta, digest, fromWriter: true);
-            _catalogue = CatalogueItems.Apply(_catalogue, _copy.Held.Mark.Version, changes);
+            (_copy, _, var changes) = _copy.Apply(delta, digest, fromWriter: true);
+            _catalogue = CatalogueItems.Apply(_catalogue, _copy.Replica.Mark.Version, changes);
             Table.Rebase(Table.Basis with { Catalogue = _catalogue });
         }
 
@@ -155,7 +157,7 @@ internal static class ScaleBench
 
         public void Turn(HostId host)
         {
-            Table.Hear(host, whole: true, _isThere ? [] : [HopOf(1)], []);
+            Table.ApplyPeerUpdate(host, isFullUpdate: true, _isThere ? [] : [HopOf(1)], []);
             _isThere = !_isThere;
         }
     }
@@ -167,28 +169,33 @@ internal static class ScaleBench
     private static int Rounds(int hosts, Feed writer, Feed before, double loss)
     {
         var random = new Random(1);
-        var (old, _, _) = FeedReader.New(100_000).Take(before.Since(FeedMark.None), before.Digest, fromWriter: true);
+        var (old, _, _) = FeedReader
+            .Create(100_000)
+            .Apply(before.GetDeltaSince(FeedMark.None), before.Digest, fromWriter: true);
         var all = Enumerable.Repeat(old, hosts).ToArray();
         for (var n = 0; n < hosts; n++)
         {
             if (n == 0 || random.NextDouble() >= loss)
-                all[n] = all[n].Take(writer.Since(before.Mark), writer.Digest, fromWriter: true).Next;
+                all[n] = all[n].Apply(writer.GetDeltaSince(before.Mark), writer.Digest, fromWriter: true).Next;
         }
 
         for (var round = 0; ; round++)
         {
-            if (all.All(h => h.Held.Digest == writer.Digest))
+            if (all.All(h => h.Replica.Digest == writer.Digest))
                 return round;
             for (var n = 0; n < hosts; n++)
             {
                 var other = random.Next(hosts);
-                (all[n], all[other]) = (all[n].Learn(all[other].Known), all[other].Learn(all[n].Known));
+                (all[n], all[other]) = (
+                    all[n].WithDigest(all[other].LatestDigest),
+                    all[other].WithDigest(all[n].LatestDigest)
+                );
             }
 
             for (var n = 0; n < hosts; n++)
             {
-                if (all[n].Wants is { } have)
-                    all[n] = all[n].Take(writer.Since(have), writer.Digest, fromWriter: true).Next;
+                if (all[n].RequestFrom is { } have)
+                    all[n] = all[n].Apply(writer.GetDeltaSince(have), writer.Digest, fromWriter: true).Next;
             }
         }
     }
@@ -221,7 +228,8 @@ internal static class ScaleBench
         };
     }
 
-    private static HopAd HopOf(int host) => new(Network, IpFamily.V4, Ip.Parse("172.16.0.0").Offset((ulong)(host + 2)));
+    private static HopAdvertisement HopOf(int host) =>
+        new(Network, IpFamily.V4, Ip.Parse("172.16.0.0").Offset((ulong)(host + 2)));
 
-    private static Prefix BlockOf(int n) => Spec.Subnets[0].Prefix.Nth(26, (ulong)n);
+    private static Prefix BlockOf(int n) => Spec.Subnets[0].Prefix.GetSubnet(26, (ulong)n);
 }

@@ -135,7 +135,7 @@ internal static class StoryJournal
             )
             .Spec!;
         var addresses = Enumerable.Range(2, leases).Select(n => spec.Subnets[0].Prefix.First.Offset((ulong)n)).ToList();
-        var blocks = addresses.Select(a => Prefix.Of(a, 26)).Distinct().ToList();
+        var blocks = addresses.Select(a => Prefix.Create(a, 26)).Distinct().ToList();
         yield return (PersistenceIds.Host, [new HostBorn(At, Host), new HostStarted(At, 1, "boot")]);
         yield return (
             PersistenceIds.Registry,
@@ -195,7 +195,10 @@ internal static class StoryJournal
                     }
                 )
                 .Spec!;
-            var blocks = Enumerable.Range(0, count).Select(n => spec.Subnets[0].Prefix.Nth(32, (ulong)n + 2)).ToList();
+            var blocks = Enumerable
+                .Range(0, count)
+                .Select(n => spec.Subnets[0].Prefix.GetSubnet(32, (ulong)n + 2))
+                .ToList();
             registry.Add(new NetworkNameReserved(At, id, spec));
             yield return (
                 PersistenceIds.Network(id),
@@ -214,7 +217,7 @@ internal static class StoryJournal
         yield return (PersistenceIds.Registry, registry);
     }
 
-    private static Prefix BlockOf(NetworkSpec spec) => Prefix.Of(spec.Subnets[0].Prefix.First, 26);
+    private static Prefix BlockOf(NetworkSpec spec) => Prefix.Create(spec.Subnets[0].Prefix.First, 26);
 
     /// <summary>Persists a list of events and replies once they are durable.</summary>
     private sealed class Teller(string id) : UntypedPersistentActor

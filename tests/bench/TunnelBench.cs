@@ -53,14 +53,14 @@ internal static class TunnelBench
     }
 
     private static SetTunnels Set(int hosts) =>
-        new(HostTunnels.Of(new(Ip.Parse("10.0.0.1"), 4055), Routes(hosts), [(Prefix.Parse("10.64.0.0/10"), Eth0)]));
+        new(HostTunnels.Create(new(Ip.Parse("10.0.0.1"), 4055), Routes(hosts), [(Prefix.Parse("10.64.0.0/10"), Eth0)]));
 
     private static IEnumerable<Route> Routes(int hosts) =>
         Enumerable
             .Range(0, hosts)
             .Select(i =>
-                Route.ByTunnel(
-                    Prefix.Parse("10.64.0.0/10").Nth(26, (ulong)i),
+                Route.ViaTunnel(
+                    Prefix.Parse("10.64.0.0/10").GetSubnet(26, (ulong)i),
                     Ip.Parse("10.2.0.1").Offset((ulong)i),
                     Eth0
                 )

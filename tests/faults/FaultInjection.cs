@@ -50,7 +50,7 @@ internal sealed partial record NodeParts
         CatalogueEntry entry,
         IEnumerable<Prefix> blocks,
         IEnumerable<Ip>? unjournaled
-    ) => [.. BlockCheck.Of(now, own, entry, blocks, unjournaled).Where(c => c is not LoseBlock)];
+    ) => [.. BlockCheck.GetCommands(now, own, entry, blocks, unjournaled).Where(c => c is not LoseBlock)];
 
     /// <param name="file">A file that names the crash point. It may change while the node runs.</param>
     private static Action<string> DieIfAsked(string? file) =>
@@ -104,20 +104,24 @@ internal sealed partial record NodeParts
 
         public ObservedLink? Find(LinkName name) => kernel.Find(name);
 
-        public ObservedSandbox Look(Sandbox sandbox) => kernel.Look(sandbox);
+        public ObservedSandbox ObserveSandbox(Sandbox sandbox) => kernel.ObserveSandbox(sandbox);
 
-        public ImmutableArray<ObservedSandbox> Survey(IReadOnlySet<ulong> but) => kernel.Survey(but);
+        public ImmutableArray<ObservedSandbox> ScanNamespaces(IReadOnlySet<ulong> excludedInodes) =>
+            kernel.ScanNamespaces(excludedInodes);
 
-        public (Sandbox? Sandbox, KernelFault? Fault) Identify(string path) => kernel.Identify(path);
+        public (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path) => kernel.ResolveSandbox(path);
 
-        public ImmutableArray<NeighbourState> Neighbours(IReadOnlyList<Hop> hops) => kernel.Neighbours(hops);
+        public ImmutableArray<NeighbourState> CheckNeighbours(IReadOnlyList<Hop> hops) => kernel.CheckNeighbours(hops);
 
-        public ImmutableDictionary<Ip, string> WhoHas(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses) =>
-            kernel.WhoHas(link, mode, addresses);
+        public ImmutableDictionary<Ip, string> ProbeAddresses(
+            LinkName link,
+            IpvlanMode mode,
+            ImmutableArray<Ip> addresses
+        ) => kernel.ProbeAddresses(link, mode, addresses);
 
-        public KernelAbilities Probe() => kernel.Probe();
+        public KernelFeatures Probe() => kernel.Probe();
 
-        public IDisposable Watch(Action<KernelChanges> changed) => kernel.Watch(changed);
+        public IDisposable Watch(Action<KernelChanges> onChanged) => kernel.Watch(onChanged);
 
         public void Dispose() => kernel.Dispose();
 

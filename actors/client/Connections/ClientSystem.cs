@@ -13,7 +13,7 @@ namespace IpvlanActors.Client.Connections;
 /// <summary>Provides the client's Akka configuration and creates its dedicated actor system.</summary>
 internal static class ClientSystem
 {
-    private static readonly Config OwnSystem = ConfigurationFactory.ParseString(
+    private static readonly Config StandaloneConfig = ConfigurationFactory.ParseString(
         $$"""
         akka {
           loggers = []
@@ -25,7 +25,7 @@ internal static class ClientSystem
             provider = remote
             # Accept only registered protobuf messages, so that a sender cannot choose the type to deserialize.
             serialization-settings.allow-unregistered-types = false
-            serializers.json = "{{NameOf(typeof(RefusingSerializer))}}"
+            serializers.json = "{{GetTypeName(typeof(RefusingSerializer))}}"
           }
           remote {
             retry-gate-closed-for = 1 s
@@ -41,7 +41,7 @@ internal static class ClientSystem
         """
     );
 
-    private static readonly Config Tls = ConfigurationFactory.ParseString(
+    private static readonly Config TlsConfig = ConfigurationFactory.ParseString(
         $$"""
         akka.remote {
           adapters.vetting = "{{typeof(VettingTransportProvider).FullName}},{{typeof(VettingTransportProvider).Assembly.GetName().Name}}"
@@ -60,10 +60,10 @@ internal static class ClientSystem
                 $$"""
                 akka {
                   actor {
-                    serializers.ipvlan-client = "{{NameOf(typeof(ClientSerializer))}}"
+                    serializers.ipvlan-client = "{{GetTypeName(typeof(ClientSerializer))}}"
                     serialization-bindings {
-                      "{{NameOf(typeof(Wire.Request))}}" = ipvlan-client
-                      "{{NameOf(typeof(Wire.Reply))}}" = ipvlan-client
+                      "{{GetTypeName(typeof(Wire.Request))}}" = ipvlan-client
+                      "{{GetTypeName(typeof(Wire.Reply))}}" = ipvlan-client
                     }
                   }
                   cluster.client {
@@ -84,7 +84,7 @@ internal static class ClientSystem
     /// </exception>
     public static ActorSystem Start(IpvlanClientOptions options)
     {
-        var local = options.Bind is { } bind ? bind : Towards(options.Contacts is [var first, ..] ? first : "");
+        var local = options.Bind is { } bind ? bind : GetLocalAddress(options.Contacts is [var first, ..] ? first : "");
         if (options.Credentials is null && !options.InsecureRemoting && !IPAddress.IsLoopback(local))
         {
             throw new ArgumentException(
@@ -103,8 +103,8 @@ internal static class ClientSystem
                 }
                 """
             )
-            .WithFallback(options.Credentials is null ? Akka.Configuration.Config.Empty : Tls)
-            .WithFallback(OwnSystem)
+            .WithFallback(options.Credentials is null ? Akka.Configuration.Config.Empty : TlsConfig)
+            .WithFallback(StandaloneConfig)
             .WithFallback(Config);
         var setup = options.Credentials is { } credentials
             ? ActorSystemSetup.Create(credentials.ForRemoting())
@@ -113,7 +113,7 @@ internal static class ClientSystem
     }
 
     /// <summary>Returns the local address used to reach a contact. Hosts identify the client by this address.</summary>
-    private static IPAddress Towards(string contact)
+    private static IPAddress GetLocalAddress(string contact)
     {
         if (!IPEndPoint.TryParse(contact, out var host))
         {
@@ -140,5 +140,5 @@ internal static class ClientSystem
         }
     }
 
-    private static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
+    private static string GetTypeName(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 }

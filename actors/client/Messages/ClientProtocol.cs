@@ -42,5 +42,5 @@ internal static class ClientProtocol
 /// <summary>
 /// Represents a message that could not be deserialized, so that the sender gets an error instead of a timeout.
 /// </summary>
-/// <param name="Why">The reason, as a complete sentence.</param>
-internal sealed record Unreadable(string Why);
+/// <param name="Reason">The reason, as a complete sentence.</param>
+internal sealed record UnreadableMessage(string Reason);

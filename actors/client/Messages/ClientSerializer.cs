@@ -6,7 +6,7 @@ using Google.Protobuf;
 namespace IpvlanActors.Client.Messages;
 
 /// <summary>
-/// Serializes the client protocol (Wire/client.proto). Invalid input becomes <see cref="Unreadable"/> instead of
+/// Serializes the client protocol (Wire/client.proto). Invalid input becomes <see cref="UnreadableMessage"/> instead of
 /// throwing, so it neither closes the connection nor leaves the caller waiting.
 /// </summary>
 internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
@@ -15,8 +15,10 @@ internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerW
     public const string RequestManifest = "Q1";
     public const string ReplyManifest = "A1";
 
-    private static readonly MessageParser<Wire.Request> Requests = Wire.Request.Parser.WithDiscardUnknownFields(true);
-    private static readonly MessageParser<Wire.Reply> Replies = Wire.Reply.Parser.WithDiscardUnknownFields(true);
+    private static readonly MessageParser<Wire.Request> RequestParser = Wire.Request.Parser.WithDiscardUnknownFields(
+        true
+    );
+    private static readonly MessageParser<Wire.Reply> ReplyParser = Wire.Reply.Parser.WithDiscardUnknownFields(true);
 
     public override int Identifier => Id;
 
@@ -49,20 +51,20 @@ internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerW
         {
             return manifest switch
             {
-                _ when bytes.Length > ClientProtocol.MaxBytes => new Unreadable(
+                _ when bytes.Length > ClientProtocol.MaxBytes => new UnreadableMessage(
                     $"the message is too large: {bytes.Length} bytes exceeds the limit of {ClientProtocol.MaxBytes}. "
                         + "Send a smaller message."
                 ),
-                RequestManifest => Requests.ParseFrom(bytes),
-                ReplyManifest => Replies.ParseFrom(bytes),
-                _ => new Unreadable(
-                    $"unknown message type '{manifest}'. The sender runs a newer version."
-                ),
+                RequestManifest => RequestParser.ParseFrom(bytes),
+                ReplyManifest => ReplyParser.ParseFrom(bytes),
+                _ => new UnreadableMessage($"unknown message type '{manifest}'. The sender runs a newer version."),
             };
         }
         catch (InvalidProtocolBufferException e)
         {
-            return new Unreadable($"failed to parse a message of {bytes.Length} bytes: {e.Message.TrimEnd('.')}.");
+            return new UnreadableMessage(
+                $"failed to parse a message of {bytes.Length} bytes: {e.Message.TrimEnd('.')}."
+            );
         }
     }
 }

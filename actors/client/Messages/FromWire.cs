@@ -18,18 +18,18 @@ internal static class FromWire
         new()
         {
             Network = d.Network is null ? new() : Network(d.Network, d.Network.Id),
-            Created = Time(d.CreatedMs),
+            Created = ToTimestamp(d.CreatedMs),
             Flag = d.Flag,
             Internal = d.Internal,
             Mtu = d.Mtu == 0 ? null : (int)d.Mtu,
             ParentKind = d.ParentKind,
             ParentMade = d.ParentMade,
             Subnets = [.. d.Subnets.Select(Subnet)],
-            Options = Pairs(d.Options),
-            Labels = Pairs(d.Labels),
+            Options = ToDictionary(d.Options),
+            Labels = ToDictionary(d.Labels),
         };
 
-    public static News News(Wire.News n, FollowFrom asked) =>
+    public static News News(Wire.News n, FollowFrom request) =>
         new()
         {
             Host = n.Host,
@@ -39,10 +39,10 @@ internal static class FromWire
             EventsReset = n.EventsReset,
             StateReset = n.StateReset,
             More = n.More,
-            Next = asked with
+            Next = request with
             {
-                Events = n.HasEventsMark ? n.EventsMark : asked.Events,
-                State = n.HasStateMark ? n.StateMark : asked.State,
+                Events = n.HasEventsMark ? n.EventsMark : request.Events,
+                State = n.HasStateMark ? n.StateMark : request.State,
             },
         };
 
@@ -88,7 +88,7 @@ internal static class FromWire
             Netns = e.Netns,
             State = e.State,
             Reason = e.Reason,
-            Created = Time(e.CreatedMs),
+            Created = ToTimestamp(e.CreatedMs),
             Routes = [.. e.Routes],
         };
 
@@ -156,7 +156,7 @@ internal static class FromWire
         new()
         {
             Cursor = e.Cursor,
-            At = Time(e.AtMs),
+            At = ToTimestamp(e.AtMs),
             By = e.By,
             PersistenceId = e.PersistenceId,
             SequenceNr = e.SequenceNr,
@@ -174,12 +174,12 @@ internal static class FromWire
             Prefix = s.Prefix,
             Gateway = s.Gateway,
             IpRange = s.IpRange,
-            AuxAddresses = Pairs(s.AuxAddresses),
+            AuxAddresses = ToDictionary(s.AuxAddresses),
             IsDefault = s.DefaultPool,
         };
 
     /// <summary>Builds a dictionary. The last value of a duplicate key wins, as in protobuf maps.</summary>
-    private static Dictionary<string, string> Pairs(RepeatedField<Wire.Pair> pairs)
+    private static Dictionary<string, string> ToDictionary(RepeatedField<Wire.Pair> pairs)
     {
         var map = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var pair in pairs)
@@ -187,7 +187,7 @@ internal static class FromWire
         return map;
     }
 
-    private static DateTimeOffset Time(long milliseconds) =>
+    private static DateTimeOffset ToTimestamp(long milliseconds) =>
         DateTimeOffset.FromUnixTimeMilliseconds(
             Math.Clamp(
                 milliseconds,

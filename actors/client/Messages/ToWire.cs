@@ -3,7 +3,7 @@ namespace IpvlanActors.Client.Messages;
 /// <summary>Converts public request types to wire messages.</summary>
 internal static class ToWire
 {
-    public static Wire.Request Of(CreateNetwork network) =>
+    public static Wire.Request Convert(CreateNetwork network) =>
         new()
         {
             CreateNetwork = new()
@@ -12,16 +12,16 @@ internal static class ToWire
                 Subnets = { network.Subnets },
                 Gateways = { network.Gateways },
                 IpRanges = { network.IpRanges },
-                AuxAddresses = { Pairs(network.AuxAddresses) },
+                AuxAddresses = { ToPairs(network.AuxAddresses) },
                 Internal = network.Internal,
                 NoIpv4 = !network.Ipv4,
-                Options = { Pairs(network.Options) },
-                Labels = { Pairs(network.Labels) },
+                Options = { ToPairs(network.Options) },
+                Labels = { ToPairs(network.Labels) },
                 Key = network.Key,
             },
         };
 
-    public static Wire.Request Of(JoinEndpoint endpoint)
+    public static Wire.Request Convert(JoinEndpoint endpoint)
     {
         var request = new Wire.Request
         {
@@ -42,9 +42,9 @@ internal static class ToWire
             },
             Needs = endpoint.Addresses.Count > 0 ? ClientProtocol.AddressesLevel : 0,
         };
-        if (endpoint.DefaultRoute is { } wanted)
+        if (endpoint.DefaultRoute is { } defaultRoute)
         {
-            request.JoinEndpoint.DefaultRoute = wanted;
+            request.JoinEndpoint.DefaultRoute = defaultRoute;
             request.Needs = ClientProtocol.DefaultRouteLevel;
         }
 
@@ -54,7 +54,7 @@ internal static class ToWire
         return request;
     }
 
-    public static Wire.Request Of(FollowFrom from, TimeSpan wait)
+    public static Wire.Request Convert(FollowFrom from, TimeSpan wait)
     {
         var follow = new Wire.Follow
         {
@@ -70,6 +70,6 @@ internal static class ToWire
         return new() { Follow = follow };
     }
 
-    private static IEnumerable<Wire.Pair> Pairs(IReadOnlyDictionary<string, string> pairs) =>
+    private static IEnumerable<Wire.Pair> ToPairs(IReadOnlyDictionary<string, string> pairs) =>
         pairs.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => new Wire.Pair { Key = p.Key, Value = p.Value });
 }

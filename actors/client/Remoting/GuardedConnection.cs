@@ -20,20 +20,23 @@ internal sealed class GuardedConnection : AssociationHandle
     /// <summary>The peer's certificate if it connected as an API client, or null for a cluster member.</summary>
     private volatile PeerCertificate? _client;
 
-    /// <param name="called">
+    /// <param name="outboundPeer">
     /// The remote host's certificate if the connection is outbound, or null if it is inbound.
     /// </param>
     public GuardedConnection(
         AssociationHandle wrapped,
         PeerCertificates peers,
         ILoggingAdapter log,
-        PeerCertificate? called = null
+        PeerCertificate? outboundPeer = null
     )
         : base(wrapped.LocalAddress, wrapped.RemoteAddress)
     {
         (_wrapped, _peers, _log) = (wrapped, peers, log);
         _ = ReadHandlerSource.Task.ContinueWith(
-            reader => wrapped.ReadHandlerSource.TrySetResult(new Reader(reader.Result, this, peers, log, called)),
+            listener =>
+                wrapped.ReadHandlerSource.TrySetResult(
+                    new FrameFilter(listener.Result, this, peers, log, outboundPeer)
+                ),
             CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default
@@ -56,54 +59,54 @@ internal sealed class GuardedConnection : AssociationHandle
 #pragma warning restore CS0672, CS0618
 
     /// <summary>Inspects inbound frames before Akka.Remote receives them. Calls are never concurrent.</summary>
-    private sealed class Reader : IHandleEventListener
+    private sealed class FrameFilter : IHandleEventListener
     {
-        private readonly IHandleEventListener _reader;
+        private readonly IHandleEventListener _listener;
         private readonly GuardedConnection _connection;
         private readonly PeerCertificates _peers;
         private readonly ILoggingAdapter _log;
 
         /// <summary>The filter for the next frame, or null if all further frames are allowed.</summary>
-        private Func<ByteString, ByteString?>? _judge;
+        private Func<ByteString, ByteString?>? _filter;
 
         /// <summary>The peer's certificate. On inbound connections it is not available until the first frame.</summary>
         private PeerCertificate? _peer;
 
-        public Reader(
-            IHandleEventListener reader,
+        public FrameFilter(
+            IHandleEventListener listener,
             GuardedConnection connection,
             PeerCertificates peers,
             ILoggingAdapter log,
-            PeerCertificate? called
+            PeerCertificate? outboundPeer
         )
         {
-            (_reader, _connection, _peers, _log) = (reader, connection, peers, log);
-            (_peer, _judge) = (called, called is null ? First : null);
+            (_listener, _connection, _peers, _log) = (listener, connection, peers, log);
+            (_peer, _filter) = (outboundPeer, outboundPeer is null ? CheckHandshake : null);
         }
 
         public void Notify(IHandleEvent handleEvent)
         {
             if (handleEvent is Disassociated)
-                _peers.HasGone(_connection.RemoteAddress);
+                _peers.RemoveInbound(_connection.RemoteAddress);
             if (handleEvent is InboundPayload && _peer is { } peer && _peers.IsRevoked(peer))
-                Refuse($"uses the revoked certificate of {peer.Name}");
+                Reject($"uses the revoked certificate of {peer.Name}");
             else if (handleEvent is InboundPayload && _peer is not null && _connection.HasClientExpired)
-                Refuse($"uses the expired certificate of {_peer.Name}");
-            else if (_judge is null || handleEvent is not InboundPayload payload)
-                _reader.Notify(handleEvent);
-            else if (Judge(payload.Payload) is { } passed)
-                _reader.Notify(new InboundPayload(passed));
+                Reject($"uses the expired certificate of {_peer.Name}");
+            else if (_filter is null || handleEvent is not InboundPayload payload)
+                _listener.Notify(handleEvent);
+            else if (ApplyFilter(payload.Payload) is { } allowed)
+                _listener.Notify(new InboundPayload(allowed));
         }
 
-        private ByteString? Judge(ByteString bytes)
+        private ByteString? ApplyFilter(ByteString bytes)
         {
             try
             {
-                return _judge!(bytes);
+                return _filter!(bytes);
             }
             catch (InvalidProtocolBufferException)
             {
-                return Refuse("sent data that is not a valid Akka.Remote frame");
+                return Reject("sent data that is not a valid Akka.Remote frame");
             }
         }
 
@@ -111,30 +114,30 @@ internal sealed class GuardedConnection : AssociationHandle
         /// Checks the handshake frame, which has the name and address of the peer's actor system. All hosts use the
         /// same name.
         /// </summary>
-        private ByteString? First(ByteString bytes)
+        private ByteString? CheckHandshake(ByteString bytes)
         {
-            if (_peers.CallerAt(_connection.RemoteAddress) is not { } peer)
-                return Refuse("did not present a certificate");
+            if (_peers.FindInbound(_connection.RemoteAddress) is not { } peer)
+                return Reject("did not present a certificate");
             _peer = peer;
             var origin = Frame.Parser.ParseFrom(bytes).Instruction?.Handshake?.Origin;
             if (origin?.System != ClientProtocol.System)
             {
                 var guard = new ClientGuard(peer);
                 _connection._client = peer;
-                _judge = more => MustDrop(more) ? null : guard.Pass(more) ?? Ignore(peer);
+                _filter = frame => MustDrop(frame) ? null : guard.Filter(frame) ?? Ignore(peer);
                 return bytes;
             }
 
             if (!peer.MayBeHost)
             {
-                return Refuse(
+                return Reject(
                     $"tried to connect as a host with the {peer.Role.ToString().ToLowerInvariant()} certificate of "
                         + $"{peer.Name}. Create a host certificate with 'ipvland certs --role host'"
                 );
             }
 
-            _peers.KnowHost(new("", origin.System, origin.Host, (int)origin.Port), peer);
-            _judge = null;
+            _peers.AddHost(new("", origin.System, origin.Host, (int)origin.Port), peer);
+            _filter = null;
             return bytes;
         }
 
@@ -156,11 +159,11 @@ internal sealed class GuardedConnection : AssociationHandle
             return null;
         }
 
-        private ByteString? Refuse(string why)
+        private ByteString? Reject(string reason)
         {
-            _log.Warning("{Peer} {Why}. Closing the connection", _connection.RemoteAddress, why);
-            (_peer, _judge) = (null, static _ => null);
-            _connection.Disassociate(why, _log);
+            _log.Warning("{Peer} {Why}. Closing the connection", _connection.RemoteAddress, reason);
+            (_peer, _filter) = (null, static _ => null);
+            _connection.Disassociate(reason, _log);
             return null;
         }
     }

@@ -24,7 +24,7 @@ internal sealed class VettingTransportProvider : ITransportAdapterProvider
 /// </summary>
 internal sealed class VettingTransport : Transport
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Transport _wrapped;
     private readonly DotNettySslSetup _ssl;
@@ -48,26 +48,26 @@ internal sealed class VettingTransport : Transport
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         var (address, listener) = await _wrapped.Listen().ConfigureAwait(false);
-        if (PeerCertificates.Of(System) is not { } peers)
+        if (PeerCertificates.Find(System) is not { } peers)
             return (address, listener);
-        var above = new TaskCompletionSource<IAssociationEventListener>();
-        _ = above.Task.ContinueWith(
+        var outerListener = new TaskCompletionSource<IAssociationEventListener>();
+        _ = outerListener.Task.ContinueWith(
             ready => listener.TrySetResult(new GuardedListener(ready.Result, peers, _log)),
             CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default
         );
-        return (address, above);
+        return (address, outerListener);
     }
 
     public override bool IsResponsibleFor(Address remote) => _wrapped.IsResponsibleFor(remote);
 
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
-        await Vet(remoteAddress).ConfigureAwait(false);
+        await VerifyHandshake(remoteAddress).ConfigureAwait(false);
         var connection = await _wrapped.Associate(remoteAddress).ConfigureAwait(false);
-        return PeerCertificates.Of(System) is { } peers && peers.HostAt(remoteAddress) is { } called
-            ? new GuardedConnection(connection, peers, _log, called)
+        return PeerCertificates.Find(System) is { } peers && peers.FindHost(remoteAddress) is { } certificate
+            ? new GuardedConnection(connection, peers, _log, certificate)
             : connection;
     }
 
@@ -78,13 +78,13 @@ internal sealed class VettingTransport : Transport
     /// <summary>
     /// Performs a trial TLS handshake. TCP connection errors are left for the real transport to report.
     /// </summary>
-    private async Task Vet(Address peer)
+    private async Task VerifyHandshake(Address peer)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(HandshakeTimeout);
         using var client = new TcpClient();
         try
         {
-            await client.ConnectAsync(peer.Host!, peer.Port!.Value, limit.Token).ConfigureAwait(false);
+            await client.ConnectAsync(peer.Host!, peer.Port!.Value, timeout.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
@@ -94,7 +94,7 @@ internal sealed class VettingTransport : Transport
         try
         {
             using var stream = new SslStream(client.GetStream());
-            await stream.AuthenticateAsClientAsync(Options(peer), limit.Token).ConfigureAwait(false);
+            await stream.AuthenticateAsClientAsync(CreateTlsOptions(peer), timeout.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is AuthenticationException or IOException or OperationCanceledException)
         {
@@ -103,7 +103,7 @@ internal sealed class VettingTransport : Transport
         }
     }
 
-    private SslClientAuthenticationOptions Options(Address peer) =>
+    private SslClientAuthenticationOptions CreateTlsOptions(Address peer) =>
         new()
         {
             TargetHost = peer.Host,

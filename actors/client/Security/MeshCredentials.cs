@@ -18,8 +18,8 @@ namespace IpvlanActors.Client.Security;
 /// </param>
 public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificate2Collection authorities)
 {
-    private static readonly Oid ForServers = new("1.3.6.1.5.5.7.3.1");
-    private static readonly Oid ForClients = new("1.3.6.1.5.5.7.3.2");
+    private static readonly Oid ServerAuthOid = new("1.3.6.1.5.5.7.3.1");
+    private static readonly Oid ClientAuthOid = new("1.3.6.1.5.5.7.3.2");
 
     public X509Certificate2 Certificate => certificate;
 
@@ -34,14 +34,16 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
     public static MeshCredentials Load(string ca, string certificate, string key)
     {
         var authorities = new X509Certificate2Collection();
-        Try(ca, () => authorities.ImportFromPemFile(ca));
+        ReadOrThrow(ca, () => authorities.ImportFromPemFile(ca));
         if (authorities.Count == 0)
             throw new CredentialsException($"{ca} contains no PEM certificate. Specify the cluster's CA file.");
-        X509Certificate2? own = null;
-        Try($"{certificate} with the key {key}", () => own = X509Certificate2.CreateFromPemFile(certificate, key));
-        var credentials = new MeshCredentials(own!, authorities);
-        return credentials.Judge(own) is { } why
-            ? throw new CredentialsException($"cluster hosts would reject {certificate}: {why}")
+        X509Certificate2? loaded = null;
+        ReadOrThrow($"{certificate} with the key {key}", () =>
+            loaded = X509Certificate2.CreateFromPemFile(certificate, key)
+        );
+        var credentials = new MeshCredentials(loaded!, authorities);
+        return credentials.Judge(loaded) is { } reason
+            ? throw new CredentialsException($"cluster hosts would reject {certificate}: {reason}")
             : credentials;
     }
 
@@ -57,14 +59,14 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
             requireMutualAuthentication: true,
             customValidator: (certificate, _, peer, _, log) =>
             {
-                if (Admit(certificate, peer, peers) is not { } why)
+                if (ValidatePeer(certificate, peer, peers) is not { } reason)
                     return true;
-                if (peers.Refuse(peer, why))
-                    log.Warning("rejected the certificate of {0}: {1}", peer, why);
+                if (peers.RecordRejection(peer, reason))
+                    log.Warning("rejected the certificate of {0}: {1}", peer, reason);
                 return false;
             }
         );
-        peers.Serve(setup);
+        peers.Register(setup);
         return setup;
     }
 
@@ -79,19 +81,19 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
         policy.CustomTrustStore.AddRange(Authorities);
         policy.RevocationMode = X509RevocationMode.NoCheck;
         policy.DisableCertificateDownloads = true;
-        policy.ApplicationPolicy.Add(ForServers);
-        policy.ApplicationPolicy.Add(ForClients);
+        policy.ApplicationPolicy.Add(ServerAuthOid);
+        policy.ApplicationPolicy.Add(ClientAuthOid);
         return chain.Build(certificate)
-            ? JudgeRole(certificate)
-            : string.Join(' ', chain.ChainStatus.Select(s => Words(s.Status, certificate)).Distinct());
+            ? ValidateRole(certificate)
+            : string.Join(' ', chain.ChainStatus.Select(s => DescribeChainError(s.Status, certificate)).Distinct());
     }
 
-    private string? JudgeRole(X509Certificate2 certificate)
+    private string? ValidateRole(X509Certificate2 certificate)
     {
         try
         {
             return RequiresRole && PeerCertificate.Of(certificate).Role == CertificateRole.None
-                ? $"certificate {Name(certificate)} has no role, but ipvland.security.tls.require-role is set. Renew "
+                ? $"certificate {GetCommonName(certificate)} has no role, but ipvland.security.tls.require-role is set. Renew "
                     + "it with 'ipvland certs --renew'."
                 : null;
         }
@@ -103,55 +105,55 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
 
     /// <summary>Validates and records a connection's peer certificate.</summary>
     /// <returns>The reason to reject the connection, or null to accept it.</returns>
-    private string? Admit(X509Certificate2? certificate, string peer, PeerCertificates peers)
+    private string? ValidatePeer(X509Certificate2? certificate, string peer, PeerCertificates peers)
     {
-        if (Judge(certificate) is { } why)
-            return why;
-        var shown = PeerCertificate.Of(certificate!);
-        if (peers.IsRevoked(shown))
-            return $"certificate {shown.Name} was revoked. Run 'ipvlanctl access ls' to see who revoked it.";
-        if (!PeerCertificates.IsCalled(peer))
+        if (Judge(certificate) is { } reason)
+            return reason;
+        var presented = PeerCertificate.Of(certificate!);
+        if (peers.IsRevoked(presented))
+            return $"certificate {presented.Name} was revoked. Run 'ipvlanctl access ls' to see who revoked it.";
+        if (!PeerCertificates.IsOutbound(peer))
         {
-            peers.Calls(peer, shown);
+            peers.AddInbound(peer, presented);
             return null;
         }
 
-        if (!shown.MayBeHost)
+        if (!presented.MayBeHost)
         {
-            return $"certificate {shown.Name} has the {shown.Role.ToString().ToLowerInvariant()} role, but the host "
+            return $"certificate {presented.Name} has the {presented.Role.ToString().ToLowerInvariant()} role, but the host "
                 + "role is required to accept connections.";
         }
 
-        peers.KnowHost(Address.Parse(peer), shown);
+        peers.AddHost(Address.Parse(peer), presented);
         return null;
     }
 
-    private string Words(X509ChainStatusFlags fault, X509Certificate2 certificate) =>
-        fault switch
+    private string DescribeChainError(X509ChainStatusFlags status, X509Certificate2 certificate) =>
+        status switch
         {
             X509ChainStatusFlags.NotTimeValid =>
-                $"certificate {Name(certificate)} (valid from {Day(certificate.NotBefore)} to "
-                    + $"{Day(certificate.NotAfter)}) or its CA has expired or is not yet valid. Renew it, or correct "
+                $"certificate {GetCommonName(certificate)} (valid from {FormatTime(certificate.NotBefore)} to "
+                    + $"{FormatTime(certificate.NotAfter)}) or its CA has expired or is not yet valid. Renew it, or correct "
                     + "this host's clock.",
             X509ChainStatusFlags.PartialChain
             or X509ChainStatusFlags.UntrustedRoot
-            or X509ChainStatusFlags.NotSignatureValid => $"certificate {Name(certificate)} is signed by "
+            or X509ChainStatusFlags.NotSignatureValid => $"certificate {GetCommonName(certificate)} is signed by "
                 + $"{certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: true)}, but this host trusts "
-                + $"{string.Join(", ", Authorities.Select(Name))}. All hosts must use the same CA. Check which one is "
+                + $"{string.Join(", ", Authorities.Select(GetCommonName))}. All hosts must use the same CA. Check which one is "
                 + "the cluster's CA.",
             X509ChainStatusFlags.NotValidForUsage =>
-                $"certificate {Name(certificate)} has the wrong extended key usage. It must allow both server and "
+                $"certificate {GetCommonName(certificate)} has the wrong extended key usage. It must allow both server and "
                     + "client authentication.",
-            _ => $"certificate {Name(certificate)} is invalid: {fault}.",
+            _ => $"certificate {GetCommonName(certificate)} is invalid: {status}.",
         };
 
-    private static string Name(X509Certificate2 certificate) =>
+    private static string GetCommonName(X509Certificate2 certificate) =>
         certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
 
-    private static string Day(DateTime time) =>
+    private static string FormatTime(DateTime time) =>
         time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm'Z'", CultureInfo.InvariantCulture);
 
-    private static void Try(string what, Action read)
+    private static void ReadOrThrow(string description, Action read)
     {
         try
         {
@@ -160,7 +162,7 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
-            throw new CredentialsException($"failed to read {what}: {e.Message}");
+            throw new CredentialsException($"failed to read {description}: {e.Message}");
         }
     }
 }

@@ -34,7 +34,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
 {
     private const string Scheme = "ipvland:";
     private const string NetworksKey = "?networks=";
-    private const string AlternativeNames = "2.5.29.17";
+    private const string SubjectAltNameOid = "2.5.29.17";
     private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);
 
     /// <summary>The SHA-256 hash in hex, used to revoke an individual certificate.</summary>
@@ -49,17 +49,17 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     public static PeerCertificate Of(X509Certificate2 certificate)
     {
         var name = certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
-        var uri = Uris(certificate).FirstOrDefault(u => u.StartsWith(Scheme, StringComparison.Ordinal));
-        var words = (uri ?? Scheme + CertificateRole.None)[Scheme.Length..].Split(NetworksKey, 2);
-        if (!Enum.TryParse<CertificateRole>(words[0], ignoreCase: true, out var role) || !Enum.IsDefined(role))
+        var uri = ReadSanUris(certificate).FirstOrDefault(u => u.StartsWith(Scheme, StringComparison.Ordinal));
+        var parts = (uri ?? Scheme + CertificateRole.None)[Scheme.Length..].Split(NetworksKey, 2);
+        if (!Enum.TryParse<CertificateRole>(parts[0], ignoreCase: true, out var role) || !Enum.IsDefined(role))
         {
             throw new CredentialsException(
-                $"certificate {name} has the unknown role '{words[0]}'. This version supports host, admin, client and "
+                $"certificate {name} has the unknown role '{parts[0]}'. This version supports host, admin, client and "
                     + "reader."
             );
         }
 
-        return new(name, role, words.Length > 1 ? [.. words[1].Split(',')] : [])
+        return new(name, role, parts.Length > 1 ? [.. parts[1].Split(',')] : [])
         {
             Fingerprint = Convert.ToHexStringLower(certificate.GetCertHash(HashAlgorithmName.SHA256)),
             NotAfter = certificate.NotAfter.ToUniversalTime(),
@@ -86,10 +86,10 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
             && Name.Split('.')[0].Equals(host.Split('.')[0], StringComparison.OrdinalIgnoreCase)
         );
 
-    private static List<string> Uris(X509Certificate2 certificate)
+    private static List<string> ReadSanUris(X509Certificate2 certificate)
     {
         var uris = new List<string>();
-        if (certificate.Extensions[AlternativeNames] is not { } names)
+        if (certificate.Extensions[SubjectAltNameOid] is not { } names)
             return uris;
         var list = new AsnReader(names.RawData, AsnEncodingRules.DER).ReadSequence();
         while (list.HasData)

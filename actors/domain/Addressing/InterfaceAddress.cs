@@ -5,7 +5,7 @@ namespace IpvlanActors.Domain.Addressing;
 /// <summary>An address with its on-link prefix length, such as <c>10.1.0.2/16</c>.</summary>
 public readonly record struct InterfaceAddress(Ip Address, int PrefixLength)
 {
-    public Prefix Prefix => Prefix.Of(Address, PrefixLength);
+    public Prefix Prefix => Prefix.Create(Address, PrefixLength);
 
     public static bool TryParse(string? s, out InterfaceAddress result)
     {

@@ -69,15 +69,15 @@ public readonly record struct Ip : IComparable<Ip>, IParsable<Ip>
     }
 
     /// <summary>
-    /// Adds <paramref name="by"/> times 2^<paramref name="shift"/>. The caller must rule out overflow.
+    /// Adds <paramref name="amount"/> times 2^<paramref name="shift"/>. The caller must rule out overflow.
     /// </summary>
-    public Ip Offset(ulong by, int shift = 0)
+    public Ip Offset(ulong amount, int shift = 0)
     {
         var (high, low) = shift switch
         {
-            0 => (0UL, by),
-            < 64 => (by >> (64 - shift), by << shift),
-            _ => (by << (shift - 64), 0UL),
+            0 => (0UL, amount),
+            < 64 => (amount >> (64 - shift), amount << shift),
+            _ => (amount << (shift - 64), 0UL),
         };
         var sum = Low + low;
         return new(High + high + (sum < Low ? 1UL : 0), sum, Family);
@@ -94,10 +94,10 @@ public readonly record struct Ip : IComparable<Ip>, IParsable<Ip>
     }
 
     /// <summary>Clears the lowest <paramref name="count"/> bits.</summary>
-    public Ip WithoutBits(int count) => new(High & ~HighMask(count), Low & ~LowMask(count), Family);
+    public Ip ClearLowBits(int count) => new(High & ~HighMask(count), Low & ~LowMask(count), Family);
 
     /// <summary>Sets the lowest <paramref name="count"/> bits.</summary>
-    public Ip WithBits(int count) => new(High | HighMask(count), Low | LowMask(count), Family);
+    public Ip SetLowBits(int count) => new(High | HighMask(count), Low | LowMask(count), Family);
 
     public int CompareTo(Ip other)
     {

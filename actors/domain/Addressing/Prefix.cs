@@ -30,16 +30,16 @@ public readonly record struct Prefix : IComparable<Prefix>, IParsable<Prefix>
     public int HostBits => _family.BitWidth() - _length;
 
     /// <summary>The last address; for IPv4 the broadcast address.</summary>
-    public Ip Last => First.WithBits(HostBits);
+    public Ip Last => First.SetLowBits(HostBits);
 
     public bool IsSingle => HostBits == 0;
 
     public bool IsDefault => Length == 0;
 
     /// <summary>The prefix of that length around an address, host bits cleared.</summary>
-    public static Prefix Of(Ip address, int length) =>
+    public static Prefix Create(Ip address, int length) =>
         length >= 0 && length <= address.BitWidth
-            ? new(address.WithoutBits(address.BitWidth - length), length)
+            ? new(address.ClearLowBits(address.BitWidth - length), length)
             : throw new ArgumentOutOfRangeException(nameof(length), length, "Invalid prefix length for the family.");
 
     public static Prefix Single(Ip address) => new(address, address.BitWidth);
@@ -51,10 +51,10 @@ public readonly record struct Prefix : IComparable<Prefix>, IParsable<Prefix>
     public bool Overlaps(Prefix other) => Contains(other.First) || other.Contains(First);
 
     /// <summary>Counts the prefixes of <paramref name="length"/> within this one, saturating at 2^64 - 1.</summary>
-    public ulong CountOf(int length) => length - Length >= 64 ? ulong.MaxValue : 1UL << (length - Length);
+    public ulong CountSubnets(int length) => length - Length >= 64 ? ulong.MaxValue : 1UL << (length - Length);
 
     /// <summary>The n-th prefix of <paramref name="length"/> inside this one.</summary>
-    public Prefix Nth(int length, ulong n) => new(First.Offset(n, Family.BitWidth() - length), length);
+    public Prefix GetSubnet(int length, ulong n) => new(First.Offset(n, Family.BitWidth() - length), length);
 
     public int CompareTo(Prefix other)
     {
@@ -85,15 +85,15 @@ public readonly record struct Prefix : IComparable<Prefix>, IParsable<Prefix>
     public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out Prefix result)
     {
         result = default;
-        if (!InterfaceAddress.TryParse(s, out var written))
+        if (!InterfaceAddress.TryParse(s, out var parsed))
             return false;
-        result = Of(written.Address, written.PrefixLength);
+        result = Create(parsed.Address, parsed.PrefixLength);
         return true;
     }
 
     /// <summary>As <see cref="TryParse(string?, out Prefix)"/>, but refuses text with host bits set.</summary>
     public static bool TryParseExact(string? s, out Prefix result) =>
-        TryParse(s, out result) && InterfaceAddress.TryParse(s, out var written) && written.Address == result.First;
+        TryParse(s, out result) && InterfaceAddress.TryParse(s, out var parsed) && parsed.Address == result.First;
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{First}/{Length}");
 }

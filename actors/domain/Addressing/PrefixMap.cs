@@ -18,17 +18,17 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     /// <summary>
     /// The maximum length of the change history. It then restarts so that old entries can be collected.
     /// </summary>
-    private const int MaxChain = 256;
+    private const int MaxHistoryLength = 256;
 
     private static readonly ImmutableSortedSet<KeyValuePair<Prefix, T>> NoEntries = ImmutableSortedSet.Create<
         KeyValuePair<Prefix, T>
-    >(new ByPrefix());
+    >(new PrefixKeyComparer());
 
     private readonly ImmutableSortedSet<KeyValuePair<Prefix, T>> _entries;
 
     /// <summary>The number of entries per prefix length, longest first. Only a few lengths occur in practice.</summary>
     private readonly ImmutableArray<(int Length, int Count)> _lengths;
-    private readonly Change _last;
+    private readonly Change _lastChange;
 
     private PrefixMap(
         ImmutableSortedSet<KeyValuePair<Prefix, T>> entries,
@@ -36,7 +36,7 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
         Change last
     )
     {
-        (_entries, _lengths, _last) = (entries, lengths, last);
+        (_entries, _lengths, _lastChange) = (entries, lengths, last);
     }
 
     public static PrefixMap<T> Empty { get; } = new(NoEntries, [], new(default, null, 0));
@@ -62,8 +62,8 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     {
         var entry = KeyValuePair.Create(key, value);
         return _entries.Contains(entry)
-            ? new(_entries.Remove(entry).Add(entry), _lengths, After(key))
-            : new(_entries.Add(entry), Counted(key.Length, 1), After(key));
+            ? new(_entries.Remove(entry).Add(entry), _lengths, RecordChange(key))
+            : new(_entries.Add(entry), AdjustLengthCount(key.Length, 1), RecordChange(key));
     }
 
     public PrefixMap<T> Remove(Prefix key)
@@ -71,7 +71,7 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
         var entries = _entries.Remove(KeyValuePair.Create(key, default(T)!));
         if (ReferenceEquals(entries, _entries))
             return this;
-        return new(entries, Counted(key.Length, -1), After(key));
+        return new(entries, AdjustLengthCount(key.Length, -1), RecordChange(key));
     }
 
     public PrefixMap<T> SetItems(IEnumerable<KeyValuePair<Prefix, T>> items) =>
@@ -87,14 +87,14 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     }
 
     /// <summary>Returns the longest entry that contains or equals the prefix, or null if there is none.</summary>
-    public KeyValuePair<Prefix, T>? Around(Prefix prefix)
+    public KeyValuePair<Prefix, T>? FindLongestMatch(Prefix prefix)
     {
         foreach (var (length, _) in _lengths)
         {
             if (
                 length <= prefix.Length
                 && _entries.TryGetValue(
-                    KeyValuePair.Create(Prefix.Of(prefix.First, length), default(T)!),
+                    KeyValuePair.Create(Prefix.Create(prefix.First, length), default(T)!),
                     out var entry
                 )
             )
@@ -107,10 +107,14 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     }
 
     /// <summary>Returns the entries strictly contained in the prefix.</summary>
-    public IEnumerable<KeyValuePair<Prefix, T>> Inside(Prefix prefix)
+    public IEnumerable<KeyValuePair<Prefix, T>> GetContained(Prefix prefix)
     {
-        var at = _entries.IndexOf(KeyValuePair.Create(prefix, default(T)!));
-        for (var next = at < 0 ? ~at : at + 1; next < _entries.Count && prefix.Contains(_entries[next].Key); next++)
+        var index = _entries.IndexOf(KeyValuePair.Create(prefix, default(T)!));
+        for (
+            var next = index < 0 ? ~index : index + 1;
+            next < _entries.Count && prefix.Contains(_entries[next].Key);
+            next++
+        )
             yield return _entries[next];
     }
 
@@ -118,20 +122,20 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     /// Finds, by binary search, the end of the contiguous run of equal-length prefixes that starts at the given one.
     /// Returns the argument if it is not in the map.
     /// </summary>
-    public Prefix EndOfRow(Prefix first)
+    public Prefix FindEndOfRun(Prefix first)
     {
-        var at = _entries.IndexOf(KeyValuePair.Create(first, default(T)!));
-        var (last, beyond) = (0, at < 0 ? 1 : _entries.Count - at);
-        while (beyond - last > 1)
+        var index = _entries.IndexOf(KeyValuePair.Create(first, default(T)!));
+        var (last, upperBound) = (0, index < 0 ? 1 : _entries.Count - index);
+        while (upperBound - last > 1)
         {
-            var middle = (last + beyond) / 2;
-            if (_entries[at + middle].Key == first.Nth(first.Length, (ulong)middle))
+            var middle = (last + upperBound) / 2;
+            if (_entries[index + middle].Key == first.GetSubnet(first.Length, (ulong)middle))
                 last = middle;
             else
-                beyond = middle;
+                upperBound = middle;
         }
 
-        return first.Nth(first.Length, (ulong)last);
+        return first.GetSubnet(first.Length, (ulong)last);
     }
 
     /// <summary>
@@ -142,12 +146,12 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     {
         if (ReferenceEquals(this, old))
             return [];
-        return ChangesSince(old) is { } changed
+        return GetChangesFromHistory(old) is { } changed
             ? changed.Where(k =>
-                TryGetValue(k, out var now) != old.TryGetValue(k, out var before)
-                || !EqualityComparer<T>.Default.Equals(now, before)
+                TryGetValue(k, out var current) != old.TryGetValue(k, out var before)
+                || !EqualityComparer<T>.Default.Equals(current, before)
             )
-            : Differences(_entries, old._entries);
+            : Diff(_entries, old._entries);
     }
 
     public IEnumerator<KeyValuePair<Prefix, T>> GetEnumerator() => _entries.GetEnumerator();
@@ -155,14 +159,14 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
     /// <summary>Returns the keys changed in either map since their common ancestor, or null if none is known.</summary>
-    private SortedSet<Prefix>? ChangesSince(PrefixMap<T> old)
+    private SortedSet<Prefix>? GetChangesFromHistory(PrefixMap<T> old)
     {
         var changed = new SortedSet<Prefix>();
-        var (one, other) = (_last, old._last);
-        while (!ReferenceEquals(one, other))
+        var (newer, older) = (_lastChange, old._lastChange);
+        while (!ReferenceEquals(newer, older))
         {
             // If the chains share a root, both depths are measured from it.
-            ref var deeper = ref one.Depth >= other.Depth ? ref one : ref other;
+            ref var deeper = ref newer.Depth >= older.Depth ? ref newer : ref older;
             changed.Add(deeper.Key);
             if (deeper.Previous is not { } previous)
                 return null;
@@ -173,45 +177,46 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
     }
 
     /// <summary>Compares two sorted sequences in a single pass.</summary>
-    private static IEnumerable<Prefix> Differences(
-        IEnumerable<KeyValuePair<Prefix, T>> now,
+    private static IEnumerable<Prefix> Diff(
+        IEnumerable<KeyValuePair<Prefix, T>> current,
         IEnumerable<KeyValuePair<Prefix, T>> old
     )
     {
-        using var one = now.GetEnumerator();
-        using var other = old.GetEnumerator();
-        var (left, right) = (one.MoveNext(), other.MoveNext());
+        using var newer = current.GetEnumerator();
+        using var older = old.GetEnumerator();
+        var (left, right) = (newer.MoveNext(), older.MoveNext());
         while (left || right)
         {
             var order =
                 !left ? 1
                 : !right ? -1
-                : one.Current.Key.CompareTo(other.Current.Key);
+                : newer.Current.Key.CompareTo(older.Current.Key);
             if (order != 0)
-                yield return order < 0 ? one.Current.Key : other.Current.Key;
-            else if (!EqualityComparer<T>.Default.Equals(one.Current.Value, other.Current.Value))
-                yield return one.Current.Key;
-            left = order <= 0 ? one.MoveNext() : left;
-            right = order >= 0 ? other.MoveNext() : right;
+                yield return order < 0 ? newer.Current.Key : older.Current.Key;
+            else if (!EqualityComparer<T>.Default.Equals(newer.Current.Value, older.Current.Value))
+                yield return newer.Current.Key;
+            left = order <= 0 ? newer.MoveNext() : left;
+            right = order >= 0 ? older.MoveNext() : right;
         }
     }
 
-    private ImmutableArray<(int Length, int Count)> Counted(int length, int more)
+    private ImmutableArray<(int Length, int Count)> AdjustLengthCount(int length, int delta)
     {
-        var at = 0;
-        while (at < _lengths.Length && _lengths[at].Length > length)
-            at++;
-        if (at == _lengths.Length || _lengths[at].Length != length)
-            return _lengths.Insert(at, (length, more));
-        var count = _lengths[at].Count + more;
-        return count > 0 ? _lengths.SetItem(at, (length, count)) : _lengths.RemoveAt(at);
+        var index = 0;
+        while (index < _lengths.Length && _lengths[index].Length > length)
+            index++;
+        if (index == _lengths.Length || _lengths[index].Length != length)
+            return _lengths.Insert(index, (length, delta));
+        var count = _lengths[index].Count + delta;
+        return count > 0 ? _lengths.SetItem(index, (length, count)) : _lengths.RemoveAt(index);
     }
 
-    private Change After(Prefix key) => _last.Depth < MaxChain ? new(key, _last, _last.Depth + 1) : new(key, null, 0);
+    private Change RecordChange(Prefix key) =>
+        _lastChange.Depth < MaxHistoryLength ? new(key, _lastChange, _lastChange.Depth + 1) : new(key, null, 0);
 
     private sealed record Change(Prefix Key, Change? Previous, int Depth);
 
-    private sealed class ByPrefix : IComparer<KeyValuePair<Prefix, T>>
+    private sealed class PrefixKeyComparer : IComparer<KeyValuePair<Prefix, T>>
     {
         public int Compare(KeyValuePair<Prefix, T> x, KeyValuePair<Prefix, T> y) => x.Key.CompareTo(y.Key);
     }

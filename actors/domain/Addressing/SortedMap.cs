@@ -25,7 +25,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
 
     public static SortedMap<TKey, T> Empty { get; } = new(null);
 
-    public int Count => CountOf(_root);
+    public int Count => GetCount(_root);
 
     public bool IsEmpty => _root is null;
 
@@ -51,7 +51,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     /// <summary>Sets a value. Returns this map if the key already maps to the same instance.</summary>
     public SortedMap<TKey, T> SetItem(TKey key, T value)
     {
-        var root = Put(_root, new(key, value, PriorityOf(key), null, null));
+        var root = Insert(_root, new(key, value, GetPriority(key), null, null));
         return ReferenceEquals(root, _root) ? this : new(root);
     }
 
@@ -60,7 +60,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
 
     public SortedMap<TKey, T> Remove(TKey key)
     {
-        var root = Drop(_root, key);
+        var root = Delete(_root, key);
         return ReferenceEquals(root, _root) ? this : new(root);
     }
 
@@ -73,19 +73,19 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         if (ReferenceEquals(_root, old._root))
             return [];
         var changed = ImmutableArray.CreateBuilder<TKey>();
-        Differences(old._root, _root, changed);
+        Diff(old._root, _root, changed);
         return changed.DrainToImmutable();
     }
 
     /// <summary>Returns the first entry at or after the key, or null if there is none.</summary>
-    public KeyValuePair<TKey, T>? FirstFrom(TKey key)
+    public KeyValuePair<TKey, T>? FindCeiling(TKey key)
     {
         Node? found = null;
         for (var node = _root; node is not null; )
         {
-            var isFrom = key.CompareTo(node.Key) <= 0;
-            found = isFrom ? node : found;
-            node = isFrom ? node.Left : node.Right;
+            var isAtOrAfter = key.CompareTo(node.Key) <= 0;
+            found = isAtOrAfter ? node : found;
+            node = isAtOrAfter ? node.Left : node.Right;
         }
 
         return found is null ? null : new(found.Key, found.Value);
@@ -93,13 +93,13 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
 
     public IEnumerator<KeyValuePair<TKey, T>> GetEnumerator()
     {
-        var above = new Stack<Node>();
-        for (var node = _root; node is not null || above.Count > 0; node = node.Right)
+        var ancestors = new Stack<Node>();
+        for (var node = _root; node is not null || ancestors.Count > 0; node = node.Right)
         {
             for (; node is not null; node = node.Left)
-                above.Push(node);
-            node = above.Pop();
-            SortedMap.Visited++;
+                ancestors.Push(node);
+            node = ancestors.Pop();
+            SortedMap.VisitedCount++;
             yield return new(node.Key, node.Value);
         }
     }
@@ -114,42 +114,46 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         return node;
     }
 
-    private static Node Put(Node? at, Node item)
+    private static Node Insert(Node? node, Node item)
     {
-        if (at is null)
+        if (node is null)
             return item;
-        if (IsAbove(item, at))
+        if (HasHigherPriority(item, node))
         {
-            var (left, _, right) = Split(at, item.Key);
+            var (left, _, right) = Split(node, item.Key);
             return item.With(left, right);
         }
 
-        var order = item.Key.CompareTo(at.Key);
+        var order = item.Key.CompareTo(node.Key);
         if (order == 0)
-            return IsSame(at.Value, item.Value) ? at : item.With(at.Left, at.Right);
-        return order < 0 ? at.With(Put(at.Left, item), at.Right) : at.With(at.Left, Put(at.Right, item));
+            return IsSame(node.Value, item.Value) ? node : item.With(node.Left, node.Right);
+        return order < 0
+            ? node.With(Insert(node.Left, item), node.Right)
+            : node.With(node.Left, Insert(node.Right, item));
     }
 
-    private static Node? Drop(Node? at, TKey key)
+    private static Node? Delete(Node? node, TKey key)
     {
-        if (at is null)
+        if (node is null)
             return null;
-        var order = key.CompareTo(at.Key);
+        var order = key.CompareTo(node.Key);
         if (order == 0)
-            return Join(at.Left, at.Right);
-        return order < 0 ? at.With(Drop(at.Left, key), at.Right) : at.With(at.Left, Drop(at.Right, key));
+            return Join(node.Left, node.Right);
+        return order < 0
+            ? node.With(Delete(node.Left, key), node.Right)
+            : node.With(node.Left, Delete(node.Right, key));
     }
 
     /// <summary>Splits a tree into the nodes before, at and after a key.</summary>
-    private static (Node? Left, Node? There, Node? Right) Split(Node? at, TKey key)
+    private static (Node? Left, Node? There, Node? Right) Split(Node? node, TKey key)
     {
-        if (at is null)
+        if (node is null)
             return default;
-        var order = key.CompareTo(at.Key);
+        var order = key.CompareTo(node.Key);
         if (order == 0)
-            return (at.Left, at, at.Right);
-        var (left, there, right) = Split(order < 0 ? at.Left : at.Right, key);
-        return order < 0 ? (left, there, at.With(right, at.Right)) : (at.With(at.Left, left), there, right);
+            return (node.Left, node, node.Right);
+        var (left, match, right) = Split(order < 0 ? node.Left : node.Right, key);
+        return order < 0 ? (left, match, node.With(right, node.Right)) : (node.With(node.Left, left), match, right);
     }
 
     /// <summary>Merges two trees. All keys of the left tree must precede those of the right.</summary>
@@ -157,7 +161,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     {
         if (left is null || right is null)
             return left ?? right;
-        return IsAbove(left, right)
+        return HasHigherPriority(left, right)
             ? left.With(left.Left, Join(left.Right, right))
             : right.With(Join(left, right.Left), right.Right);
     }
@@ -166,35 +170,35 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     /// Compares two trees by splitting both at the higher-priority root. That key is the root of any tree that contains
     /// it.
     /// </summary>
-    private static void Differences(Node? old, Node? now, ImmutableArray<TKey>.Builder changed)
+    private static void Diff(Node? old, Node? current, ImmutableArray<TKey>.Builder changed)
     {
-        if (ReferenceEquals(old, now))
+        if (ReferenceEquals(old, current))
             return;
-        SortedMap.Visited++;
-        var top = old is null || (now is not null && !IsAbove(old, now)) ? now! : old;
-        var (before, after) = (Split(old, top.Key), Split(now, top.Key));
-        Differences(before.Left, after.Left, changed);
+        SortedMap.VisitedCount++;
+        var top = old is null || (current is not null && !HasHigherPriority(old, current)) ? current! : old;
+        var (before, after) = (Split(old, top.Key), Split(current, top.Key));
+        Diff(before.Left, after.Left, changed);
         if (
-            before.There is not { } was
-            || after.There is not { } @is
-            || !EqualityComparer<T>.Default.Equals(was.Value, @is.Value)
+            before.There is not { } oldNode
+            || after.There is not { } newNode
+            || !EqualityComparer<T>.Default.Equals(oldNode.Value, newNode.Value)
         )
         {
             changed.Add(top.Key);
         }
 
-        Differences(before.Right, after.Right, changed);
+        Diff(before.Right, after.Right, changed);
     }
 
-    private static bool IsAbove(Node one, Node other) =>
-        one.Priority != other.Priority ? one.Priority > other.Priority : one.Key.CompareTo(other.Key) < 0;
+    private static bool HasHigherPriority(Node first, Node second) =>
+        first.Priority != second.Priority ? first.Priority > second.Priority : first.Key.CompareTo(second.Key) < 0;
 
-    private static int CountOf(Node? node) => node is null ? 0 : node.Count;
+    private static int GetCount(Node? node) => node is null ? 0 : node.Count;
 
-    private static bool IsSame(T one, T other) => !typeof(T).IsValueType && ReferenceEquals(one, other);
+    private static bool IsSame(T first, T second) => !typeof(T).IsValueType && ReferenceEquals(first, second);
 
     /// <summary>Mixes the key's hash, because sequential hashes would degenerate the tree into a list.</summary>
-    private static uint PriorityOf(TKey key)
+    private static uint GetPriority(TKey key)
     {
         var hash = (uint)key.GetHashCode();
         hash = (hash ^ (hash >> 16)) * 0x85EBCA6B;
@@ -214,7 +218,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
 
         public Node? Right { get; } = right;
 
-        public int Count { get; } = 1 + CountOf(left) + CountOf(right);
+        public int Count { get; } = 1 + GetCount(left) + GetCount(right);
 
         /// <summary>Returns a node with the given children, reusing this one if they are unchanged.</summary>
         public Node With(Node? left, Node? right) =>
@@ -231,7 +235,7 @@ public static class SortedMap
     /// cost of changing one network must not depend on the number of networks.
     /// </summary>
     [ThreadStatic]
-    internal static long Visited;
+    internal static long VisitedCount;
 
     public static SortedMap<TKey, T> ToSortedMap<TKey, T>(this IEnumerable<KeyValuePair<TKey, T>> items)
         where TKey : struct, IComparable<TKey> => SortedMap<TKey, T>.Empty.SetItems(items);

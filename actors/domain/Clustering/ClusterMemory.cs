@@ -21,7 +21,7 @@ public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMembe
     public string RegistryMachine { get; init; } = "";
 
     /// <summary>Advances to a term. An earlier term's registry machine is never carried over.</summary>
-    public ClusterMemory InTerm(long term, string registryMachine = "") =>
+    public ClusterMemory AdvanceToTerm(long term, string registryMachine = "") =>
         term > Term || (term == Term && registryMachine.Length > 0)
             ? this with
             {
@@ -31,15 +31,19 @@ public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMembe
             : this;
 
     /// <param name="hosts">The registered hosts.</param>
-    /// <param name="seen">Current member addresses. Other hosts keep their previous address.</param>
-    public ImmutableArray<KnownMember> With(
+    /// <param name="currentAddresses">Current member addresses. Other hosts keep their previous address.</param>
+    public ImmutableArray<KnownMember> MergeMembers(
         IEnumerable<KeyValuePair<HostId, KnownHost>> hosts,
-        IReadOnlyDictionary<HostId, string> seen
+        IReadOnlyDictionary<HostId, string> currentAddresses
     ) =>
         [
             .. hosts
                 .OrderBy(h => h.Key)
-                .Select(h => new KnownMember(h.Key, h.Value.Name, seen.GetValueOrDefault(h.Key) ?? AddressOf(h.Key))),
+                .Select(h => new KnownMember(
+                    h.Key,
+                    h.Value.Name,
+                    currentAddresses.GetValueOrDefault(h.Key) ?? GetAddress(h.Key)
+                )),
         ];
 
     public bool Equals(ClusterMemory? other) =>
@@ -49,5 +53,5 @@ public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMembe
 
     public override int GetHashCode() => HashCode.Combine(Id, Term, Members.Length);
 
-    private string AddressOf(HostId host) => Members.FirstOrDefault(m => m.Host == host)?.Address ?? "";
+    private string GetAddress(HostId host) => Members.FirstOrDefault(m => m.Host == host)?.Address ?? "";
 }

@@ -5,9 +5,9 @@ namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>The local inputs to a cluster search.</summary>
 /// <param name="Own">This host's report.</param>
-/// <param name="Others">Possible peer addresses. Empty for a standalone host.</param>
+/// <param name="Peers">Possible peer addresses. Empty for a standalone host.</param>
 /// <param name="MayForm">This host was a member before, or is the configured founder.</param>
-public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Others, bool MayForm)
+public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Peers, bool MayForm)
 {
     /// <summary>The host with the registry's journal, which decides an even split. Default if none.</summary>
     public HostId TieBreaker { get; init; }
@@ -16,10 +16,10 @@ public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Ot
     /// For each unresponsive address, the time since which it has accepted TCP connections, or null if it does not.
     /// Addresses that have not been probed are absent.
     /// </summary>
-    public ImmutableDictionary<string, TimeSpan?> TakesConnections { get; init; } = [];
+    public ImmutableDictionary<string, TimeSpan?> AcceptingSince { get; init; } = [];
 
     /// <summary>Addresses that refused the last TCP probe: the machine is reachable and runs no daemon.</summary>
-    public ImmutableHashSet<string> Refusing { get; init; } = [];
+    public ImmutableHashSet<string> RefusingPeers { get; init; } = [];
 
     /// <summary>This host has never shared a cluster with another host. Standalone use does not count.</summary>
     public bool IsNew { get; init; }
@@ -29,34 +29,34 @@ public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Ot
 }
 
 /// <summary>The next action: join the member at an address, form the cluster, or keep searching.</summary>
-public sealed record SearchStep(string? Join, bool Forms)
+public sealed record SearchStep(string? Join, bool ShouldForm)
 {
-    public static readonly SearchStep Look = new(null, Forms: false);
-    public static readonly SearchStep Form = new(null, Forms: true);
+    public static readonly SearchStep KeepSearching = new(null, ShouldForm: false);
+    public static readonly SearchStep Form = new(null, ShouldForm: true);
 
     /// <summary>
     /// The address of a running host that does not respond. The local connection may be at fault and should be
     /// reopened.
     /// </summary>
-    public string? Silent { get; init; }
+    public string? UnresponsivePeer { get; init; }
 }
 
-/// <param name="Asked">When the query was sent, or null if the report was unsolicited.</param>
-public sealed record Heard(MembershipReport Report, TimeSpan At, TimeSpan? Asked);
+/// <param name="RequestedAt">When the query was sent, or null if the report was unsolicited.</param>
+public sealed record ReceivedReport(MembershipReport Report, TimeSpan ReceivedAt, TimeSpan? RequestedAt);
 
 /// <summary>
 /// A non-member's search for its cluster. The host joins through any existing member. If there is none, the searching
 /// hosts elect one to re-form the cluster: each promises its vote to the most up-to-date host for a few seconds, so two
 /// hosts can never both have a majority of the known hosts. All times are local elapsed times.
 /// </summary>
-/// <param name="Since">When the search started.</param>
-public sealed record ClusterSearch(TimeSpan Since)
+/// <param name="StartedAt">When the search started.</param>
+public sealed record ClusterSearch(TimeSpan StartedAt)
 {
     /// <summary>
     /// A host that neither replies nor accepts a connection within this time is considered down. Must exceed Akka's
     /// retry-gate-closed-for.
     /// </summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// How long a new host waits for silent seeds before it founds a cluster. A switch port that runs spanning tree can
@@ -65,127 +65,143 @@ public sealed record ClusterSearch(TimeSpan Since)
     public static readonly TimeSpan FoundingDelay = TimeSpan.FromSeconds(60);
 
     /// <summary>How long a reply stays valid.</summary>
-    public static readonly TimeSpan Fresh = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan ReportLifetime = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// How long a promise can be used after it was requested. A host makes no promise for this long after starting,
     /// because it may have made one before the restart.
     /// </summary>
-    public static readonly TimeSpan Window = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan VoteWindow = TimeSpan.FromSeconds(2);
 
     /// <summary>How long to collect replies before choosing the best membership to join.</summary>
-    public static readonly TimeSpan FirstAnswers = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan ReplyCollectionDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>Long enough to discover the host that has formed the cluster.</summary>
     public static readonly TimeSpan PromiseLifetime = TimeSpan.FromSeconds(4);
 
     /// <summary>The latest report from each address.</summary>
-    public ImmutableDictionary<string, Heard> Answers { get; init; } = [];
+    public ImmutableDictionary<string, ReceivedReport> Reports { get; init; } = [];
 
     /// <summary>The host that has this host's vote, or default if none.</summary>
-    public HostId Promised { get; init; }
+    public HostId VotedFor { get; init; }
 
-    public TimeSpan Until { get; init; }
+    public TimeSpan VoteExpiresAt { get; init; }
 
-    public ClusterSearch Hear(string address, MembershipReport report, TimeSpan? asked, TimeSpan now) =>
+    public ClusterSearch RecordReport(string address, MembershipReport report, TimeSpan? requestedAt, TimeSpan now) =>
         this with
         {
-            Answers = Answers.SetItem(address, new(report, now, asked ?? Answers.GetValueOrDefault(address)?.Asked)),
+            Reports = Reports.SetItem(
+                address,
+                new(report, now, requestedAt ?? Reports.GetValueOrDefault(address)?.RequestedAt)
+            ),
         };
 
     /// <summary>Votes for the most up-to-date host, or keeps the current promise. Call before each report.</summary>
-    public ClusterSearch Promise(SearchFacts facts, TimeSpan now)
+    public ClusterSearch CastVote(SearchFacts facts, TimeSpan now)
     {
-        var isBound = Promised != default && now < Until;
-        if (now - Since < Window)
+        var hasActiveVote = VotedFor != default && now < VoteExpiresAt;
+        if (now - StartedAt < VoteWindow)
             return this;
         var best = facts.MayForm ? facts.Own : null;
-        foreach (var (_, heard) in Answers.Where(a => IsFresh(a.Value, now)))
+        foreach (var (_, received) in Reports.Where(a => IsFresh(a.Value, now)))
         {
             if (
-                heard.Report is { IsMember: false, Known.IsEmpty: false } looking
-                && (best is null || looking.Outranks(best))
+                received.Report is { IsMember: false, KnownHosts.IsEmpty: false } candidate
+                && (best is null || candidate.Outranks(best))
             )
             {
-                best = looking;
+                best = candidate;
             }
         }
 
-        var to = best?.Host ?? default;
-        return isBound && Promised != to ? this : this with { Promised = to, Until = now + PromiseLifetime };
+        var choice = best?.Host ?? default;
+        return hasActiveVote && VotedFor != choice
+            ? this
+            : this with
+            {
+                VotedFor = choice,
+                VoteExpiresAt = now + PromiseLifetime,
+            };
     }
 
-    public bool HasAnswered(string address, TimeSpan now) =>
-        Answers.TryGetValue(address, out var heard) && IsFresh(heard, now);
+    public bool HasReplied(string address, TimeSpan now) =>
+        Reports.TryGetValue(address, out var received) && IsFresh(received, now);
 
     /// <summary>Returns whether the host itself has recently reported that it is a member.</summary>
-    public bool HasSaid(HostId host, TimeSpan now) =>
-        Answers.Values.Any(a => IsFresh(a, now) && a.Report is { IsMember: true } report && report.Host == host);
+    public bool HasReportedMembership(HostId host, TimeSpan now) =>
+        Reports.Values.Any(a => IsFresh(a, now) && a.Report is { IsMember: true } report && report.Host == host);
 
     /// <summary>Returns the current reports from the hosts of a cluster.</summary>
-    public ImmutableArray<MembershipReport> ReportsOf(Guid cluster, TimeSpan now) =>
-        [.. Answers.Values.Where(a => IsFresh(a, now) && a.Report.Cluster == cluster).Select(a => a.Report)];
+    public ImmutableArray<MembershipReport> GetReports(Guid cluster, TimeSpan now) =>
+        [.. Reports.Values.Where(a => IsFresh(a, now) && a.Report.Cluster == cluster).Select(a => a.Report)];
 
-    public bool IsAnswered(TimeSpan now) => Answers.Values.Any(a => IsFresh(a, now));
+    public bool HasAnyReply(TimeSpan now) => Reports.Values.Any(a => IsFresh(a, now));
 
     /// <summary>Returns a member that has reported recently, or null.</summary>
-    public (string Address, MembershipReport Report)? Member(TimeSpan now)
+    public (string Address, MembershipReport Report)? FindMember(TimeSpan now)
     {
-        foreach (var (address, heard) in Answers)
+        foreach (var (address, received) in Reports)
         {
-            if (IsFresh(heard, now) && heard.Report.IsMember)
-                return (address, heard.Report);
+            if (IsFresh(received, now) && received.Report.IsMember)
+                return (address, received.Report);
         }
 
         return null;
     }
 
-    public HostId PromisedAt(TimeSpan now) => now < Until ? Promised : default;
+    public HostId GetVote(TimeSpan now) => now < VoteExpiresAt ? VotedFor : default;
 
     public SearchStep Next(SearchFacts facts, TimeSpan now)
     {
-        if (facts.Others.IsEmpty)
+        if (facts.Peers.IsEmpty)
             return SearchStep.Form;
-        var fresh = Answers.Where(a => IsFresh(a.Value, now)).ToList();
-        var silent = facts.Others.Where(o => !HasAnswered(o, now)).ToList();
-        var haveAllAnswered = silent.Count == 0;
-        if (Best(facts.Own, fresh) is { } member)
-            return haveAllAnswered || now - Since >= FirstAnswers ? new(member, Forms: false) : SearchStep.Look;
-        var there = silent.Find(s =>
-            now - HeardAt(s) >= Patience && now - facts.TakesConnections.GetValueOrDefault(s) >= Patience
+        var fresh = Reports.Where(a => IsFresh(a.Value, now)).ToList();
+        var silent = facts.Peers.Where(o => !HasReplied(o, now)).ToList();
+        var allReplied = silent.Count == 0;
+        if (FindBestMember(facts.Own, fresh) is { } member)
+            return allReplied || now - StartedAt >= ReplyCollectionDelay
+                ? new(member, ShouldForm: false)
+                : SearchStep.KeepSearching;
+        var unresponsive = silent.Find(s =>
+            now - GetLastReportTime(s) >= ResponseTimeout
+            && now - facts.AcceptingSince.GetValueOrDefault(s) >= ResponseTimeout
         );
-        if (there is not null)
-            return new(Join: null, Forms: false) { Silent = there };
+        if (unresponsive is not null)
+            return new(Join: null, ShouldForm: false) { UnresponsivePeer = unresponsive };
         var areDown =
-            now - Since >= Patience
-            && silent.TrueForAll(s => facts.TakesConnections.TryGetValue(s, out var since) && since is null);
+            now - StartedAt >= ResponseTimeout
+            && silent.TrueForAll(s => facts.AcceptingSince.TryGetValue(s, out var since) && since is null);
         if (facts is { IgnoresQuorum: true, IsNew: false } && areDown)
             return SearchStep.Form;
-        if (!facts.MayForm || Promised != facts.Own.Host || now >= Until)
-            return SearchStep.Look;
-        var mayClusterExist = Member(now) is not null || !silent.TrueForAll(facts.Refusing.Contains);
-        if (facts.IsNew && mayClusterExist && now - Since < FoundingDelay)
-            return SearchStep.Look;
+        if (!facts.MayForm || VotedFor != facts.Own.Host || now >= VoteExpiresAt)
+            return SearchStep.KeepSearching;
+        var mayClusterExist = FindMember(now) is not null || !silent.TrueForAll(facts.RefusingPeers.Contains);
+        if (facts.IsNew && mayClusterExist && now - StartedAt < FoundingDelay)
+            return SearchStep.KeepSearching;
 
-        var agreed = fresh
-            .Where(f => f.Value.Report.Promise == facts.Own.Host && f.Value.Asked > now - Window)
+        var voters = fresh
+            .Where(f => f.Value.Report.Promise == facts.Own.Host && f.Value.RequestedAt > now - VoteWindow)
             .Select(f => f.Value.Report.Host)
             .Append(facts.Own.Host)
             .ToHashSet();
-        var (votes, hosts) = (facts.Own.Known.Count(agreed.Contains), facts.Own.Known.Length);
-        var isHalf = areDown && 2 * votes == hosts && agreed.Contains(facts.TieBreaker);
-        return (haveAllAnswered || areDown) && (2 * votes > hosts || isHalf) ? SearchStep.Form : SearchStep.Look;
+        var (votes, hosts) = (facts.Own.KnownHosts.Count(voters.Contains), facts.Own.KnownHosts.Length);
+        var winsTie = areDown && 2 * votes == hosts && voters.Contains(facts.TieBreaker);
+        return (allReplied || areDown) && (2 * votes > hosts || winsTie) ? SearchStep.Form : SearchStep.KeepSearching;
     }
 
     /// <summary>Picks the best member to join. Skips other clusters, whose registries lack this host's state.</summary>
-    private static string? Best(MembershipReport own, List<KeyValuePair<string, Heard>> fresh)
+    private static string? FindBestMember(MembershipReport own, List<KeyValuePair<string, ReceivedReport>> fresh)
     {
-        KeyValuePair<string, Heard>? best = null;
-        foreach (var one in fresh)
+        KeyValuePair<string, ReceivedReport>? best = null;
+        foreach (var entry in fresh)
         {
-            var report = one.Value.Report;
-            if (report.IsMember && Fits(own, report) && (best is not { } other || report.Outranks(other.Value.Report)))
-                best = one;
+            var report = entry.Value.Report;
+            if (
+                report.IsMember
+                && CanJoin(own, report)
+                && (best is not { } other || report.Outranks(other.Value.Report))
+            )
+                best = entry;
         }
 
         return best?.Key;
@@ -195,11 +211,12 @@ public sealed record ClusterSearch(TimeSpan Since)
     /// Returns whether a host may join the other's membership without a merge. If a cluster ID is missing, only a host
     /// that has peers assumes that it has found its own cluster.
     /// </summary>
-    public static bool Fits(MembershipReport own, MembershipReport other) =>
-        own.IsBare
+    public static bool CanJoin(MembershipReport own, MembershipReport other) =>
+        own.IsPristine
         || (own.Cluster == default || other.Cluster == default ? !own.IsAlone : own.Cluster == other.Cluster);
 
-    private TimeSpan HeardAt(string address) => Answers.TryGetValue(address, out var heard) ? heard.At : Since;
+    private TimeSpan GetLastReportTime(string address) =>
+        Reports.TryGetValue(address, out var received) ? received.ReceivedAt : StartedAt;
 
-    private static bool IsFresh(Heard heard, TimeSpan now) => now - heard.At < Fresh;
+    private static bool IsFresh(ReceivedReport received, TimeSpan now) => now - received.ReceivedAt < ReportLifetime;
 }

@@ -12,10 +12,10 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// <summary>
     /// The known hosts of the cluster, including the sender. Empty if it was never a member and is not the founder.
     /// </summary>
-    public ImmutableArray<HostId> Known { get; init; } = [];
+    public ImmutableArray<HostId> KnownHosts { get; init; } = [];
 
     /// <summary>The number of reachable members, including the sender. 0 while it is searching.</summary>
-    public int Reached { get; init; }
+    public int ReachableCount { get; init; }
 
     /// <summary>The registry's host, or default unless the sender is a member and can reach it.</summary>
     public HostId Registry { get; init; }
@@ -27,21 +27,21 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     public int InstanceId { get; init; }
 
     /// <summary>The sender considers the recipient a member.</summary>
-    public bool CountsYou { get; init; }
+    public bool RecipientIsMember { get; init; }
 
     /// <summary>The recipient is one of the host's seeds or remembered peers.</summary>
-    public bool ListsYou { get; init; }
+    public bool RecipientIsKnown { get; init; }
 
     /// <summary>The oldest member's address, on which all members agree. Empty from a non-member.</summary>
-    public string Eldest { get; init; } = "";
+    public string OldestMember { get; init; } = "";
 
     /// <summary>The host that a searching sender votes for to re-form the cluster, or default if none.</summary>
     public HostId Promise { get; init; }
 
-    public bool IsMember => Reached > 0;
+    public bool IsMember => ReachableCount > 0;
 
     /// <summary>The sender has seen no networks or peers, so it can join another cluster without loss.</summary>
-    public bool IsBare { get; init; }
+    public bool IsPristine { get; init; }
 
     /// <summary>The host's cluster consists of that host only. False from version 0.9 and older.</summary>
     public bool IsAlone { get; init; }
@@ -59,37 +59,46 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
         if (order == 0)
             order = (Registry != default).CompareTo(other.Registry != default);
         if (order == 0)
-            order = Reached.CompareTo(other.Reached);
+            order = ReachableCount.CompareTo(other.ReachableCount);
         if (order == 0 && !IsMember)
             order = Version.CompareTo(other.Version);
         if (order == 0)
-            order = string.CompareOrdinal(other.Eldest, Eldest);
+            order = string.CompareOrdinal(other.OldestMember, OldestMember);
         return order == 0 && !IsMember ? Host.CompareTo(other.Host) < 0 : order > 0;
     }
 
     public bool Equals(MembershipReport? other) =>
         other is not null
-        && Known.SequenceEqual(other.Known)
+        && KnownHosts.SequenceEqual(other.KnownHosts)
         && RegistryMachine == other.RegistryMachine
-        && Facts == other.Facts;
+        && EqualityKey == other.EqualityKey;
 
-    public override int GetHashCode() => Facts.GetHashCode();
+    public override int GetHashCode() => EqualityKey.GetHashCode();
 
     /// <summary>Returns whether this host's membership should dissolve and join the other's.</summary>
-    public bool GivesWayTo(MembershipReport other) =>
-        ClusterSearch.Fits(this, other)
-        && (Cluster == other.Cluster || IsBare == other.IsBare ? other.Outranks(this) : IsBare);
+    public bool ShouldYieldTo(MembershipReport other) =>
+        ClusterSearch.CanJoin(this, other)
+        && (Cluster == other.Cluster || IsPristine == other.IsPristine ? other.Outranks(this) : IsPristine);
 
     /// <summary>Excludes the array, which a record would compare by reference.</summary>
-    private (HostId, Guid, long, long, int, HostId, int, (bool, string, HostId, bool, bool, string, bool)) Facts =>
+    private (
+        HostId,
+        Guid,
+        long,
+        long,
+        int,
+        HostId,
+        int,
+        (bool, string, HostId, bool, bool, string, bool)
+    ) EqualityKey =>
         (
             Host,
             Cluster,
             Term,
             Version,
-            Reached,
+            ReachableCount,
             Registry,
             InstanceId,
-            (CountsYou, Eldest, Promise, IsBare, IsAlone, Roles, ListsYou)
+            (RecipientIsMember, OldestMember, Promise, IsPristine, IsAlone, Roles, RecipientIsKnown)
         );
 }

@@ -5,13 +5,13 @@ namespace IpvlanActors.Domain.Deciding;
 /// <param name="RoundTrip">The round-trip time. The estimate may be off by up to half of it.</param>
 public sealed record ClockOffset(TimeSpan Ahead, TimeSpan RoundTrip)
 {
-    /// <param name="told">The remote time in the reply.</param>
-    /// <param name="heard">The local time when the reply arrived.</param>
-    public static ClockOffset Of(DateTimeOffset told, DateTimeOffset heard, TimeSpan roundTrip) =>
-        new(told + (roundTrip / 2) - heard, roundTrip);
+    /// <param name="remoteTime">The remote time in the reply.</param>
+    /// <param name="receivedAt">The local time when the reply arrived.</param>
+    public static ClockOffset Estimate(DateTimeOffset remoteTime, DateTimeOffset receivedAt, TimeSpan roundTrip) =>
+        new(remoteTime + (roundTrip / 2) - receivedAt, roundTrip);
 
     /// <summary>Whether the offset exceeds the limit even after allowing for the maximum measurement error.</summary>
-    public bool IsBeyond(TimeSpan limit) => Ahead.Duration() - (RoundTrip / 2) > limit;
+    public bool Exceeds(TimeSpan limit) => Ahead.Duration() - (RoundTrip / 2) > limit;
 }
 
 /// <summary>The clock offset of the registry host.</summary>

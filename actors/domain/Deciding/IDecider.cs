@@ -29,7 +29,7 @@ public abstract record Decision<TEvent>
 
     public sealed record Accepted(ImmutableArray<TEvent> Events) : Decision<TEvent>;
 
-    public sealed record Refused(Refusal Why) : Decision<TEvent>;
+    public sealed record Refused(Refusal Reason) : Decision<TEvent>;
 }
 
 public static class Outcome

@@ -8,34 +8,34 @@ namespace IpvlanActors.Domain.Deciding;
 public static class InputLimits
 {
     /// <summary>The maximum length of a network name.</summary>
-    public const int NetworkName = 64;
+    public const int MaxNetworkNameLength = 64;
 
     /// <summary>The maximum length of an endpoint name.</summary>
-    public const int EndpointName = 128;
+    public const int MaxEndpointNameLength = 128;
 
     /// <summary>
     /// The maximum number each of a network's subnets, gateways, ranges, auxiliary addresses, options and labels.
     /// </summary>
-    public const int NetworkList = 1000;
+    public const int MaxNetworkListItems = 1000;
 
     /// <summary>
     /// The maximum combined size of a network's lists. Every host stores them and receives them again with each block
     /// claim.
     /// </summary>
-    public const int NetworkBytes = 16 * 1024;
+    public const int MaxNetworkBytes = 16 * 1024;
 
     /// <summary>The maximum number of addresses per endpoint.</summary>
-    public const int Addresses = 32;
+    public const int MaxAddresses = 32;
 
     /// <summary>The maximum number of routes per endpoint.</summary>
-    public const int Routes = 1000;
+    public const int MaxRoutes = 1000;
 
     /// <summary>The maximum length of an address, prefix or route. The longest route is under 100 characters.</summary>
-    public const int AddressText = 128;
+    public const int MaxAddressLength = 128;
 
     /// <summary>The maximum length of any other string, sized to fit a path.</summary>
-    public const int Text = 4096;
+    public const int MaxTextLength = 4096;
 
     /// <summary>The maximum length of an idempotency key.</summary>
-    public const int Key = 255;
+    public const int MaxKeyLength = 255;
 }

@@ -8,8 +8,8 @@ public static class PrintableText
 {
     private const char Replacement = '?';
 
-    public static string Of(string text) =>
-        text.Any(IsCommand) ? string.Concat(text.Select(c => IsCommand(c) ? Replacement : c)) : text;
+    public static string Sanitize(string text) =>
+        text.Any(IsControlCharacter) ? string.Concat(text.Select(c => IsControlCharacter(c) ? Replacement : c)) : text;
 
     /// <summary>
     /// Replaces control characters with <c>\uXXXX</c>, keeping line feeds and tabs. Use it for text that is already
@@ -18,9 +18,9 @@ public static class PrintableText
     public static string Escape(string text) =>
         text.Any(NeedsEscape) ? string.Concat(text.Select(c => NeedsEscape(c) ? $"\\u{(int)c:X4}" : $"{c}")) : text;
 
-    private static bool NeedsEscape(char c) => c is not ('\n' or '\t') && IsCommand(c);
+    private static bool NeedsEscape(char c) => c is not ('\n' or '\t') && IsControlCharacter(c);
 
-    private static bool IsCommand(char c) =>
+    private static bool IsControlCharacter(char c) =>
         char.IsControl(c)
         || c is '\u061C' or '\u200E' or '\u200F' // direction marks
         || c is >= '\u2028' and <= '\u202E' // line and paragraph separators, direction embeddings and overrides

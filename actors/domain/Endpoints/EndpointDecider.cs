@@ -78,14 +78,14 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
     public static Decision<EndpointEvent> Decide(EndpointCommand command, EndpointState state) =>
         (command, state.Stage) switch
         {
-            (JoinEndpoint c, not EndpointStage.Removed) when WithoutAddress(c) is { } route => Refuse(
+            (JoinEndpoint c, not EndpointStage.Removed) when FindRouteWithoutSource(c) is { } route => Refuse(
                 RefusalCodes.RouteInvalid,
                 $"invalid route {route}: endpoint {c.Name} has no {route.Destination.Family.Name()} source address. "
                     + "Omit the route, or use a network with a subnet of that family."
             ),
             (JoinEndpoint c, EndpointStage.None) => Accept(
                 new EndpointCreated(c.Stamp, c.Endpoint, c.Network, c.Name, c.Addresses),
-                Joined(c)
+                CreateJoinedEvent(c)
             ),
             (JoinEndpoint c, EndpointStage.Joined)
                 when state.Sandbox == c.Sandbox
@@ -109,7 +109,7 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 RefusalCodes.EndpointUnknown,
                 "the endpoint has been removed."
             ),
-            (JoinEndpoint c, _) => Accept(Joined(c)),
+            (JoinEndpoint c, _) => Accept(CreateJoinedEvent(c)),
 
             (CreateEndpoint c, EndpointStage.None) => Accept(
                 new EndpointCreated(c.Stamp, c.Endpoint, c.Network, c.Name, c.Addresses)
@@ -199,7 +199,7 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
             _ => state,
         };
 
-    private static EndpointJoined Joined(JoinEndpoint c) =>
+    private static EndpointJoined CreateJoinedEvent(JoinEndpoint c) =>
         new(c.Stamp, c.Sandbox, c.Interface)
         {
             Routes = c.Routes,
@@ -209,7 +209,7 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
             Bandwidth = c.Bandwidth,
         };
 
-    private static GivenRoute? WithoutAddress(JoinEndpoint c)
+    private static GivenRoute? FindRouteWithoutSource(JoinEndpoint c)
     {
         foreach (var route in c.Routes?.All ?? [])
         {

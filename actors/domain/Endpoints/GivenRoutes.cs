@@ -10,12 +10,12 @@ namespace IpvlanActors.Domain.Endpoints;
 public readonly record struct GivenRoute(Prefix Destination, Ip? Via)
 {
     /// <summary>Selects the kernel's default value.</summary>
-    private const uint Usual = 0;
+    private const uint KernelDefault = 0;
 
-    private const uint Main = 254;
+    private const uint MainTable = 254;
 
     /// <summary>The local routing table, which the kernel manages.</summary>
-    private const uint Local = 255;
+    private const uint LocalTable = 255;
 
     public uint Metric { get; init; }
 
@@ -29,10 +29,10 @@ public readonly record struct GivenRoute(Prefix Destination, Ip? Via)
     public uint Table { get; init; }
 
     /// <summary>Converts a route observed in a container.</summary>
-    public static GivenRoute Of(Route route) =>
+    public static GivenRoute FromRoute(Route route) =>
         new(route.Destination, route.NextHop)
         {
-            Metric = route.Metric == Route.UsualMetric(route.Destination.Family) ? Usual : route.Metric,
+            Metric = route.Metric == Route.DefaultMetric(route.Destination.Family) ? KernelDefault : route.Metric,
             Mtu = route.Mtu,
             AdvMss = route.AdvMss,
             Table = route.Table,
@@ -45,16 +45,16 @@ public readonly record struct GivenRoute(Prefix Destination, Ip? Via)
     public static bool TryParse(string text, out GivenRoute route)
     {
         route = default;
-        var words = text.Split(' ');
-        var said = new Dictionary<string, string>(StringComparer.Ordinal);
-        for (var n = 1; n < words.Length; n += 2)
+        var tokens = text.Split(' ');
+        var attributes = new Dictionary<string, string>(StringComparer.Ordinal);
+        for (var n = 1; n < tokens.Length; n += 2)
         {
-            if (n + 1 == words.Length || !said.TryAdd(words[n], words[n + 1]))
+            if (n + 1 == tokens.Length || !attributes.TryAdd(tokens[n], tokens[n + 1]))
                 return false;
         }
 
         Ip? via = null;
-        if (said.Remove("via", out var gateway))
+        if (attributes.Remove("via", out var gateway))
         {
             if (!Ip.TryParse(gateway, out var ip))
                 return false;
@@ -62,17 +62,17 @@ public readonly record struct GivenRoute(Prefix Destination, Ip? Via)
         }
 
         var destination =
-            words[0] != "default" ? words[0]
+            tokens[0] != "default" ? tokens[0]
             : via?.Family == IpFamily.V6 ? "::/0"
             : "0.0.0.0/0";
         if (
             !Prefix.TryParseExact(destination, out var prefix)
             || (via is not null && via.Value.Family != prefix.Family)
-            || !TakeNumber(said, "metric", out var metric)
-            || !TakeNumber(said, "mtu", out var mtu)
-            || !TakeNumber(said, "advmss", out var advMss)
-            || !TakeNumber(said, "table", out var table)
-            || table == Local
+            || !TryTakeNumber(attributes, "metric", out var metric)
+            || !TryTakeNumber(attributes, "mtu", out var mtu)
+            || !TryTakeNumber(attributes, "advmss", out var advMss)
+            || !TryTakeNumber(attributes, "table", out var table)
+            || table == LocalTable
         )
         {
             return false;
@@ -83,25 +83,25 @@ public readonly record struct GivenRoute(Prefix Destination, Ip? Via)
             Metric = metric,
             Mtu = mtu,
             AdvMss = advMss,
-            Table = table == Main ? Usual : table,
+            Table = table == MainTable ? KernelDefault : table,
         };
-        return said.Count == 0;
+        return attributes.Count == 0;
     }
 
     public override string ToString() =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{Destination}{(Via is { } via ? $" via {via}" : "")}{Word("metric", Metric)}{Word("mtu", Mtu)}"
-                + $"{Word("advmss", AdvMss)}{Word("table", Table)}"
+            $"{Destination}{(Via is { } via ? $" via {via}" : "")}{FormatAttribute("metric", Metric)}{FormatAttribute("mtu", Mtu)}"
+                + $"{FormatAttribute("advmss", AdvMss)}{FormatAttribute("table", Table)}"
         );
 
-    private static string Word(string key, uint number) =>
-        number == Usual ? "" : string.Create(CultureInfo.InvariantCulture, $" {key} {number}");
+    private static string FormatAttribute(string key, uint number) =>
+        number == KernelDefault ? "" : string.Create(CultureInfo.InvariantCulture, $" {key} {number}");
 
-    private static bool TakeNumber(Dictionary<string, string> said, string key, out uint number)
+    private static bool TryTakeNumber(Dictionary<string, string> attributes, string key, out uint number)
     {
-        number = Usual;
-        return !said.Remove(key, out var text)
+        number = KernelDefault;
+        return !attributes.Remove(key, out var text)
             || uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
     }
 }

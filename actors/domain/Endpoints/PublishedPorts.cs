@@ -10,10 +10,10 @@ namespace IpvlanActors.Domain.Endpoints;
 public static class PublishedPorts
 {
     /// <returns>The notice, or null if no ports were requested.</returns>
-    public static string? Note(EndpointState endpoint) => Note(endpoint.Ports, endpoint.Addresses);
+    public static string? GetNotice(EndpointState endpoint) => GetNotice(endpoint.Ports, endpoint.Addresses);
 
     /// <param name="ports">See <see cref="EndpointCreated.Ports"/>.</param>
-    public static string? Note(string ports, ImmutableArray<InterfaceAddress> addresses) =>
+    public static string? GetNotice(string ports, ImmutableArray<InterfaceAddress> addresses) =>
         ports.Length == 0
             ? null
             : $"-p {ports} has no effect on this network. Connect directly to the container's own ports at "

@@ -42,20 +42,20 @@ public sealed record FeedDelta(long Incarnation, long From, long To, ImmutableAr
 /// its version. Delivery is ordered, so a reader that is still behind after the announcement knows that data was lost
 /// and retries.
 /// </summary>
-/// <param name="To">The latest mark sent.</param>
-/// <param name="Asked">The mark in the reader's last request, if the missing data has since been sent.</param>
-public sealed record FeedTelling(FeedMark To, FeedMark? Asked)
+/// <param name="LastSent">The latest mark sent.</param>
+/// <param name="LastRequested">The mark in the reader's last request, if the missing data has since been sent.</param>
+public sealed record FeedSendState(FeedMark LastSent, FeedMark? LastRequested)
 {
-    public static FeedTelling Nothing { get; } = new(FeedMark.None, null);
+    public static FeedSendState Empty { get; } = new(FeedMark.None, null);
 
-    public bool MayBeOnItsWay(FeedMark have, FeedMark seen) =>
-        Asked == have || (To.CompareTo(seen) > 0 && seen.CompareTo(have) <= 0);
+    public bool MayBeInFlight(FeedMark readerMark, FeedMark seen) =>
+        LastRequested == readerMark || (LastSent.CompareTo(seen) > 0 && seen.CompareTo(readerMark) <= 0);
 
     /// <summary>Records the reply to a request.</summary>
-    public FeedTelling With(FeedDelta answer, FeedMark have) =>
+    public FeedSendState WithReply(FeedDelta reply, FeedMark readerMark) =>
         this with
         {
-            Asked = answer.IsAnnouncement ? null : have,
+            LastRequested = reply.IsAnnouncement ? null : readerMark,
         };
 }
 
@@ -70,10 +70,10 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
     /// Limits on the retained history. The latest delta is always kept. Readers that are further behind get a full
     /// snapshot.
     /// </summary>
-    private const int MaxRecent = 64;
+    private const int MaxRecentDeltas = 64;
     private const int MaxRecentChanges = 20_000;
 
-    public static Feed Nothing { get; } = new(FeedMark.None, FeedContent.Empty, []);
+    public static Feed Empty { get; } = new(FeedMark.None, FeedContent.Empty, []);
 
     public FeedDigest Digest => new(Mark, Content.Count, Content.Hash);
 
@@ -82,7 +82,7 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
         new(mark, FeedContent.Empty.With(items), []);
 
     /// <summary>Advances the writer's feed to a later version.</summary>
-    public (Feed Next, FeedDelta Delta) Change(long version, ImmutableArray<FeedChange> changes)
+    public (Feed Next, FeedDelta Delta) Advance(long version, ImmutableArray<FeedChange> changes)
     {
         if (version <= Mark.Version)
         {
@@ -94,43 +94,43 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
         }
 
         var delta = new FeedDelta(Mark.Incarnation, Mark.Version, version, changes);
-        return (new(delta.Mark, Content.With(changes), WithLast(delta)), delta);
+        return (new(delta.Mark, Content.With(changes), AppendToHistory(delta)), delta);
     }
 
     /// <summary>Returns the reply to a reader's request, or null if the reader is up to date.</summary>
     /// <param name="seen">
     /// The latest mark the reader received directly from the writer, or null if its version does not report that.
     /// </param>
-    /// <param name="told">The record of what has been sent to the reader.</param>
-    public FeedDelta? Answer(FeedMark have, FeedMark? seen, FeedTelling told)
+    /// <param name="sendState">The record of what has been sent to the reader.</param>
+    public FeedDelta? CreateReply(FeedMark readerMark, FeedMark? seen, FeedSendState sendState)
     {
-        if (Mark.CompareTo(have) <= 0)
+        if (Mark.CompareTo(readerMark) <= 0)
             return null;
-        return Since(seen is { } last && told.MayBeOnItsWay(have, last) ? Mark : have);
+        return GetDeltaSince(seen is { } last && sendState.MayBeInFlight(readerMark, last) ? Mark : readerMark);
     }
 
     /// <summary>
     /// Returns the changes since a mark, or a full snapshot if that is smaller or the history is missing.
     /// </summary>
-    public FeedDelta Since(FeedMark have)
+    public FeedDelta GetDeltaSince(FeedMark readerMark)
     {
-        var whole = new FeedDelta(Mark.Incarnation, 0, Mark.Version, []);
-        var first = IndexOf(have);
-        if (have == Mark)
-            return whole with { From = Mark.Version };
+        var snapshot = new FeedDelta(Mark.Incarnation, 0, Mark.Version, []);
+        var first = IndexOf(readerMark);
+        if (readerMark == Mark)
+            return snapshot with { From = Mark.Version };
         if (first >= 0 && Recent.Skip(first).Sum(d => d.Changes.Length) <= Math.Max(Content.Count, 1))
         {
             var changes = new Dictionary<Octets, Octets?>();
             foreach (var change in Recent.Skip(first).SelectMany(d => d.Changes))
                 changes[change.Key] = change.Value;
-            return whole with
+            return snapshot with
             {
-                From = have.Version,
+                From = readerMark.Version,
                 Changes = [.. changes.Select(c => new FeedChange(c.Key, c.Value))],
             };
         }
 
-        return whole with
+        return snapshot with
         {
             Changes = [.. Content.Items.Select(i => new FeedChange(i.Key, i.Value))],
         };
@@ -146,12 +146,12 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
             : null;
     }
 
-    private ImmutableArray<FeedDelta> WithLast(FeedDelta delta)
+    private ImmutableArray<FeedDelta> AppendToHistory(FeedDelta delta)
     {
         var (from, changes) = (Recent.Length, delta.Changes.Length);
         while (
             from > 0
-            && Recent.Length - from + 1 < MaxRecent
+            && Recent.Length - from + 1 < MaxRecentDeltas
             && changes + Recent[from - 1].Changes.Length <= MaxRecentChanges
         )
         {

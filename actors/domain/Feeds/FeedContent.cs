@@ -24,7 +24,7 @@ public sealed class FeedContent
     private FeedContent(FeedNode? root)
     {
         _root = root;
-        Hash = root is null ? Octets.Of(SHA256.HashData([])) : Octets.Of(root.Hash);
+        Hash = root is null ? Octets.CopyFrom(SHA256.HashData([])) : Octets.CopyFrom(root.Hash);
     }
 
     public static FeedContent Empty { get; } = new(null);
@@ -36,17 +36,19 @@ public sealed class FeedContent
 
     public IEnumerable<FeedItem> Items => _root?.Items ?? [];
 
-    public Octets? Find(Octets key) => _root?.Find(FeedNode.PlaceOf(key), key);
+    public Octets? Find(Octets key) => _root?.Find(FeedNode.GetBucket(key), key);
 
     /// <summary>Applies changes. The last change to a key wins.</summary>
     public FeedContent With(IReadOnlyCollection<FeedChange> changes) =>
-        changes.Count == 0 ? this : new(FeedBranch.Change(_root as FeedBranch, 0, FeedNode.Place(changes)));
+        changes.Count == 0
+            ? this
+            : new(FeedBranch.ApplyChanges(_root as FeedBranch, 0, FeedNode.SortByBucket(changes)));
 
     /// <summary>Returns the changes that transform this content into the other.</summary>
-    public ImmutableArray<FeedChange> To(FeedContent other)
+    public ImmutableArray<FeedChange> DiffTo(FeedContent other)
     {
         var changes = ImmutableArray.CreateBuilder<FeedChange>();
-        FeedNode.Differences(_root, other._root, changes);
+        FeedNode.CollectDifferences(_root, other._root, changes);
         return changes.ToImmutable();
     }
 }

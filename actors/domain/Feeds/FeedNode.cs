@@ -14,9 +14,9 @@ internal abstract class FeedNode
 
     public abstract IEnumerable<FeedItem> Items { get; }
 
-    public abstract Octets? Find(ushort place, Octets key);
+    public abstract Octets? Find(ushort bucket, Octets key);
 
-    public static ushort PlaceOf(Octets key)
+    public static ushort GetBucket(Octets key)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         SHA256.HashData(key.Span, hash);
@@ -24,55 +24,60 @@ internal abstract class FeedNode
     }
 
     /// <summary>Sorts changes into tree order, keeping only the last one for each key.</summary>
-    public static ReadOnlySpan<Placed> Place(IReadOnlyCollection<FeedChange> changes)
+    public static ReadOnlySpan<BucketedChange> SortByBucket(IReadOnlyCollection<FeedChange> changes)
     {
-        var placed = new Placed[changes.Count];
+        var sorted = new BucketedChange[changes.Count];
         var n = 0;
         foreach (var change in changes)
         {
-            placed[n] = new(PlaceOf(change.Key), n, change.Key, change.Value);
+            sorted[n] = new(GetBucket(change.Key), n, change.Key, change.Value);
             n++;
         }
 
-        Array.Sort(placed);
+        Array.Sort(sorted);
         var kept = 0;
-        for (n = 0; n < placed.Length; n++)
+        for (n = 0; n < sorted.Length; n++)
         {
-            if (n + 1 == placed.Length || placed[n].Place != placed[n + 1].Place || placed[n].Key != placed[n + 1].Key)
-                placed[kept++] = placed[n];
+            if (
+                n + 1 == sorted.Length
+                || sorted[n].Bucket != sorted[n + 1].Bucket
+                || sorted[n].Key != sorted[n + 1].Key
+            )
+                sorted[kept++] = sorted[n];
         }
 
-        return placed.AsSpan(0, kept);
+        return sorted.AsSpan(0, kept);
     }
 
-    public static void Differences(FeedNode? from, FeedNode? to, ImmutableArray<FeedChange>.Builder changes)
+    public static void CollectDifferences(FeedNode? from, FeedNode? to, ImmutableArray<FeedChange>.Builder changes)
     {
         if (from is not null && to is not null && from.Hash.SequenceEqual(to.Hash))
             return;
         if (from is FeedBranch or null && to is FeedBranch or null)
         {
-            FeedBranch.Differences((FeedBranch?)from, (FeedBranch?)to, changes);
+            FeedBranch.CollectDifferences((FeedBranch?)from, (FeedBranch?)to, changes);
             return;
         }
 
-        var left = (from?.Items ?? []).ToDictionary(i => i.Key, i => i.Value);
+        var remaining = (from?.Items ?? []).ToDictionary(i => i.Key, i => i.Value);
         foreach (var item in to?.Items ?? [])
         {
-            if (!left.Remove(item.Key, out var old) || old != item.Value)
+            if (!remaining.Remove(item.Key, out var old) || old != item.Value)
                 changes.Add(new(item.Key, item.Value));
         }
 
-        foreach (var gone in left.Keys)
-            changes.Add(new(gone, null));
+        foreach (var removedKey in remaining.Keys)
+            changes.Add(new(removedKey, null));
     }
 
-    internal readonly record struct Placed(ushort Place, int Number, Octets Key, Octets? Value) : IComparable<Placed>
+    internal readonly record struct BucketedChange(ushort Bucket, int Sequence, Octets Key, Octets? Value)
+        : IComparable<BucketedChange>
     {
-        public int CompareTo(Placed other)
+        public int CompareTo(BucketedChange other)
         {
-            if (Place != other.Place)
-                return Place < other.Place ? -1 : 1;
-            return Key.CompareTo(other.Key) is var order and not 0 ? order : Number.CompareTo(other.Number);
+            if (Bucket != other.Bucket)
+                return Bucket < other.Bucket ? -1 : 1;
+            return Key.CompareTo(other.Key) is var order and not 0 ? order : Sequence.CompareTo(other.Sequence);
         }
     }
 }
@@ -80,9 +85,9 @@ internal abstract class FeedNode
 /// <summary>A sparse branch with up to 256 children, indexed by one byte of the key hash.</summary>
 internal sealed class FeedBranch : FeedNode
 {
-    private const int Slots = 256;
-    private const int Leaves = 2;
-    private const int PerChild = 1 + SHA256.HashSizeInBytes;
+    private const int SlotCount = 256;
+    private const int LeafDepth = 2;
+    private const int BytesPerChild = 1 + SHA256.HashSizeInBytes;
 
     private readonly byte[] _slots;
     private readonly FeedNode[] _children;
@@ -91,17 +96,17 @@ internal sealed class FeedBranch : FeedNode
     private FeedBranch(ReadOnlySpan<byte> slots, ReadOnlySpan<FeedNode> children)
     {
         (_slots, _children) = (slots.ToArray(), children.ToArray());
-        Span<byte> bytes = stackalloc byte[1 + (Slots * PerChild)];
+        Span<byte> bytes = stackalloc byte[1 + (SlotCount * BytesPerChild)];
         bytes[0] = 1; // Distinguishes branch hashes from leaf hashes.
         for (var n = 0; n < slots.Length; n++)
         {
-            var child = bytes.Slice(1 + (n * PerChild), PerChild);
+            var child = bytes.Slice(1 + (n * BytesPerChild), BytesPerChild);
             child[0] = slots[n];
             children[n].Hash.CopyTo(child[1..]);
             Count += children[n].Count;
         }
 
-        _hash = SHA256.HashData(bytes[..(1 + (slots.Length * PerChild))]);
+        _hash = SHA256.HashData(bytes[..(1 + (slots.Length * BytesPerChild))]);
     }
 
     public override int Count { get; }
@@ -110,59 +115,67 @@ internal sealed class FeedBranch : FeedNode
 
     public override IEnumerable<FeedItem> Items => _children.SelectMany(c => c.Items);
 
-    public override Octets? Find(ushort place, Octets key)
+    public override Octets? Find(ushort bucket, Octets key)
     {
-        var child = Child((byte)(place >> 8));
-        return child?.Find((ushort)(place << 8), key);
+        var child = FindChild((byte)(bucket >> 8));
+        return child?.Find((ushort)(bucket << 8), key);
     }
 
     /// <returns>The updated branch, or null if it is empty.</returns>
-    public static FeedBranch? Change(FeedBranch? old, int depth, ReadOnlySpan<Placed> changes)
+    public static FeedBranch? ApplyChanges(FeedBranch? old, int depth, ReadOnlySpan<BucketedChange> changes)
     {
-        Span<byte> slots = stackalloc byte[Slots];
-        var children = ArrayPool<FeedNode>.Shared.Rent(Slots);
+        Span<byte> slots = stackalloc byte[SlotCount];
+        var children = ArrayPool<FeedNode>.Shared.Rent(SlotCount);
         var (count, kept) = (0, 0);
         while (!changes.IsEmpty)
         {
-            var slot = SlotOf(changes[0], depth);
+            var slot = GetSlot(changes[0], depth);
             var length = 1;
-            while (length < changes.Length && SlotOf(changes[length], depth) == slot)
+            while (length < changes.Length && GetSlot(changes[length], depth) == slot)
                 length++;
-            count = Keep(old, ref kept, slot, slots, children, count);
-            var there =
+            count = CopyUnchangedChildren(old, ref kept, slot, slots, children, count);
+            var existing =
                 old is not null && kept < old._slots.Length && old._slots[kept] == slot ? old._children[kept++] : null;
             FeedNode? child =
-                depth + 1 == Leaves
-                    ? FeedLeaf.Change(there as FeedLeaf, changes[..length])
-                    : Change(there as FeedBranch, depth + 1, changes[..length]);
+                depth + 1 == LeafDepth
+                    ? FeedLeaf.ApplyChanges(existing as FeedLeaf, changes[..length])
+                    : ApplyChanges(existing as FeedBranch, depth + 1, changes[..length]);
             if (child is not null)
                 (slots[count], children[count++]) = (slot, child);
             changes = changes[length..];
         }
 
-        count = Keep(old, ref kept, Slots, slots, children, count);
+        count = CopyUnchangedChildren(old, ref kept, SlotCount, slots, children, count);
         var changed = count == 0 ? null : new FeedBranch(slots[..count], children.AsSpan(0, count));
         ArrayPool<FeedNode>.Shared.Return(children, clearArray: true);
         return changed;
     }
 
-    public static void Differences(FeedBranch? from, FeedBranch? to, ImmutableArray<FeedChange>.Builder changes)
+    public static void CollectDifferences(FeedBranch? from, FeedBranch? to, ImmutableArray<FeedChange>.Builder changes)
     {
         foreach (var slot in (from?._slots ?? []).Union(to?._slots ?? []))
-            Differences(from?.Child(slot), to?.Child(slot), changes);
+            CollectDifferences(from?.FindChild(slot), to?.FindChild(slot), changes);
     }
 
     /// <returns>The new number of children.</returns>
-    private static int Keep(FeedBranch? old, ref int from, int below, Span<byte> slots, FeedNode[] children, int count)
+    private static int CopyUnchangedChildren(
+        FeedBranch? old,
+        ref int from,
+        int endSlot,
+        Span<byte> slots,
+        FeedNode[] children,
+        int count
+    )
     {
-        for (; old is not null && from < old._slots.Length && old._slots[from] < below; from++)
+        for (; old is not null && from < old._slots.Length && old._slots[from] < endSlot; from++)
             (slots[count], children[count++]) = (old._slots[from], old._children[from]);
         return count;
     }
 
-    private static byte SlotOf(Placed change, int depth) => (byte)(change.Place >> (8 * (Leaves - 1 - depth)));
+    private static byte GetSlot(BucketedChange change, int depth) =>
+        (byte)(change.Bucket >> (8 * (LeafDepth - 1 - depth)));
 
-    private FeedNode? Child(byte slot) => Array.BinarySearch(_slots, slot) is var n and >= 0 ? _children[n] : null;
+    private FeedNode? FindChild(byte slot) => Array.BinarySearch(_slots, slot) is var n and >= 0 ? _children[n] : null;
 }
 
 /// <summary>
@@ -171,43 +184,43 @@ internal sealed class FeedBranch : FeedNode
 /// </summary>
 internal sealed class FeedLeaf : FeedNode
 {
-    private const int Start = SHA256.HashSizeInBytes;
+    private const int ItemsOffset = SHA256.HashSizeInBytes;
     private readonly byte[] _bytes;
 
     private FeedLeaf(ReadOnlySpan<FeedItem> items)
     {
         Count = items.Length;
-        var length = Start;
+        var length = ItemsOffset;
         foreach (var item in items)
             length += (2 * sizeof(int)) + item.Key.Length + item.Value.Length;
         _bytes = new byte[length];
-        var at = Start;
+        var offset = ItemsOffset;
         foreach (var item in items)
         {
-            at += Write(item.Key, _bytes.AsSpan(at));
-            at += Write(item.Value, _bytes.AsSpan(at));
+            offset += Write(item.Key, _bytes.AsSpan(offset));
+            offset += Write(item.Value, _bytes.AsSpan(offset));
         }
 
-        SHA256.HashData(_bytes.AsSpan(Start), _bytes.AsSpan(0, Start));
+        SHA256.HashData(_bytes.AsSpan(ItemsOffset), _bytes.AsSpan(0, ItemsOffset));
     }
 
     public override int Count { get; }
 
-    public override ReadOnlySpan<byte> Hash => _bytes.AsSpan(0, Start);
+    public override ReadOnlySpan<byte> Hash => _bytes.AsSpan(0, ItemsOffset);
 
     public override IEnumerable<FeedItem> Items
     {
         get
         {
-            for (var at = Start; at < _bytes.Length; )
+            for (var offset = ItemsOffset; offset < _bytes.Length; )
             {
-                var key = Read(ref at);
-                yield return new(key, Read(ref at));
+                var key = Read(ref offset);
+                yield return new(key, Read(ref offset));
             }
         }
     }
 
-    public override Octets? Find(ushort place, Octets key)
+    public override Octets? Find(ushort bucket, Octets key)
     {
         foreach (var item in Items)
         {
@@ -219,10 +232,10 @@ internal sealed class FeedLeaf : FeedNode
     }
 
     /// <returns>The updated leaf, or null if it is empty.</returns>
-    public static FeedLeaf? Change(FeedLeaf? old, ReadOnlySpan<Placed> changes)
+    public static FeedLeaf? ApplyChanges(FeedLeaf? old, ReadOnlySpan<BucketedChange> changes)
     {
-        if (old is null && changes is [{ Value: { } only }])
-            return new([new(changes[0].Key, only)]);
+        if (old is null && changes is [{ Value: { } singleValue }])
+            return new([new(changes[0].Key, singleValue)]);
         var (items, kept) = (new List<FeedItem>(changes.Length + 1), 0);
         FeedItem[] before = [.. old?.Items ?? []];
         foreach (var change in changes)
@@ -240,18 +253,18 @@ internal sealed class FeedLeaf : FeedNode
     }
 
     /// <summary>Writes a four-byte length and the data. The first byte is never 1, which marks a branch.</summary>
-    private static int Write(Octets octets, Span<byte> to)
+    private static int Write(Octets octets, Span<byte> destination)
     {
-        BinaryPrimitives.WriteInt32BigEndian(to, octets.Length);
-        octets.Span.CopyTo(to[sizeof(int)..]);
+        BinaryPrimitives.WriteInt32BigEndian(destination, octets.Length);
+        octets.Span.CopyTo(destination[sizeof(int)..]);
         return sizeof(int) + octets.Length;
     }
 
-    private Octets Read(ref int at)
+    private Octets Read(ref int offset)
     {
-        var length = BinaryPrimitives.ReadInt32BigEndian(_bytes.AsSpan(at));
-        var octets = Octets.Of(_bytes.AsSpan(at + sizeof(int), length));
-        at += sizeof(int) + length;
+        var length = BinaryPrimitives.ReadInt32BigEndian(_bytes.AsSpan(offset));
+        var octets = Octets.CopyFrom(_bytes.AsSpan(offset + sizeof(int), length));
+        offset += sizeof(int) + length;
         return octets;
     }
 }

@@ -43,26 +43,26 @@ public sealed record FeedPart(
     public const int MaxBytes = 32_000;
 
     /// <summary>The encoding overhead per change, in bytes.</summary>
-    private const int Frame = 8;
+    private const int ChangeOverheadBytes = 8;
 
     public static ImmutableArray<FeedPart> Split(FeedId feed, FeedDigest digest, FeedDelta delta)
     {
-        var shares = new List<ImmutableArray<FeedChange>>();
+        var chunks = new List<ImmutableArray<FeedChange>>();
         var (start, bytes) = (0, 0);
         for (var n = 0; n < delta.Changes.Length; n++)
         {
-            var more = delta.Changes[n].Bytes + Frame;
-            if (n > start && (n - start == MaxChanges || bytes + more > MaxBytes))
+            var changeBytes = delta.Changes[n].Bytes + ChangeOverheadBytes;
+            if (n > start && (n - start == MaxChanges || bytes + changeBytes > MaxBytes))
             {
-                shares.Add(delta.Changes[start..n]);
+                chunks.Add(delta.Changes[start..n]);
                 (start, bytes) = (n, 0);
             }
 
-            bytes += more;
+            bytes += changeBytes;
         }
 
-        shares.Add(delta.Changes[start..]);
-        return [.. shares.Select((share, n) => new FeedPart(feed, digest, delta.From, n, shares.Count, share))];
+        chunks.Add(delta.Changes[start..]);
+        return [.. chunks.Select((chunk, n) => new FeedPart(feed, digest, delta.From, n, chunks.Count, chunk))];
     }
 
     public static FeedPart Announcement(FeedId feed, FeedDigest digest) =>
@@ -77,29 +77,29 @@ public sealed record FeedPart(
 }
 
 /// <summary>Reassembles a delta from the parts received from one sender.</summary>
-public sealed record FeedAssembly(ImmutableList<FeedPart> Parts)
+public sealed record FeedReassembler(ImmutableList<FeedPart> Parts)
 {
-    public static FeedAssembly Nothing { get; } = new([]);
+    public static FeedReassembler Empty { get; } = new([]);
 
     /// <summary>
     /// Adds a part. Part 0 starts a new delta. Any other out-of-sequence part discards the partial delta, which is
     /// requested again when digests are compared.
     /// </summary>
     /// <param name="limit">The feed's item limit. A delta with more than twice as many changes is discarded.</param>
-    public (FeedAssembly Next, FeedDelta? Whole) Add(FeedPart part, int limit)
+    public (FeedReassembler Next, FeedDelta? Whole) Add(FeedPart part, int limit)
     {
-        if (part.Number != 0 && !Continues(part))
-            return (Nothing, null);
+        if (part.Number != 0 && !IsNextPart(part))
+            return (Empty, null);
         var parts = part.Number == 0 ? [part] : Parts.Add(part);
         if (parts.Sum(p => p.Changes.Length) > 2L * limit)
-            return (Nothing, null);
+            return (Empty, null);
         if (parts.Count < part.Count)
             return (new(parts), null);
         var changes = part.Count == 1 ? part.Changes : [.. parts.SelectMany(p => p.Changes)];
-        return (Nothing, new(part.Digest.Mark.Incarnation, part.From, part.Digest.Mark.Version, changes));
+        return (Empty, new(part.Digest.Mark.Incarnation, part.From, part.Digest.Mark.Version, changes));
     }
 
-    private bool Continues(FeedPart part) =>
+    private bool IsNextPart(FeedPart part) =>
         Parts.Count == part.Number
         && Parts[^1] is var last
         && (last.Feed, last.Digest, last.From, last.Count) == (part.Feed, part.Digest, part.From, part.Count);

@@ -31,59 +31,60 @@ public enum FeedOutcome
 /// A replica of a feed. Data from the writer is trusted. Relayed data is accepted only if the result matches the latest
 /// digest, so relays cannot alter it.
 /// </summary>
-/// <param name="Known">The latest digest received.</param>
-/// <param name="Limit">The maximum number of items.</param>
-/// <param name="OnlyWhole">Whether a full snapshot is required because a delta failed verification.</param>
-public sealed record FeedReader(Feed Held, FeedDigest Known, int Limit, bool OnlyWhole)
+/// <param name="LatestDigest">The latest digest received.</param>
+/// <param name="MaxItems">The maximum number of items.</param>
+/// <param name="NeedsSnapshot">Whether a full snapshot is required because a delta failed verification.</param>
+public sealed record FeedReader(Feed Replica, FeedDigest LatestDigest, int MaxItems, bool NeedsSnapshot)
 {
-    public static FeedReader New(int limit) => new(Feed.Nothing, FeedDigest.None, limit, OnlyWhole: false);
+    public static FeedReader Create(int maxItems) => new(Feed.Empty, FeedDigest.None, maxItems, NeedsSnapshot: false);
 
     /// <summary>
     /// The latest mark received directly from the writer. Delivery is ordered, so earlier messages have arrived or are
     /// lost. Digests travel separately and often arrive before their data.
     /// </summary>
-    public FeedMark Seen { get; private init; } = FeedMark.None;
+    public FeedMark LastWriterMark { get; private init; } = FeedMark.None;
 
     /// <summary>Whether data from the writer is known to be lost, as opposed to possibly still in flight.</summary>
-    public bool HasGap => Seen.CompareTo(Held.Mark) > 0 || OnlyWhole;
+    public bool HasGap => LastWriterMark.CompareTo(Replica.Mark) > 0 || NeedsSnapshot;
 
     /// <summary>The mark to request changes from, or null if the replica is up to date.</summary>
-    public FeedMark? Wants
+    public FeedMark? RequestFrom
     {
         get
         {
-            var order = Known.Mark.CompareTo(Held.Mark);
-            if (order < 0 || (order == 0 && Known == Held.Digest))
+            var order = LatestDigest.Mark.CompareTo(Replica.Mark);
+            if (order < 0 || (order == 0 && LatestDigest == Replica.Digest))
                 return null;
-            return order == 0 || OnlyWhole ? FeedMark.None : Held.Mark;
+            return order == 0 || NeedsSnapshot ? FeedMark.None : Replica.Mark;
         }
     }
 
-    public FeedReader Learn(FeedDigest digest) => digest.CompareTo(Known) > 0 ? this with { Known = digest } : this;
+    public FeedReader WithDigest(FeedDigest digest) =>
+        digest.CompareTo(LatestDigest) > 0 ? this with { LatestDigest = digest } : this;
 
     /// <summary>Records the arrival of a part from the writer, whether or not it can be applied.</summary>
-    public FeedReader Pass(FeedPart part) =>
-        part.Number == part.Count - 1 && part.Digest.Mark.CompareTo(Seen) > 0
+    public FeedReader RecordWriterPart(FeedPart part) =>
+        part.Number == part.Count - 1 && part.Digest.Mark.CompareTo(LastWriterMark) > 0
             ? this with
             {
-                Seen = part.Digest.Mark,
+                LastWriterMark = part.Digest.Mark,
             }
             : this;
 
-    /// <param name="says">The digest sent with the delta.</param>
+    /// <param name="digest">The digest sent with the delta.</param>
     /// <returns>The new reader state, the outcome and any changes applied.</returns>
-    public (FeedReader Next, FeedOutcome Outcome, ImmutableArray<FeedChange> Changes) Take(
+    public (FeedReader Next, FeedOutcome Outcome, ImmutableArray<FeedChange> Changes) Apply(
         FeedDelta delta,
-        FeedDigest says,
+        FeedDigest digest,
         bool fromWriter
     )
     {
-        if (says.Mark != delta.Mark || delta.From > delta.To)
+        if (digest.Mark != delta.Mark || delta.From > delta.To)
             return (this, FeedOutcome.Broken, []);
-        if (!fromWriter && says != Known)
+        if (!fromWriter && digest != LatestDigest)
         {
             // Hosts can legitimately be at different versions after restarts.
-            var order = says.Mark.CompareTo(Known.Mark);
+            var order = digest.Mark.CompareTo(LatestDigest.Mark);
             return (
                 this,
                 order < 0 ? FeedOutcome.Old
@@ -93,15 +94,15 @@ public sealed record FeedReader(Feed Held, FeedDigest Known, int Limit, bool Onl
             );
         }
 
-        if (says.Mark.CompareTo(Held.Mark) < 0 || says == Held.Digest)
+        if (digest.Mark.CompareTo(Replica.Mark) < 0 || digest == Replica.Digest)
             return (this, FeedOutcome.Old, []);
-        if (says.Count > Limit)
+        if (digest.Count > MaxItems)
             return (this, FeedOutcome.TooLarge, []);
-        if (Held.Apply(delta) is not { } next)
-            return (Learn(says), FeedOutcome.Behind, []);
-        if (next.Digest != says)
-            return (Learn(says) with { OnlyWhole = true }, FeedOutcome.Broken, []);
-        var changes = delta.From == 0 ? Held.Content.To(next.Content) : delta.Changes;
-        return (Learn(says) with { Held = next, OnlyWhole = false }, FeedOutcome.Taken, changes);
+        if (Replica.Apply(delta) is not { } next)
+            return (WithDigest(digest), FeedOutcome.Behind, []);
+        if (next.Digest != digest)
+            return (WithDigest(digest) with { NeedsSnapshot = true }, FeedOutcome.Broken, []);
+        var changes = delta.From == 0 ? Replica.Content.DiffTo(next.Content) : delta.Changes;
+        return (WithDigest(digest) with { Replica = next, NeedsSnapshot = false }, FeedOutcome.Taken, changes);
     }
 }

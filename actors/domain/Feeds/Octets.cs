@@ -13,10 +13,10 @@ public readonly record struct Octets : IComparable<Octets>
 
     public ReadOnlyMemory<byte> Memory => _bytes;
 
-    public static Octets Of(ReadOnlySpan<byte> bytes) => new(bytes.ToArray());
+    public static Octets CopyFrom(ReadOnlySpan<byte> bytes) => new(bytes.ToArray());
 
     /// <summary>Wraps an array without copying it. The caller must not use the array afterwards.</summary>
-    public static Octets Owning(byte[] bytes) => new(bytes);
+    public static Octets Wrap(byte[] bytes) => new(bytes);
 
     public bool Equals(Octets other) => Span.SequenceEqual(other.Span);
 

@@ -8,31 +8,33 @@ namespace IpvlanActors.Domain.Hosts;
 /// <summary>Checks that a network's parent link and subnets are usable on this host and free of conflicts.</summary>
 public static class AttachRules
 {
-    /// <param name="auto">The link of the default route, for <c>parent=auto</c>.</param>
+    /// <param name="defaultRouteLink">The link of the default route, for <c>parent=auto</c>.</param>
     public static (ParentLink? Link, Refusal? Refusal) Check(
         NetworkId network,
         NetworkSpec spec,
         string hostName,
-        LinkName? auto,
+        LinkName? defaultRouteLink,
         HostView view,
         ObservedKernel kernel
     )
     {
-        var (link, refusal) = ParentRules.Choose(network, spec, hostName, auto, kernel);
+        var (link, refusal) = ParentRules.Resolve(network, spec, hostName, defaultRouteLink, kernel);
         if (link is null)
             return (null, refusal);
         if (link.Made == ParentKind.Container)
             return (link, null); // Uses no host link.
-        if (view.AgainstParent(link, network, spec) is { } other)
-            return (null, new(RefusalCodes.ParentInUse, ParentUses.Conflict(spec, link.Name.Value, other)));
-        return Overlap(spec, kernel) is { } overlap ? (null, new(RefusalCodes.SubnetTaken, overlap)) : (link, null);
+        if (view.FindParentConflict(link, network, spec) is { } other)
+            return (null, new(RefusalCodes.ParentInUse, ParentUsageIndex.FormatConflict(spec, link.Name.Value, other)));
+        return FindSubnetOverlap(spec, kernel) is { } overlap
+            ? (null, new(RefusalCodes.SubnetTaken, overlap))
+            : (link, null);
     }
 
     /// <summary>
     /// Checks a routed network against the host's connected subnets. Overlapping routes would make the host's
     /// neighbours unreachable.
     /// </summary>
-    private static string? Overlap(NetworkSpec spec, ObservedKernel kernel)
+    private static string? FindSubnetOverlap(NetworkSpec spec, ObservedKernel kernel)
     {
         if (!spec.IsRouted)
             return null;

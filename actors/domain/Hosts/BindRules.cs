@@ -16,7 +16,7 @@ public sealed record RuntimeNetwork(
 /// <summary>Validates binding a container runtime's network ID to a network on this host.</summary>
 public static class BindRules
 {
-    public static Refusal? Check(NetworkId network, string key, RuntimeNetwork asked, HostView view)
+    public static Refusal? Check(NetworkId network, string key, RuntimeNetwork requested, HostView view)
     {
         foreach (var (id, other) in view.Networks)
         {
@@ -26,44 +26,46 @@ public static class BindRules
 
         if (view.Networks.GetValueOrDefault(network)?.Spec is not { } spec)
             return null; // The bind command reports the unknown network.
-        var contradicted = asked
-            .Options.Where(o => !IsSame(o.Key, asked.Options, spec.Options))
+        var conflicting = requested
+            .Options.Where(o => !OptionMatches(o.Key, requested.Options, spec.Options))
             .Select(o => $"-o {o.Key}={o.Value}")
-            .Concat(asked.Internal && !spec.IsIsolated ? ["--internal"] : [])
+            .Concat(requested.Internal && !spec.IsIsolated ? ["--internal"] : [])
             .ToList();
-        if (contradicted.Count > 0)
+        if (conflicting.Count > 0)
         {
             return new(
                 RefusalCodes.OptionInvalid,
-                $"network {spec.Name} already exists and was not created with {string.Join(", ", contradicted)}. Omit "
+                $"network {spec.Name} already exists and was not created with {string.Join(", ", conflicting)}. Omit "
                     + "the conflicting options, or use a different name."
             );
         }
 
-        var strange = asked.Pools.Where(p => !spec.Subnets.Any(s => s.Prefix == p)).ToList();
-        return strange.Count == 0
+        var unknownPools = requested.Pools.Where(p => !spec.Subnets.Any(s => s.Prefix == p)).ToList();
+        return unknownPools.Count == 0
             ? null
             : new(
                 RefusalCodes.SubnetInvalid,
-                $"{string.Join(", ", strange)} is not a subnet of network {spec.Name} "
+                $"{string.Join(", ", unknownPools)} is not a subnet of network {spec.Name} "
                     + $"({string.Join(", ", spec.Subnets.Select(s => s.Prefix))}). Use '--ipam-driver ipvland "
                     + $"--ipam-opt network={spec.Name}', or pass one of its subnets to --subnet."
             );
     }
 
     /// <summary>Validates a network that is about to be created for a container runtime.</summary>
-    public static Refusal? Check(string name, RuntimeNetwork asked) =>
-        NetworkOptions.ParentIn.In(asked.Options) == "container" ? ParentChoice.NotForRuntimes(name) : null;
+    public static Refusal? Check(string name, RuntimeNetwork requested) =>
+        NetworkOptions.ParentIn.GetValue(requested.Options) == "container"
+            ? ParentChoice.UnsupportedByRuntime(name)
+            : null;
 
-    private static bool IsSame(
+    private static bool OptionMatches(
         string name,
-        ImmutableSortedDictionary<string, string> asked,
-        ImmutableSortedDictionary<string, string> there
+        ImmutableSortedDictionary<string, string> requested,
+        ImmutableSortedDictionary<string, string> existing
     )
     {
-        if (NetworkOptions.Named(name) is not { } option || option == NetworkOptions.ParentAt)
-            return asked[name] == there.GetValueOrDefault(name);
-        return option.In(asked) == option.In(there);
+        if (NetworkOptions.Find(name) is not { } option || option == NetworkOptions.ParentAt)
+            return requested[name] == existing.GetValueOrDefault(name);
+        return option.GetValue(requested) == option.GetValue(existing);
     }
 
     /// <summary>Finds the network bound to a container runtime's network ID.</summary>

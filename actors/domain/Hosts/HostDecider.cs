@@ -125,7 +125,7 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
                 Promotion = null,
                 MustConfirm = state.MustConfirm || !e.IsAllowed,
             },
-            RegistryPromoted e => Promoted(state, e.Promotion),
+            RegistryPromoted e => ApplyPromotion(state, e.Promotion),
             _ => state,
         };
 
@@ -133,20 +133,25 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
     /// Raises the remembered term, so that a registry journal left here from an earlier term is recognized as stale.
     /// The promoted host stays one term short, because its registry increments the term when it starts.
     /// </summary>
-    private static HostState Promoted(HostState state, Promotion promotion)
+    private static HostState ApplyPromotion(HostState state, Promotion promotion)
     {
-        var isHere = promotion.Host == state.Id;
-        var term = isHere ? promotion.Term - 1 : promotion.Term;
-        return state with { Promotion = promotion, IsReplaced = !isHere, Cluster = state.Cluster?.InTerm(term) };
+        var isLocal = promotion.Host == state.Id;
+        var term = isLocal ? promotion.Term - 1 : promotion.Term;
+        return state with
+        {
+            Promotion = promotion,
+            IsReplaced = !isLocal,
+            Cluster = state.Cluster?.AdvanceToTerm(term),
+        };
     }
 
     private static Decision<HostEvent> Remember(RememberCluster command, ClusterMemory known)
     {
         var isSame = command.Id == default || command.Id == known.Id;
         var cluster = isSame ? known : new(command.Id, command.Term, []);
-        var told = cluster.InTerm(command.Term, command.RegistryMachine) with { Members = command.Members };
-        return told.Equals(known)
+        var updated = cluster.AdvanceToTerm(command.Term, command.RegistryMachine) with { Members = command.Members };
+        return updated.Equals(known)
             ? Outcome.Accept<HostEvent>()
-            : Outcome.Accept<HostEvent>(new ClusterRemembered(command.Stamp, told));
+            : Outcome.Accept<HostEvent>(new ClusterRemembered(command.Stamp, updated));
     }
 }

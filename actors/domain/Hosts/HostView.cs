@@ -29,10 +29,10 @@ public sealed record HostView(
     public ImmutableDictionary<NetworkId, HostNetworkState> Attaching { get; private init; } = [];
 
     /// <summary>The parents of <see cref="Networks"/> and <see cref="Attaching"/>.</summary>
-    private ParentUses Parents { get; init; } = ParentUses.None;
+    private ParentUsageIndex Parents { get; init; } = ParentUsageIndex.None;
 
     /// <summary>An index of joined endpoints by namespace inode, so that a join need not scan all endpoints.</summary>
-    private ImmutableDictionary<ulong, ImmutableArray<EndpointId>> Joined { get; init; } = [];
+    private ImmutableDictionary<ulong, ImmutableArray<EndpointId>> EndpointsByInode { get; init; } = [];
 
     public static HostView Empty { get; } =
         new(
@@ -60,15 +60,15 @@ public sealed record HostView(
             _ => this,
         };
 
-    public IEnumerable<EndpointState> EndpointsOf(NetworkId network) =>
+    public IEnumerable<EndpointState> GetEndpoints(NetworkId network) =>
         Endpoints.Values.Where(e => e.Network == network);
 
     /// <summary>
     /// Returns the endpoints joined to a namespace under any path, excluding those that a container runtime moved
     /// there.
     /// </summary>
-    public IEnumerable<EndpointState> EndpointsIn(Sandbox sandbox) =>
-        Joined
+    public IEnumerable<EndpointState> GetEndpointsIn(Sandbox sandbox) =>
+        EndpointsByInode
             .GetValueOrDefault(sandbox.Inode, [])
             .Select(id => Endpoints[id])
             .Where(e => e.Sandbox!.BootId == sandbox.BootId);
@@ -112,17 +112,20 @@ public sealed record HostView(
     /// <summary>
     /// Returns a network that uses the same parent with a different mode or flag, or null if there is none.
     /// </summary>
-    public NetworkSpec? AgainstParent(ParentLink parent, NetworkId network, NetworkSpec spec) =>
-        Parents.Against(parent.Name.Value, network, spec);
+    public NetworkSpec? FindParentConflict(ParentLink parent, NetworkId network, NetworkSpec spec) =>
+        Parents.FindConflict(parent.Name.Value, network, spec);
 
     /// <summary>Updates an endpoint's state.</summary>
     public HostView With(EndpointId endpoint, EndpointState state, int events = 1)
     {
-        var (was, now) = (InodeOf(Endpoints.GetValueOrDefault(endpoint)), InodeOf(state));
+        var (oldInode, newInode) = (GetInode(Endpoints.GetValueOrDefault(endpoint)), GetInode(state));
         return this with
         {
             Endpoints = state.Exists ? Endpoints.SetItem(endpoint, state) : Endpoints.Remove(endpoint),
-            Joined = was == now ? Joined : With(Without(Joined, was, endpoint), now, endpoint),
+            EndpointsByInode =
+                oldInode == newInode
+                    ? EndpointsByInode
+                    : With(Without(EndpointsByInode, oldInode, endpoint), newInode, endpoint),
             Events = Events + events,
         };
     }
@@ -130,16 +133,16 @@ public sealed record HostView(
     /// <summary>
     /// Returns the namespace inode, or 0 if the endpoint is not joined or the inode is not yet known.
     /// </summary>
-    private static ulong InodeOf(EndpointState? endpoint) =>
+    private static ulong GetInode(EndpointState? endpoint) =>
         endpoint is { IsJoined: true, Sandbox: { } sandbox } ? sandbox.Inode : 0;
 
-    private static ParentUses With(ParentUses parents, NetworkId network, HostNetworkState? its) =>
-        its is { Spec: { } spec, Parent: { Made: not ParentKind.Container } parent }
+    private static ParentUsageIndex With(ParentUsageIndex parents, NetworkId network, HostNetworkState? state) =>
+        state is { Spec: { } spec, Parent: { Made: not ParentKind.Container } parent }
             ? parents.With(parent.Name.Value, network, spec)
             : parents;
 
-    private static ParentUses Without(ParentUses parents, NetworkId network, HostNetworkState? its) =>
-        its is { Spec: { } spec, Parent: { Made: not ParentKind.Container } parent }
+    private static ParentUsageIndex Without(ParentUsageIndex parents, NetworkId network, HostNetworkState? state) =>
+        state is { Spec: { } spec, Parent: { Made: not ParentKind.Container } parent }
             ? parents.Without(parent.Name.Value, network, spec)
             : parents;
 
@@ -155,7 +158,7 @@ public sealed record HostView(
         EndpointId endpoint
     )
     {
-        var left = joined.GetValueOrDefault(inode, []).Remove(endpoint);
-        return left.IsEmpty ? joined.Remove(inode) : joined.SetItem(inode, left);
+        var remaining = joined.GetValueOrDefault(inode, []).Remove(endpoint);
+        return remaining.IsEmpty ? joined.Remove(inode) : joined.SetItem(inode, remaining);
     }
 }

@@ -12,18 +12,18 @@ namespace IpvlanActors.Domain.Hosts;
 public static class ParentRules
 {
     /// <param name="hostName">This host's name, for <c>parent@HOST</c>.</param>
-    /// <param name="auto">The link of the default route, for <c>parent=auto</c>.</param>
-    public static (ParentLink? Link, Refusal? Refusal) Choose(
+    /// <param name="defaultRouteLink">The link of the default route, for <c>parent=auto</c>.</param>
+    public static (ParentLink? Link, Refusal? Refusal) Resolve(
         NetworkId network,
         NetworkSpec spec,
         string hostName,
-        LinkName? auto,
+        LinkName? defaultRouteLink,
         ObservedKernel kernel
     )
     {
         if (spec.IsIsolated)
             return (ParentLink.Dummy(Ownership.DummyName(network)), null);
-        var text = spec.Parents.For(hostName);
+        var text = spec.Parents.ForHost(hostName);
         if (text.Length == 0)
         {
             return Refuse(
@@ -42,8 +42,8 @@ public static class ParentRules
 
         if (text == ParentChoice.Auto)
         {
-            return auto is { } link && kernel.Link(link) is { } there
-                ? ChooseExisting(link, there, kernel)
+            return defaultRouteLink is { } link && kernel.Link(link) is { } existing
+                ? ResolveExisting(link, existing, kernel)
                 : Refuse(
                     RefusalCodes.ParentMissing,
                     "cannot resolve parent=auto: this host has no default route. Add one, or create the network with "
@@ -51,28 +51,28 @@ public static class ParentRules
                 );
         }
 
-        return ChooseNamed(text, kernel);
+        return ResolveByName(text, kernel);
     }
 
     /// <summary>Resolves a name to an existing link or to a VLAN to create.</summary>
-    public static (ParentLink? Link, Refusal? Refusal) ChooseNamed(string text, ObservedKernel kernel)
+    public static (ParentLink? Link, Refusal? Refusal) ResolveByName(string text, ObservedKernel kernel)
     {
         if (!LinkName.TryParse(text, out _))
             return Refuse(RefusalCodes.ParentInvalid, $"parent {text} is not a valid interface name.");
-        return kernel.LinkCalled(text) is { } found
-            ? ChooseExisting(found.Name, found, kernel)
-            : ChooseVlan(text, kernel);
+        return kernel.FindLinkByAnyName(text) is { } found
+            ? ResolveExisting(found.Name, found, kernel)
+            : ResolveVlan(text, kernel);
     }
 
     /// <summary>Returns advice on which parent to use when the requested link is a port of another.</summary>
-    public static string InPlaceOf(LinkName port, ObservedLink master) =>
+    public static string SuggestAlternative(LinkName port, ObservedLink master) =>
         master.Kind == "openvswitch"
             ? $"use the bridge shown by 'ovs-vsctl port-to-br {port}' as the parent"
             : $"use {master.Name} as the parent";
 
     /// <summary>Resolves the parent link inside a container, for <c>parent_in=container</c>.</summary>
     /// <param name="parent">The parent name configured for this host.</param>
-    public static (LinkName? Link, Refusal? Refusal) ChooseIn(
+    public static (LinkName? Link, Refusal? Refusal) ResolveInSandbox(
         ObservedSandbox sandbox,
         NetworkSpec spec,
         LinkName parent,
@@ -81,10 +81,13 @@ public static class ParentRules
     {
         var path = sandbox.Sandbox.Path;
         if (!sandbox.Exists)
-            return RefuseIn(RefusalCodes.SandboxInvalid, $"namespace {path} not found: the container has exited.");
+            return RefuseInSandbox(
+                RefusalCodes.SandboxInvalid,
+                $"namespace {path} not found: the container has exited."
+            );
         if (parent.Value == ParentChoice.Auto && sandbox.DefaultLink is null)
         {
-            return RefuseIn(
+            return RefuseInSandbox(
                 RefusalCodes.ParentMissing,
                 $"cannot resolve parent=auto: {path} has no default route through an interface of its own. Add one "
                     + "first, or create the network with '-o parent=LINK'."
@@ -94,7 +97,7 @@ public static class ParentRules
         var name = parent.Value == ParentChoice.Auto ? sandbox.DefaultLink!.Value : parent;
         if (sandbox.Link(name) is not { } link)
         {
-            return RefuseIn(
+            return RefuseInSandbox(
                 RefusalCodes.ParentMissing,
                 $"parent {name} of network {spec.Name} was not found in {path}. Create the interface before joining: "
                     + "ipvland does not create parents or VLANs inside a container."
@@ -103,15 +106,15 @@ public static class ParentRules
 
         if (link.Kind == "ipvlan")
         {
-            return RefuseIn(
+            return RefuseInSandbox(
                 RefusalCodes.ParentInvalid,
                 $"parent {name} in {path} is itself an ipvlan interface. The kernel would use its underlying interface "
                     + "in another namespace and change the ipvlan mode there. Use a non-ipvlan parent."
             );
         }
 
-        return OtherModeIn(sandbox, spec, name, view) is { } other
-            ? RefuseIn(RefusalCodes.ParentInUse, ParentUses.Conflict(spec, name.Value, other))
+        return FindModeConflict(sandbox, spec, name, view) is { } other
+            ? RefuseInSandbox(RefusalCodes.ParentInUse, ParentUsageIndex.FormatConflict(spec, name.Value, other))
             : (name, null);
     }
 
@@ -119,7 +122,7 @@ public static class ParentRules
     /// Finds a network that uses the same parent in this namespace with a different mode or flag. Endpoints that joined
     /// through another path are identified by their link alias.
     /// </summary>
-    private static NetworkSpec? OtherModeIn(
+    private static NetworkSpec? FindModeConflict(
         ObservedSandbox sandbox,
         NetworkSpec spec,
         LinkName parent,
@@ -137,9 +140,10 @@ public static class ParentRules
             .Select(e => view.Networks.GetValueOrDefault(e.Network)?.Spec)
             .FirstOrDefault(s => s is not null && (s.Mode != spec.Mode || s.Flag != spec.Flag));
 
-    private static (LinkName? Link, Refusal? Refusal) RefuseIn(string code, string text) => (null, new(code, text));
+    private static (LinkName? Link, Refusal? Refusal) RefuseInSandbox(string code, string text) =>
+        (null, new(code, text));
 
-    private static (ParentLink? Link, Refusal? Refusal) ChooseExisting(
+    private static (ParentLink? Link, Refusal? Refusal) ResolveExisting(
         LinkName name,
         ObservedLink found,
         ObservedKernel kernel
@@ -154,12 +158,12 @@ public static class ParentRules
             );
         }
 
-        if (kernel.MasterOf(found) is { } master)
+        if (kernel.FindMaster(found) is { } master)
         {
             return Refuse(
                 RefusalCodes.ParentInUse,
                 $"parent {name} is a port of {master.Name}, which intercepts its traffic. Either "
-                    + $"{InPlaceOf(name, master)}, or detach the port with 'ip link set {name} nomaster'."
+                    + $"{SuggestAlternative(name, master)}, or detach the port with 'ip link set {name} nomaster'."
             );
         }
 
@@ -179,16 +183,16 @@ public static class ParentRules
             found.Kind == "vlan"
             && found.Alias == Ownership.VlanAlias
             && found.Vlan is { } id
-            && kernel.Link(found.ParentIndex) is { } on
+            && kernel.Link(found.ParentIndex) is { } baseLink
         )
         {
-            return (ParentLink.SubInterface(name, on.Name, id), null);
+            return (ParentLink.SubInterface(name, baseLink.Name, id), null);
         }
 
         return (ParentLink.Given(name), null);
     }
 
-    private static (ParentLink? Link, Refusal? Refusal) ChooseVlan(string text, ObservedKernel kernel)
+    private static (ParentLink? Link, Refusal? Refusal) ResolveVlan(string text, ObservedKernel kernel)
     {
         var dot = text.LastIndexOf('.');
         if (dot <= 0)
@@ -202,7 +206,7 @@ public static class ParentRules
             );
         }
 
-        var (onText, idText) = (text[..dot], text[(dot + 1)..]);
+        var (baseName, idText) = (text[..dot], text[(dot + 1)..]);
         if (
             !int.TryParse(
                 idText,
@@ -226,43 +230,46 @@ public static class ParentRules
             );
         }
 
-        if (kernel.LinkCalled(onText) is not { } on)
+        if (kernel.FindLinkByAnyName(baseName) is not { } baseLink)
         {
             return Refuse(
                 RefusalCodes.ParentMissing,
-                $"parent {text}: base interface {onText} was not found on the host. Create it first, or use a "
+                $"parent {text}: base interface {baseName} was not found on the host. Create it first, or use a "
                     + "different parent."
             );
         }
 
-        if (on.Name.Value != onText)
-            return ChooseNamed($"{on.Name}.{id}", kernel); // Alternative names resolve to the same VLAN.
-        if (on.IsLoopback)
+        if (baseLink.Name.Value != baseName)
+            return ResolveByName($"{baseLink.Name}.{id}", kernel); // Alternative names resolve to the same VLAN.
+        if (baseLink.IsLoopback)
         {
             return Refuse(
                 RefusalCodes.ParentInvalid,
-                $"parent {text}: cannot create a VLAN on loopback interface {onText}. Use an Ethernet interface."
+                $"parent {text}: cannot create a VLAN on loopback interface {baseName}. Use an Ethernet interface."
             );
         }
 
-        if (!on.Up)
+        if (!baseLink.Up)
         {
             return Refuse(
                 RefusalCodes.ParentDown,
-                $"parent {text}: cannot bring up the VLAN because base interface {onText} is down. Run 'ip link set "
-                    + $"{onText} up', then retry."
+                $"parent {text}: cannot bring up the VLAN because base interface {baseName} is down. Run 'ip link set "
+                    + $"{baseName} up', then retry."
             );
         }
 
-        if (kernel.Links.FirstOrDefault(l => l.Kind == "vlan" && l.ParentIndex == on.Index && l.Vlan == id) is { } twin)
+        if (
+            kernel.Links.FirstOrDefault(l => l.Kind == "vlan" && l.ParentIndex == baseLink.Index && l.Vlan == id) is
+            { } existingVlan
+        )
         {
             return Refuse(
                 RefusalCodes.ParentInUse,
-                $"parent {text}: VLAN {id} on {onText} already exists as {twin.Name}. Use '-o parent={twin.Name}'."
+                $"parent {text}: VLAN {id} on {baseName} already exists as {existingVlan.Name}. Use '-o parent={existingVlan.Name}'."
             );
         }
 
-        return (ParentLink.SubInterface(LinkName.Parse(text), on.Name, id), null);
+        return (ParentLink.SubInterface(LinkName.Parse(text), baseLink.Name, id), null);
     }
 
     private static (ParentLink? Link, Refusal? Refusal) Refuse(string code, string text) => (null, new(code, text));

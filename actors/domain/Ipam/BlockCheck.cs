@@ -8,9 +8,9 @@ namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>Computes the commands that align a network's local state with its catalogue entry.</summary>
 /// <param name="blocks">The blocks to check. All others are unchanged.</param>
-public delegate ImmutableArray<HostNetworkCommand> BlockJudge(
+public delegate ImmutableArray<HostNetworkCommand> BlockEvaluator(
     Stamp now,
-    HostNetworkState own,
+    HostNetworkState local,
     CatalogueEntry entry,
     IEnumerable<Prefix> blocks,
     IEnumerable<Ip>? unjournaled = null
@@ -21,36 +21,37 @@ public delegate ImmutableArray<HostNetworkCommand> BlockJudge(
 /// skipped next time.
 /// </summary>
 public sealed record ComparedBlocks(
-    PrefixMap<OwnBlock> Own,
+    PrefixMap<OwnBlock> Local,
     PrefixMap<BlockOwner> Registered,
-    ImmutableSortedSet<Prefix> Open
+    ImmutableSortedSet<Prefix> Unresolved
 )
 {
-    public static ComparedBlocks Never { get; } = new(PrefixMap<OwnBlock>.Empty, PrefixMap<BlockOwner>.Empty, []);
+    public static ComparedBlocks Empty { get; } = new(PrefixMap<OwnBlock>.Empty, PrefixMap<BlockOwner>.Empty, []);
 
     /// <summary>Returns the blocks that need to be checked.</summary>
-    public ImmutableSortedSet<Prefix> Doubtful(HostNetworkState own, CatalogueEntry entry) =>
-        Open.Union(own.Blocks.ChangedSince(Own))
-            .Union(entry.Blocks.ChangedSince(Registered).SelectMany(b => WithBlock(b, entry)))
+    public ImmutableSortedSet<Prefix> GetBlocksToCheck(HostNetworkState local, CatalogueEntry entry) =>
+        Unresolved
+            .Union(local.Blocks.ChangedSince(Local))
+            .Union(entry.Blocks.ChangedSince(Registered).SelectMany(b => WithEnclosingBlock(b, entry)))
             .Union(entry.Contested.Keys);
 
-    public static ComparedBlocks After(
+    public static ComparedBlocks Create(
         HostId self,
-        HostNetworkState own,
+        HostNetworkState local,
         CatalogueEntry entry,
-        ImmutableSortedSet<Prefix> doubtful
-    ) => new(own.Blocks, entry.Blocks, [.. doubtful.Where(b => BlockCheck.IsOpen(self, own, entry, b))]);
+        ImmutableSortedSet<Prefix> checkedBlocks
+    ) => new(local.Blocks, entry.Blocks, [.. checkedBlocks.Where(b => BlockCheck.NeedsRecheck(self, local, entry, b))]);
 
     /// <summary>A changed loan also affects the block that it is lent from.</summary>
-    private static Prefix[] WithBlock(Prefix prefix, CatalogueEntry entry) =>
-        prefix.IsSingle && entry.Spec.SubnetOf(prefix.First) is { } subnet
-            ? [prefix, BlockPlan.BlockOf(prefix.First, subnet, entry.Spec.Settings)]
+    private static Prefix[] WithEnclosingBlock(Prefix prefix, CatalogueEntry entry) =>
+        prefix.IsSingle && entry.Spec.FindSubnet(prefix.First) is { } subnet
+            ? [prefix, BlockPlan.GetBlock(prefix.First, subnet, entry.Spec.Settings)]
             : [prefix];
 }
 
 /// <summary>
 /// Derives this host's blocks and its loans, in both directions, from the catalogue. A catalogue can be older than a
-/// claim, so a missing claim has ended only if the catalogue knows it (<see cref="CatalogueEntry.Knows"/>).
+/// claim, so a missing claim has ended only if the catalogue knows it (<see cref="CatalogueEntry.CoversEpoch"/>).
 /// </summary>
 public static class BlockCheck
 {
@@ -59,34 +60,34 @@ public static class BlockCheck
     /// endpoint whose address moves between a block and a loan never loses its link.
     /// </summary>
     /// <param name="unjournaled">Addresses of running containers that the journal does not know.</param>
-    public static ImmutableArray<HostNetworkCommand> Of(
+    public static ImmutableArray<HostNetworkCommand> GetCommands(
         Stamp now,
-        HostNetworkState own,
+        HostNetworkState local,
         CatalogueEntry entry,
         IEnumerable<Prefix> blocks,
         IEnumerable<Ip>? unjournaled = null
     )
     {
-        var settled = blocks.Where(b => entry.Contested.Around(b) is null).ToList();
+        var settled = blocks.Where(b => entry.Contested.FindLongestMatch(b) is null).ToList();
         var ended = settled.FindAll(b =>
-            own.Blocks.TryGetValue(b, out var held)
+            local.Blocks.TryGetValue(b, out var held)
             && entry.Blocks.GetValueOrDefault(b).Host != now.Host
-            && entry.Knows(now.Host, held.Epoch)
+            && entry.CoversEpoch(now.Host, held.Epoch)
         );
         var needed = ended
-            .SelectMany(b => own.Blocks[b].Used.Keys)
-            .Concat((unjournaled ?? []).Where(a => own.BlockOf(a) is not { } held || ended.Contains(held.Key)))
+            .SelectMany(b => local.Blocks[b].Used.Keys)
+            .Concat((unjournaled ?? []).Where(a => local.FindBlock(a) is not { } held || ended.Contains(held.Key)))
             .ToList();
 
         List<HostNetworkCommand> claims = [],
             loans = [];
         foreach (var block in settled.Except(ended))
         {
-            var (held, owner) = (own.Blocks.GetValueOrDefault(block), entry.Blocks.GetValueOrDefault(block));
+            var (held, owner) = (local.Blocks.GetValueOrDefault(block), entry.Blocks.GetValueOrDefault(block));
             if (held is not null)
             {
                 loans.AddRange(
-                    held.Lent.Where(l => IsBack(l.Key, l.Value, entry))
+                    held.Lent.Where(l => IsReturned(l.Key, l.Value, entry))
                         .Select(l => new TakeBackAddress(now, l.Key, l.Value.Epoch))
                 );
             }
@@ -94,8 +95,8 @@ public static class BlockCheck
             if (owner.Host != now.Host || owner.IsOffered || owner.Epoch < held?.Epoch)
                 continue;
 
-            var lent = LoansIn(entry, block, now.Host).ToList();
-            if (held is null && !needed.Exists(block.Contains) && !(lent.Count > 0 && owner.Epoch > own.LastEpoch))
+            var lent = GetLoans(entry, block, now.Host).ToList();
+            if (held is null && !needed.Exists(block.Contains) && !(lent.Count > 0 && owner.Epoch > local.LastEpoch))
                 continue; // unused, so it is released: see Unheld
             if (owner.Epoch != held?.Epoch)
                 claims.Add(new ReceiveBlock(now, block, owner.Epoch) { IsRecovered = held is null });
@@ -105,51 +106,51 @@ public static class BlockCheck
             );
         }
 
-        return [.. claims, .. ended.Select(b => new LoseBlock(now, b, own.Blocks[b].Epoch)), .. loans];
+        return [.. claims, .. ended.Select(b => new LoseBlock(now, b, local.Blocks[b].Epoch)), .. loans];
     }
 
     /// <summary>Returns the addresses of a block that other hosts have borrowed.</summary>
-    public static IEnumerable<KeyValuePair<Prefix, BlockOwner>> LoansIn(
+    public static IEnumerable<KeyValuePair<Prefix, BlockOwner>> GetLoans(
         CatalogueEntry entry,
         Prefix block,
         HostId self
-    ) => entry.Blocks.Inside(block).Where(l => l.Value.Host != self && !l.Value.IsOffered);
+    ) => entry.Blocks.GetContained(block).Where(l => l.Value.Host != self && !l.Value.IsOffered);
 
     /// <summary>
     /// Returns claims that the registry lists for this host but the host does not hold, because a release or a grant
     /// was not delivered. Release them only when no claim is in flight, since one could be its result.
     /// </summary>
-    public static ImmutableArray<Claim> Unheld(
+    public static ImmutableArray<Claim> FindOrphanedClaims(
         HostId self,
-        HostNetworkState own,
+        HostNetworkState local,
         CatalogueEntry entry,
         IEnumerable<Prefix> blocks
     ) =>
         [
             .. blocks
-                .Where(b => IsUnheld(self, own, entry, b) && entry.Contested.Around(b) is null)
+                .Where(b => IsOrphanedClaim(self, local, entry, b) && entry.Contested.FindLongestMatch(b) is null)
                 .Select(b => new Claim(b, entry.Blocks[b].Epoch)),
         ];
 
     /// <summary>
     /// Whether a block must be rechecked against the next catalogue even if its entry does not change.
     /// </summary>
-    internal static bool IsOpen(HostId self, HostNetworkState own, CatalogueEntry entry, Prefix block) =>
-        IsUnheld(self, own, entry, block)
+    internal static bool NeedsRecheck(HostId self, HostNetworkState local, CatalogueEntry entry, Prefix block) =>
+        IsOrphanedClaim(self, local, entry, block)
         || (
-            own.Blocks.TryGetValue(block, out var held)
+            local.Blocks.TryGetValue(block, out var held)
             && (
                 !held.Lent.IsEmpty
-                || entry.Contested.Around(block) is not null
-                || entry.Blocks.Inside(block).Any()
+                || entry.Contested.FindLongestMatch(block) is not null
+                || entry.Blocks.GetContained(block).Any()
                 || held.Epoch > entry.LastEpoch
                 || entry.Blocks.GetValueOrDefault(block) != new BlockOwner(self, held.Epoch)
             )
         );
 
-    private static bool IsUnheld(HostId self, HostNetworkState own, CatalogueEntry entry, Prefix block) =>
-        entry.Blocks.TryGetValue(block, out var owner) && owner.Host == self && !own.Blocks.ContainsKey(block);
+    private static bool IsOrphanedClaim(HostId self, HostNetworkState local, CatalogueEntry entry, Prefix block) =>
+        entry.Blocks.TryGetValue(block, out var owner) && owner.Host == self && !local.Blocks.ContainsKey(block);
 
-    private static bool IsBack(Ip address, LentAddress lent, CatalogueEntry entry) =>
+    private static bool IsReturned(Ip address, LentAddress lent, CatalogueEntry entry) =>
         entry.LastEpoch >= lent.Epoch && !entry.Blocks.ContainsKey(Prefix.Single(address));
 }

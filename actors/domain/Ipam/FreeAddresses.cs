@@ -10,28 +10,34 @@ public static class FreeAddresses
     /// Returns the first request (see <see cref="RequestedAddresses"/>) that cannot be met, or null. A request cannot
     /// be met if all local blocks are full and the catalogue shows no block to claim or borrow from.
     /// </summary>
-    /// <param name="owners">Blocks of the network that have owners.</param>
-    public static Prefix? Exhausted(
-        IEnumerable<Prefix> wishes,
+    /// <param name="ownedBlocks">Blocks of the network that have owners.</param>
+    public static Prefix? FindExhausted(
+        IEnumerable<Prefix> requests,
         HostNetworkState state,
-        IReadOnlyCollection<Prefix> owners
+        IReadOnlyCollection<Prefix> ownedBlocks
     )
     {
-        foreach (var wish in wishes)
+        foreach (var request in requests)
         {
-            var subnets = state.Spec?.Subnets.Where(s => wish.Contains(s.Prefix)).ToList() ?? [];
-            if (subnets.Count > 0 && !subnets.Exists(s => HasOne(s, state, owners)))
-                return wish;
+            var subnets = state.Spec?.Subnets.Where(s => request.Contains(s.Prefix)).ToList() ?? [];
+            if (subnets.Count > 0 && !subnets.Exists(s => HasFreeAddress(s, state, ownedBlocks)))
+                return request;
         }
 
         return null;
     }
 
-    private static bool HasOne(SubnetSpec subnet, HostNetworkState state, IReadOnlyCollection<Prefix> owners) =>
-        IdleBlocks.Free(subnet, state) > 0
-        || owners.Any(block => !block.IsSingle && subnet.Prefix.Contains(block) && !state.Blocks.ContainsKey(block))
-        || BlockPlan.FirstFree(subnet, state.Spec!.Settings, block =>
-            owners.Contains(block) || state.Blocks.ContainsKey(block)
+    private static bool HasFreeAddress(
+        SubnetSpec subnet,
+        HostNetworkState state,
+        IReadOnlyCollection<Prefix> ownedBlocks
+    ) =>
+        IdleBlocks.CountFree(subnet, state) > 0
+        || ownedBlocks.Any(block =>
+            !block.IsSingle && subnet.Prefix.Contains(block) && !state.Blocks.ContainsKey(block)
+        )
+        || BlockPlan.FindFirstFree(subnet, state.Spec!.Settings, block =>
+            ownedBlocks.Contains(block) || state.Blocks.ContainsKey(block)
         )
             is not null;
 }

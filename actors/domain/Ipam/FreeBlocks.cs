@@ -8,40 +8,40 @@ namespace IpvlanActors.Domain.Ipam;
 public static class FreeBlocks
 {
     /// <summary>With single-address blocks, a subnet's first and last blocks cannot be claimed.</summary>
-    private const int Ends = 2;
+    private const int UnusableEndBlocks = 2;
 
     /// <summary>Whether no block is left to claim. Hosts then release their unused blocks.</summary>
-    public static bool AreGone(SubnetSpec subnet, CatalogueEntry entry) =>
+    public static bool AreExhausted(SubnetSpec subnet, CatalogueEntry entry) =>
         // Compare the counts first to avoid a scan.
-        All(subnet, entry) - subnet.ReservedFrom(subnet.Prefix.First, subnet.Prefix.Last) - Ends
+        CountBlocks(subnet, entry) - subnet.CountReserved(subnet.Prefix.First, subnet.Prefix.Last) - UnusableEndBlocks
             <= entry.Blocks.Count
-        && BlockPlan.FirstFree(subnet, entry.Spec.Settings, entry.Blocks.ContainsKey) is null;
+        && BlockPlan.FindFirstFree(subnet, entry.Spec.Settings, entry.Blocks.ContainsKey) is null;
 
     /// <summary>
     /// Whether a host may claim a block in advance. One block must remain for each host that has none, and at least one
     /// overall, or the new block would be released immediately.
     /// </summary>
     /// <param name="hosts">The number of hosts in the cluster.</param>
-    public static bool AreToSpare(SubnetSpec subnet, CatalogueEntry entry, int hosts)
+    public static bool CanPreallocate(SubnetSpec subnet, CatalogueEntry entry, int hosts)
     {
-        var all = All(subnet, entry);
-        if (all - entry.Blocks.Count > hosts + 1)
+        var total = CountBlocks(subnet, entry);
+        if (total - entry.Blocks.Count > hosts + 1)
             return true; // Enough remain regardless of who owns the others.
-        var length = BlockPlan.Length(subnet, entry.Spec.Settings);
+        var length = BlockPlan.GetPrefixLength(subnet, entry.Spec.Settings);
         var owners = entry
-            .Blocks.Inside(subnet.Prefix)
-            .Where(b => b.Key.Length == length && Room(subnet).Overlaps(b.Key))
+            .Blocks.GetContained(subnet.Prefix)
+            .Where(b => b.Key.Length == length && GetAllocationRange(subnet).Overlaps(b.Key))
             .Select(b => b.Value.Host)
             .ToList();
-        return all - owners.Count > Math.Max(1, hosts - owners.Distinct().Count());
+        return total - owners.Count > Math.Max(1, hosts - owners.Distinct().Count());
     }
 
-    private static double All(SubnetSpec subnet, CatalogueEntry entry)
+    private static double CountBlocks(SubnetSpec subnet, CatalogueEntry entry)
     {
-        var length = BlockPlan.Length(subnet, entry.Spec.Settings);
-        return Room(subnet).Length < length ? Room(subnet).CountOf(length) : 1;
+        var length = BlockPlan.GetPrefixLength(subnet, entry.Spec.Settings);
+        return GetAllocationRange(subnet).Length < length ? GetAllocationRange(subnet).CountSubnets(length) : 1;
     }
 
     /// <summary>Returns the prefix used for automatic allocation.</summary>
-    private static Prefix Room(SubnetSpec subnet) => subnet.Range ?? subnet.Prefix;
+    private static Prefix GetAllocationRange(SubnetSpec subnet) => subnet.Range ?? subnet.Prefix;
 }

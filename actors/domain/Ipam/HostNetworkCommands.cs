@@ -33,9 +33,9 @@ public sealed record ReceiveBlock(Stamp Stamp, Prefix Block, long Epoch) : HostN
 public sealed record RecordLoan(Stamp Stamp, Ip Address, HostId To, long Epoch) : HostNetworkCommand(Stamp);
 
 /// <summary>Allocates addresses for one endpoint.</summary>
-/// <param name="Wishes">One entry per address to allocate. See <see cref="RequestedAddresses"/>.</param>
-/// <param name="Avoid">The host's own addresses. The kernel would silently allow a container to duplicate them.</param>
-/// <param name="Exhausted">Subnets for which the registry just reported no free block.</param>
+/// <param name="RequestedAddresses">One entry per address to allocate. See <see cref="RequestedAddresses"/>.</param>
+/// <param name="ExcludedAddresses">The host's own addresses. The kernel would silently allow a container to duplicate them.</param>
+/// <param name="ExhaustedSubnets">Subnets for which the registry just reported no free block.</param>
 /// <param name="Cooldown">
 /// The delay before a released address is reallocated automatically, so that stale neighbour cache entries do not send
 /// an old container's traffic to a new one.
@@ -44,9 +44,9 @@ public sealed record AllocateAddresses(
     Stamp Stamp,
     EndpointId Endpoint,
     string EndpointName,
-    ImmutableArray<Prefix> Wishes,
-    ImmutableArray<Ip> Avoid,
-    ImmutableArray<Prefix> Exhausted,
+    ImmutableArray<Prefix> RequestedAddresses,
+    ImmutableArray<Ip> ExcludedAddresses,
+    ImmutableArray<Prefix> ExhaustedSubnets,
     TimeSpan Cooldown
 ) : HostNetworkCommand(Stamp)
 {
@@ -63,7 +63,7 @@ public sealed record AllocateAddresses(
     public bool IsReservation { get; init; }
 
     /// <summary>Whether to take over existing reservations of the requested addresses.</summary>
-    public bool TakesOver { get; init; }
+    public bool ConsumesReservation { get; init; }
 
     /// <summary>Whether to fail if the endpoint already has addresses. Otherwise it keeps them.</summary>
     public bool MustBeNew { get; init; }
@@ -71,14 +71,15 @@ public sealed record AllocateAddresses(
     /// <summary>No address is allocated within the prefixes of these conflicts.</summary>
     public ImmutableArray<Conflict> Conflicts { get; init; } = [];
 
-    public Conflict? ConflictAt(Prefix prefix) =>
+    public Conflict? FindConflict(Prefix prefix) =>
         Conflicts.IsEmpty ? null : Conflicts.FirstOrDefault(c => c.Covers(prefix));
 
     /// <summary>
     /// Whether multiple addresses of one family are requested, so each choice must exclude the earlier ones.
     /// </summary>
-    public bool HasSeveralOfAFamily =>
-        Wishes.Length > 2 || (Wishes.Length == 2 && Wishes[0].Family == Wishes[1].Family);
+    public bool HasMultiplePerFamily =>
+        RequestedAddresses.Length > 2
+        || (RequestedAddresses.Length == 2 && RequestedAddresses[0].Family == RequestedAddresses[1].Family);
 }
 
 /// <summary>Cancels a reservation. Has no effect if an endpoint holds the address.</summary>
@@ -86,10 +87,10 @@ public sealed record ReleaseReservation(Stamp Stamp, Ip Address) : HostNetworkCo
 
 /// <summary>Binds the network to a container runtime's network on this host.</summary>
 /// <param name="Key">The runtime's ID for the network.</param>
-/// <param name="IsMaker">
+/// <param name="IsCreator">
 /// Whether the runtime created the network. If so, removing it there removes it cluster-wide.
 /// </param>
-public sealed record BindNetwork(Stamp Stamp, string Key, bool IsMaker) : HostNetworkCommand(Stamp);
+public sealed record BindNetwork(Stamp Stamp, string Key, bool IsCreator) : HostNetworkCommand(Stamp);
 
 /// <summary>Removes the binding after the container runtime has deleted its network.</summary>
 public sealed record UnbindNetwork(Stamp Stamp) : HostNetworkCommand(Stamp);
@@ -99,21 +100,26 @@ public sealed record ReleaseAddresses(Stamp Stamp, EndpointId Endpoint) : HostNe
 
 /// <summary>Releases the given blocks if they are still idle.</summary>
 /// <param name="Cooldown">See <see cref="AllocateAddresses"/>.</param>
-/// <param name="Gone">Subnets that have no free block.</param>
+/// <param name="ExhaustedSubnets">Subnets that have no free block.</param>
 public sealed record SurrenderIdle(
     Stamp Stamp,
     ImmutableArray<Prefix> Blocks,
     TimeSpan Cooldown,
-    ImmutableArray<Prefix> Gone
+    ImmutableArray<Prefix> ExhaustedSubnets
 ) : HostNetworkCommand(Stamp);
 
 /// <summary>Drops a claim that the registry has ended, even if the block is in use.</summary>
 public sealed record LoseBlock(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkCommand(Stamp);
 
 /// <summary>Lends an address to another host. It is not allocated locally until it is returned.</summary>
-/// <param name="Avoid">Addresses of the host itself.</param>
-public sealed record LendOutAddress(Stamp Stamp, Ip Address, HostId To, long Epoch, ImmutableArray<Ip> Avoid)
-    : HostNetworkCommand(Stamp)
+/// <param name="ExcludedAddresses">Addresses of the host itself.</param>
+public sealed record LendOutAddress(
+    Stamp Stamp,
+    Ip Address,
+    HostId To,
+    long Epoch,
+    ImmutableArray<Ip> ExcludedAddresses
+) : HostNetworkCommand(Stamp)
 {
     /// <inheritdoc cref="AllocateAddresses.OtherHosts"/>
     public ImmutableDictionary<Ip, HostId> OtherHosts { get; init; } = [];

@@ -44,12 +44,12 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                 ? Accept(new BlockLost(c.Stamp, c.Block, c.Epoch))
                 : Accept(),
 
-            (RecordLoan c, _) => state.BlockOf(c.Address)?.Value.Used.ContainsKey(c.Address) == false
-            && (LentAt(c.Address, state) ?? 0) < c.Epoch
+            (RecordLoan c, _) => state.FindBlock(c.Address)?.Value.Used.ContainsKey(c.Address) == false
+            && (GetLoanEpoch(c.Address, state) ?? 0) < c.Epoch
                 ? Accept(new AddressLentOut(c.Stamp, c.Address, c.To, c.Epoch))
                 : Accept(),
             (LendOutAddress c, _) => Lend(c, state),
-            (TakeBackAddress c, _) => LentAt(c.Address, state) == c.Epoch
+            (TakeBackAddress c, _) => GetLoanEpoch(c.Address, state) == c.Epoch
                 ? Accept(new AddressCameBack(c.Stamp, c.Address, c.Epoch))
                 : Accept(),
 
@@ -59,12 +59,12 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                     .. holder.Addresses.Select(HostNetworkEvent (a) => new AddressReleased(c.Stamp, a, c.Endpoint)),
                 ])
                 : Accept(),
-            (ReleaseReservation c, _) => state.ReservationOf(c.Address) is { } reservation
+            (ReleaseReservation c, _) => state.FindReservation(c.Address) is { } reservation
                 ? Accept(new AddressReleased(c.Stamp, c.Address, reservation))
                 : Accept(),
 
             (BindNetwork, { Spec.Parents.InContainer: true }) => new Decision<HostNetworkEvent>.Refused(
-                ParentChoice.NotForRuntimes(state.Spec!.Name)
+                ParentChoice.UnsupportedByRuntime(state.Spec!.Name)
             ),
             (BindNetwork c, { Binding: { } bound }) => bound.Key == c.Key
                 ? Accept()
@@ -74,22 +74,22 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                         + $"{bound.Key[..Math.Min(bound.Key.Length, 12)]} on this host. Use that network, or remove it "
                         + "first with 'docker network rm'."
                 ),
-            (BindNetwork c, _) => Accept(new NetworkBound(c.Stamp, c.Key, c.IsMaker)),
+            (BindNetwork c, _) => Accept(new NetworkBound(c.Stamp, c.Key, c.IsCreator)),
             (UnbindNetwork, { Binding: null }) => Accept(),
             (UnbindNetwork c, _) => Accept(new NetworkUnbound(c.Stamp)),
 
             (SurrenderBlocks or DetachNetwork, { Holders.IsEmpty: false }) => Refuse(
                 RefusalCodes.NetworkInUse,
-                InUse(state, command.Stamp.Host)
+                FormatInUseError(state, command.Stamp.Host)
             ),
             (SurrenderIdle c, _) => Accept([
                 .. IdleBlocks
-                    .Of(state, c.Stamp.At, c.Cooldown, c.Gone)
+                    .FindReleasable(state, c.Stamp.At, c.Cooldown, c.ExhaustedSubnets)
                     .Intersect(c.Blocks)
                     .Select(HostNetworkEvent (b) => new BlockSurrendered(c.Stamp, b, state.Blocks[b].Epoch)),
             ]),
-            (SurrenderBlocks c, _) => Accept([.. Surrendered(c.Stamp, state)]),
-            (DetachNetwork c, _) => Accept([.. Surrendered(c.Stamp, state), new NetworkDetached(c.Stamp)]),
+            (SurrenderBlocks c, _) => Accept([.. SurrenderAll(c.Stamp, state)]),
+            (DetachNetwork c, _) => Accept([.. SurrenderAll(c.Stamp, state), new NetworkDetached(c.Stamp)]),
 
             _ => throw new UnreachableException($"Unhandled command {command.GetType().Name}."),
         };
@@ -107,9 +107,13 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             ParentLinkCreated e => state with { Parent = e.Link, OwnsParent = true },
             BlockReceived e
                 when e.Block.IsSingle
-                    && state.BlockOf(e.Block.First) is { Key.IsSingle: false } around
-                    && around.Value.Used.ContainsKey(e.Block.First) => MovedToLoan(Seen(state, e.Epoch), e, around.Key),
-            BlockReceived e => Seen(state, e.Epoch)
+                    && state.FindBlock(e.Block.First) is { Key.IsSingle: false } enclosing
+                    && enclosing.Value.Used.ContainsKey(e.Block.First) => ConvertToLoan(
+                AdvanceEpoch(state, e.Epoch),
+                e,
+                enclosing.Key
+            ),
+            BlockReceived e => AdvanceEpoch(state, e.Epoch)
                 .WithBlock(
                     e.Block,
                     state.Blocks.TryGetValue(e.Block, out var block)
@@ -117,17 +121,17 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                         {
                             Epoch = e.Epoch,
                         }
-                        : Received(e, state)
+                        : CreateReceivedBlock(e, state)
                 ) with
             {
                 Lost = state.Lost.Remove(e.Block),
             },
             AddressLentOut e => WithLent(state, e.Address, lent => lent.SetItem(e.Address, new(e.To, e.Epoch))),
-            AddressCameBack e => CameBack(state, e),
-            AddressAllocated e => Allocated(state, e),
-            AddressReleased e => Released(state, e),
-            BlockSurrendered e => Seen(state, e.Epoch).WithoutBlock(e.Block),
-            BlockLost e => Lost(Seen(state, e.Epoch), e),
+            AddressCameBack e => ApplyAddressReturned(state, e),
+            AddressAllocated e => ApplyAllocated(state, e),
+            AddressReleased e => ApplyReleased(state, e),
+            BlockSurrendered e => AdvanceEpoch(state, e.Epoch).WithoutBlock(e.Block),
+            BlockLost e => ApplyBlockLost(AdvanceEpoch(state, e.Epoch), e),
             NetworkBound e => state with { Binding = new(e.Key, e.IsMaker) },
             NetworkUnbound => state with { Binding = null },
             NetworkDetached => Initial,
@@ -144,77 +148,77 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
 
     private static Decision<HostNetworkEvent> Allocate(AllocateAddresses c, HostNetworkState state)
     {
-        if (state.Holders.TryGetValue(c.Endpoint, out var holds) && c.MustBeNew)
+        if (state.Holders.TryGetValue(c.Endpoint, out var existing) && c.MustBeNew)
         {
             return Refuse(
                 RefusalCodes.EndpointExists,
-                $"endpoint {holds.Name} (id {c.Endpoint.Short}) already exists in network {state.Spec!.Name} with "
-                    + $"{string.Join(", ", holds.Addresses)}. Remove it first."
+                $"endpoint {existing.Name} (id {c.Endpoint.Short}) already exists in network {state.Spec!.Name} with "
+                    + $"{string.Join(", ", existing.Addresses)}. Remove it first."
             );
         }
 
-        if (holds is not null)
+        if (existing is not null)
         {
-            return holds.Addresses.All(a => state.BlockOf(a) is not null)
+            return existing.Addresses.All(a => state.FindBlock(a) is not null)
                 ? Accept()
-                : Refuse(RefusalCodes.Fenced, Fenced(holds, state));
+                : Refuse(RefusalCodes.Fenced, FormatFencedError(existing, state));
         }
 
-        if (state.HolderNamed(c.EndpointName) is { } same)
+        if (state.FindHolderByName(c.EndpointName) is { } existingId)
         {
             return Refuse(
                 RefusalCodes.EndpointExists,
-                $"endpoint {c.EndpointName} (id {same.Short}) already exists in network {state.Spec!.Name}. Use a "
+                $"endpoint {c.EndpointName} (id {existingId.Short}) already exists in network {state.Spec!.Name}. Use a "
                     + "different name, or remove it first."
             );
         }
 
         var events = new List<HostNetworkEvent>(2);
-        foreach (var wish in c.Wishes)
+        foreach (var requested in c.RequestedAddresses)
         {
-            var (address, refusal) = AddressChoice.Choose(wish, c, state);
+            var (address, refusal) = AddressSelector.Choose(requested, c, state);
             if (refusal is not null)
                 return new Decision<HostNetworkEvent>.Refused(refusal);
             if (address is not { } chosen)
                 continue;
-            if (state.ReservationOf(chosen) is { } reservation)
+            if (state.FindReservation(chosen) is { } reservation)
                 events.Add(new AddressReleased(c.Stamp, chosen, reservation));
-            events.Add(new AddressAllocated(c.Stamp, chosen, c.Endpoint, c.EndpointName, KindOf(c, wish)));
-            c = AddressChoice.After(chosen, c);
+            events.Add(new AddressAllocated(c.Stamp, chosen, c.Endpoint, c.EndpointName, GetAddressKind(c, requested)));
+            c = AddressSelector.ExcludeChosen(chosen, c);
         }
 
         return Accept([.. events]);
     }
 
-    private static AddressKind KindOf(AllocateAddresses c, Prefix wish) =>
+    private static AddressKind GetAddressKind(AllocateAddresses c, Prefix requested) =>
         c.IsReservation ? AddressKind.Reserved
-        : wish.IsSingle ? AddressKind.Explicit
+        : requested.IsSingle ? AddressKind.Explicit
         : AddressKind.Dynamic;
 
-    private static string Fenced(AddressHolder holder, HostNetworkState state) =>
+    private static string FormatFencedError(AddressHolder holder, HostNetworkState state) =>
         $"endpoint {holder.Name} in network {state.Spec!.Name} uses "
-        + $"{string.Join(", ", holder.Addresses.Where(a => state.BlockOf(a) is null))}, which the registry revoked "
+        + $"{string.Join(", ", holder.Addresses.Where(a => state.FindBlock(a) is null))}, which the registry revoked "
         + "from this host. Remove the endpoint and join again to get a new address.";
 
     private static Decision<HostNetworkEvent> Lend(LendOutAddress c, HostNetworkState state)
     {
-        var lent = LentAt(c.Address, state);
+        var lent = GetLoanEpoch(c.Address, state);
         if (lent > c.Epoch)
             return Refuse(RefusalCodes.NotReady, $"a newer loan of address {c.Address} exists. Retry the request.");
         if (lent == c.Epoch)
             return Accept();
-        return lent is null && AddressChoice.WhyNotLent(c, state) is { } refusal
+        return lent is null && AddressSelector.CheckLendable(c, state) is { } refusal
             ? new Decision<HostNetworkEvent>.Refused(refusal)
             : Accept(new AddressLentOut(c.Stamp, c.Address, c.To, c.Epoch));
     }
 
-    private static long? LentAt(Ip address, HostNetworkState state) =>
-        state.BlockOf(address)?.Value.Lent.GetValueOrDefault(address)?.Epoch;
+    private static long? GetLoanEpoch(Ip address, HostNetworkState state) =>
+        state.FindBlock(address)?.Value.Lent.GetValueOrDefault(address)?.Epoch;
 
     /// <summary>The block goes to another host, and this host borrows an address that it uses in it.</summary>
-    private static HostNetworkState MovedToLoan(HostNetworkState state, BlockReceived e, Prefix from)
+    private static HostNetworkState ConvertToLoan(HostNetworkState state, BlockReceived e, Prefix from)
     {
-        var (block, loan, address) = (state.Blocks[from], OwnBlock.Received(e.Epoch), e.Block.First);
+        var (block, loan, address) = (state.Blocks[from], OwnBlock.Create(e.Epoch), e.Block.First);
         return state
             .WithBlock(from, block with { Used = block.Used.Remove(address) })
             .WithBlock(e.Block, loan with { Used = loan.Used.Add(address, block.Used[address]) });
@@ -223,28 +227,28 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
     /// <summary>
     /// Creates a received block's state. If the block was lost earlier, endpoints may still hold its addresses.
     /// </summary>
-    private static OwnBlock Received(BlockReceived e, HostNetworkState state) =>
+    private static OwnBlock CreateReceivedBlock(BlockReceived e, HostNetworkState state) =>
         state.Lost.IsEmpty
-            ? OwnBlock.Received(e.Epoch)
-            : OwnBlock.Received(e.Epoch) with
+            ? OwnBlock.Create(e.Epoch)
+            : OwnBlock.Create(e.Epoch) with
             {
                 Used = ImmutableSortedDictionary<Ip, EndpointId>.Empty.SetItems(
                     state
                         .Holders.SelectMany(h => h.Value.Addresses.Select(a => KeyValuePair.Create(a, h.Key)))
-                        .Where(h => e.Block.Contains(h.Key) && state.BlockOf(h.Key) is null)
+                        .Where(h => e.Block.Contains(h.Key) && state.FindBlock(h.Key) is null)
                 ),
             };
 
     /// <summary>
     /// Removes a lost block. An endpoint keeps a borrowed address if this host now owns the enclosing block.
     /// </summary>
-    private static HostNetworkState Lost(HostNetworkState state, BlockLost e)
+    private static HostNetworkState ApplyBlockLost(HostNetworkState state, BlockLost e)
     {
         var next = state.WithoutBlock(e.Block);
         if (state.Blocks.GetValueOrDefault(e.Block)?.Used is not { IsEmpty: false } used)
             return next;
-        return next.Blocks.Around(e.Block) is { } around
-            ? next.WithBlock(around.Key, around.Value with { Used = around.Value.Used.SetItems(used) })
+        return next.Blocks.FindLongestMatch(e.Block) is { } enclosing
+            ? next.WithBlock(enclosing.Key, enclosing.Value with { Used = enclosing.Value.Used.SetItems(used) })
             : next with
             {
                 Lost = state.Lost.SetItem(e.Block, e.Epoch),
@@ -256,17 +260,17 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
         Ip address,
         Func<ImmutableSortedDictionary<Ip, LentAddress>, ImmutableSortedDictionary<Ip, LentAddress>> change
     ) =>
-        state.BlockOf(address) is { } block
+        state.FindBlock(address) is { } block
             ? state.WithBlock(block.Key, block.Value with { Lent = change(block.Value.Lent) })
             : state;
 
     /// <summary>
     /// Starts a returned address's cooldown, because neighbour caches may still point to the borrower.
     /// </summary>
-    private static HostNetworkState CameBack(HostNetworkState state, AddressCameBack e)
+    private static HostNetworkState ApplyAddressReturned(HostNetworkState state, AddressCameBack e)
     {
         var next = WithLent(state, e.Address, lent => lent.Remove(e.Address));
-        return next.BlockOf(e.Address) is { } block
+        return next.FindBlock(e.Address) is { } block
             ? next.WithBlock(
                 block.Key,
                 block.Value with
@@ -277,18 +281,18 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             : next;
     }
 
-    private static HostNetworkState Seen(HostNetworkState state, long epoch) =>
+    private static HostNetworkState AdvanceEpoch(HostNetworkState state, long epoch) =>
         state with
         {
             LastEpoch = Math.Max(state.LastEpoch, epoch),
         };
 
-    private static HostNetworkState Allocated(HostNetworkState state, AddressAllocated e)
+    private static HostNetworkState ApplyAllocated(HostNetworkState state, AddressAllocated e)
     {
         var holder = state.Holders.GetValueOrDefault(e.Endpoint)
             ?? new(e.EndpointName, []) { IsReservation = e.Kind == AddressKind.Reserved };
         var next = state.WithHolder(e.Endpoint, holder with { Addresses = holder.Addresses.Add(e.Address) });
-        return state.BlockOf(e.Address) is { } block
+        return state.FindBlock(e.Address) is { } block
             ? next.WithBlock(
                 block.Key,
                 block.Value with
@@ -300,15 +304,15 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             : next;
     }
 
-    private static HostNetworkState Released(HostNetworkState state, AddressReleased e)
+    private static HostNetworkState ApplyReleased(HostNetworkState state, AddressReleased e)
     {
         var next = state;
         if (state.Holders.TryGetValue(e.Endpoint, out var holder))
         {
-            var left = holder.Addresses.Remove(e.Address);
-            next = left.IsEmpty
+            var remaining = holder.Addresses.Remove(e.Address);
+            next = remaining.IsEmpty
                 ? state.WithoutHolder(e.Endpoint)
-                : state.WithHolder(e.Endpoint, holder with { Addresses = left });
+                : state.WithHolder(e.Endpoint, holder with { Addresses = remaining });
             next = next.Lost.IsEmpty
                 ? next
                 : next with
@@ -317,7 +321,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                 };
         }
 
-        return state.BlockOf(e.Address) is { } block
+        return state.FindBlock(e.Address) is { } block
             ? next.WithBlock(
                 block.Key,
                 block.Value with
@@ -332,20 +336,20 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
     private static bool IsHeld(Prefix block, HostNetworkState state) =>
         state.Holders.Values.Any(h => h.Addresses.Any(block.Contains));
 
-    private static ImmutableArray<HostNetworkEvent> Surrendered(Stamp stamp, HostNetworkState state) =>
+    private static ImmutableArray<HostNetworkEvent> SurrenderAll(Stamp stamp, HostNetworkState state) =>
         [.. state.Blocks.Select(HostNetworkEvent (b) => new BlockSurrendered(stamp, b.Key, b.Value.Epoch))];
 
-    private static string InUse(HostNetworkState state, HostId host)
+    private static string FormatInUseError(HostNetworkState state, HostId host)
     {
-        const int Shown = 5;
+        const int MaxListed = 5;
         var names = string.Join(
             ", ",
             state
                 .Holders.OrderBy(h => h.Value.Name, StringComparer.Ordinal)
-                .Take(Shown)
+                .Take(MaxListed)
                 .Select(h => $"name:\"{h.Value.Name}\" id:\"{h.Key.Short}\"")
         );
-        var more = state.Holders.Count > Shown ? $" and {state.Holders.Count - Shown} more" : "";
+        var more = state.Holders.Count > MaxListed ? $" and {state.Holders.Count - MaxListed} more" : "";
         return $"network {state.Spec!.Name} has active endpoints ({names}{more}) on host {host}. Remove them first.";
     }
 

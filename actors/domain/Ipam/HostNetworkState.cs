@@ -23,7 +23,7 @@ public sealed record HostNetworkState(
     /// <summary>
     /// An index of blocks with addresses available for automatic allocation. On a busy host nearly all blocks are full.
     /// </summary>
-    private ImmutableSortedSet<Prefix> Open { get; init; } = [];
+    private ImmutableSortedSet<Prefix> AvailableBlocks { get; init; } = [];
 
     /// <summary>An index of <see cref="Holders"/> by name.</summary>
     private ImmutableDictionary<string, EndpointId> Names { get; init; } = [];
@@ -43,23 +43,28 @@ public sealed record HostNetworkState(
     /// Returns a subnet's local blocks that have free addresses, in ascending order. Excludes borrowed addresses, which
     /// are returned instead of reused.
     /// </summary>
-    public IEnumerable<KeyValuePair<Prefix, OwnBlock>> OpenIn(SubnetSpec subnet)
+    public IEnumerable<KeyValuePair<Prefix, OwnBlock>> GetAvailableBlocks(SubnetSpec subnet)
     {
-        var at = Open.IndexOf(subnet.Prefix);
-        for (var next = at < 0 ? ~at : at; next < Open.Count && subnet.Prefix.Contains(Open[next]); next++)
-            yield return KeyValuePair.Create(Open[next], Blocks[Open[next]]);
+        var index = AvailableBlocks.IndexOf(subnet.Prefix);
+        for (
+            var next = index < 0 ? ~index : index;
+            next < AvailableBlocks.Count && subnet.Prefix.Contains(AvailableBlocks[next]);
+            next++
+        )
+            yield return KeyValuePair.Create(AvailableBlocks[next], Blocks[AvailableBlocks[next]]);
     }
 
     /// <summary>Whether this host owns a block in the subnet, not counting loans.</summary>
-    public bool HasBlockOf(SubnetSpec subnet) =>
-        Blocks.ContainsKey(subnet.Prefix) || Blocks.Inside(subnet.Prefix).Any(b => !BlockPlan.IsLoan(b.Key, Spec!));
+    public bool HasBlockIn(SubnetSpec subnet) =>
+        Blocks.ContainsKey(subnet.Prefix)
+        || Blocks.GetContained(subnet.Prefix).Any(b => !BlockPlan.IsLoan(b.Key, Spec!));
 
     /// <summary>Whether this host owns all the addresses. An endpoint has a link only if it does.</summary>
     public bool Owns(ImmutableArray<InterfaceAddress> addresses)
     {
         foreach (var address in addresses)
         {
-            if (BlockOf(address.Address) is null)
+            if (FindBlock(address.Address) is null)
                 return false;
         }
 
@@ -67,17 +72,17 @@ public sealed record HostNetworkState(
     }
 
     /// <summary>Returns the names of the endpoints with an address in the block.</summary>
-    public IEnumerable<string> HoldersIn(Prefix block) =>
+    public IEnumerable<string> GetHolderNames(Prefix block) =>
         Holders.Values.Where(h => h.Addresses.Any(block.Contains)).Select(h => h.Name).Order(StringComparer.Ordinal);
 
     /// <summary>Returns the ID of the reservation for an address, or null if it is not reserved.</summary>
-    public EndpointId? ReservationOf(Ip address) =>
-        BlockOf(address)?.Value.Used.TryGetValue(address, out var holder) == true
+    public EndpointId? FindReservation(Ip address) =>
+        FindBlock(address)?.Value.Used.TryGetValue(address, out var holder) == true
         && Holders.GetValueOrDefault(holder)?.IsReservation == true
             ? holder
             : null;
 
-    public EndpointId? HolderNamed(string name) => Names.TryGetValue(name, out var endpoint) ? endpoint : null;
+    public EndpointId? FindHolderByName(string name) => Names.TryGetValue(name, out var endpoint) ? endpoint : null;
 
     /// <summary>Adds blocks and holders when restoring from a snapshot.</summary>
     public HostNetworkState With(
@@ -91,22 +96,22 @@ public sealed record HostNetworkState(
     internal HostNetworkState WithBlock(Prefix prefix, OwnBlock block)
     {
         if (
-            Spec?.SubnetOf(prefix.First) is not { } subnet
+            Spec?.FindSubnet(prefix.First) is not { } subnet
             || BlockPlan.IsLoan(prefix, Spec)
-            || block.Free(prefix, subnet) is not (> 0 and var free)
+            || block.CountFree(prefix, subnet) is not (> 0 and var free)
         )
         {
             return this with
             {
                 Blocks = Blocks.SetItem(prefix, block with { FreeSince = 0 }),
-                Open = Open.Remove(prefix),
+                AvailableBlocks = AvailableBlocks.Remove(prefix),
             };
         }
 
         return this with
         {
-            Blocks = Blocks.SetItem(prefix, block with { FreeSince = block.LongestFree(subnet, free) }),
-            Open = Open.Add(prefix),
+            Blocks = Blocks.SetItem(prefix, block with { FreeSince = block.GetOldestReleaseTicks(subnet, free) }),
+            AvailableBlocks = AvailableBlocks.Add(prefix),
         };
     }
 
@@ -114,7 +119,7 @@ public sealed record HostNetworkState(
         this with
         {
             Blocks = Blocks.Remove(prefix),
-            Open = Open.Remove(prefix),
+            AvailableBlocks = AvailableBlocks.Remove(prefix),
         };
 
     internal HostNetworkState WithHolder(EndpointId endpoint, AddressHolder holder) =>
@@ -136,18 +141,18 @@ public sealed record HostNetworkState(
     /// <summary>
     /// Returns the smallest block containing the address, so a loan takes precedence over its enclosing block.
     /// </summary>
-    public KeyValuePair<Prefix, OwnBlock>? BlockOf(Ip address) => Blocks.Around(Prefix.Single(address));
+    public KeyValuePair<Prefix, OwnBlock>? FindBlock(Ip address) => Blocks.FindLongestMatch(Prefix.Single(address));
 
     /// <summary>
     /// Returns an endpoint's addresses with their subnets' prefix lengths, IPv4 first and then in request order.
     /// </summary>
-    public ImmutableArray<InterfaceAddress> AddressesOf(EndpointId endpoint) =>
+    public ImmutableArray<InterfaceAddress> GetAddresses(EndpointId endpoint) =>
         Holders.TryGetValue(endpoint, out var holder)
             ?
             [
                 .. holder
                     .Addresses.OrderBy(a => a.Family)
-                    .Select(a => new InterfaceAddress(a, Spec!.SubnetOf(a)?.Prefix.Length ?? a.BitWidth)),
+                    .Select(a => new InterfaceAddress(a, Spec!.FindSubnet(a)?.Prefix.Length ?? a.BitWidth)),
             ]
             : [];
 }
@@ -173,7 +178,7 @@ public sealed record OwnBlock(
     /// </summary>
     public long FreeSince { get; init; }
 
-    public static OwnBlock Received(long epoch) =>
+    public static OwnBlock Create(long epoch) =>
         new(
             epoch,
             ImmutableSortedDictionary<Ip, EndpointId>.Empty,
@@ -184,30 +189,30 @@ public sealed record OwnBlock(
     /// Counts the addresses available for automatic allocation. Includes those in cooldown, because they are reused
     /// before another block is claimed. Capped at 2^64, and a double so that sums cannot overflow.
     /// </summary>
-    public double Free(Prefix prefix, SubnetSpec subnet)
+    public double CountFree(Prefix prefix, SubnetSpec subnet)
     {
-        var (from, to) = BlockPlan.DynamicRange(subnet);
+        var (from, to) = BlockPlan.GetDynamicRange(subnet);
         var (first, last) = (prefix.First > from ? prefix.First : from, prefix.Last < to ? prefix.Last : to);
         if (first > last)
             return 0;
-        var all = Math.Min(first.DistanceTo(last), ulong.MaxValue - 1) + 1;
+        var total = Math.Min(first.DistanceTo(last), ulong.MaxValue - 1) + 1;
         var isWhole = first == prefix.First && last == prefix.Last;
         var taken =
             (isWhole ? Used.Count + Lent.Count : Used.Keys.Concat(Lent.Keys).Count(a => a >= first && a <= last))
-            + subnet.ReservedFrom(first, last);
-        return all > (ulong)taken ? all - (ulong)taken : 0;
+            + subnet.CountReserved(first, last);
+        return total > (ulong)taken ? total - (ulong)taken : 0;
     }
 
-    /// <param name="free">The result of <see cref="Free"/>.</param>
-    internal long LongestFree(SubnetSpec subnet, double free)
+    /// <param name="free">The result of <see cref="CountFree"/>.</param>
+    internal long GetOldestReleaseTicks(SubnetSpec subnet, double free)
     {
         if (free > CoolingDown.Count)
             return 0;
-        var (from, to) = BlockPlan.DynamicRange(subnet);
+        var (from, to) = BlockPlan.GetDynamicRange(subnet);
         var (count, since) = (0, long.MaxValue);
         foreach (var (ip, released) in CoolingDown)
         {
-            if (ip < from || ip > to || Lent.ContainsKey(ip) || subnet.ReservedFor(ip) is not null)
+            if (ip < from || ip > to || Lent.ContainsKey(ip) || subnet.DescribeReservation(ip) is not null)
                 continue;
             count++;
             since = Math.Min(since, released.UtcTicks);
@@ -224,9 +229,9 @@ public sealed record LentAddress(HostId To, long Epoch)
     /// A sentinel epoch for an address that was not lent but responds to probes, probably from a container on the
     /// block's previous owner. It is cleared when the address stops responding, never by a catalogue update.
     /// </summary>
-    public const long InUse = long.MaxValue;
+    public const long InUseEpoch = long.MaxValue;
 
-    public bool IsInUse => Epoch == InUse;
+    public bool IsInUse => Epoch == InUseEpoch;
 }
 
 /// <summary>An endpoint that holds addresses of a network on this host.</summary>

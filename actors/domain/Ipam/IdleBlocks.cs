@@ -10,45 +10,45 @@ public static class IdleBlocks
     /// <summary>
     /// Blocks with fewer host bits are claimed only on demand, because keeping spares could starve other hosts.
     /// </summary>
-    private const int FewestBits = 4;
+    private const int MinPreallocationBits = 4;
 
-    private const int FewestFree = 8;
+    private const int MinFreeAddresses = 8;
 
     /// <summary>
     /// Returns the blocks that can be released. A block qualifies if no address is allocated, lent or in cooldown, it
     /// is not the host's last in the subnet, and enough addresses remain to avoid an immediate new claim. Unused loans
     /// always qualify.
     /// </summary>
-    /// <param name="gone">Subnets without a free block. No spare is kept in these, because other hosts need it.</param>
-    public static IEnumerable<Prefix> Of(
+    /// <param name="exhaustedSubnets">Subnets without a free block. No spare is kept in these, because other hosts need it.</param>
+    public static IEnumerable<Prefix> FindReleasable(
         HostNetworkState state,
         DateTimeOffset now,
         TimeSpan cooldown,
-        ImmutableArray<Prefix> gone
+        ImmutableArray<Prefix> exhaustedSubnets
     )
     {
         foreach (var subnet in state.Spec?.Subnets ?? [])
         {
-            var (left, free) = (
+            var (blockCount, free) = (
                 state.Blocks.Keys.Count(b => subnet.Prefix.Contains(b) && !BlockPlan.IsLoan(b, state.Spec!)),
-                Free(subnet, state)
+                CountFree(subnet, state)
             );
             var unused = state.Blocks.Backwards.Where(b =>
                 subnet.Prefix.Contains(b.Key) && IsUnused(b.Value, now, cooldown)
             );
             foreach (var (prefix, block) in unused)
             {
-                if (BlockPlan.IsLoan(prefix, state.Spec!) || gone.Contains(subnet.Prefix))
+                if (BlockPlan.IsLoan(prefix, state.Spec!) || exhaustedSubnets.Contains(subnet.Prefix))
                 {
                     yield return prefix;
                 }
                 else if (
-                    left > 1
-                    && free - block.Free(prefix, subnet) is var remaining
-                    && remaining >= Few(subnet, state)
+                    blockCount > 1
+                    && free - block.CountFree(prefix, subnet) is var remaining
+                    && remaining >= GetLowWaterMark(subnet, state)
                 )
                 {
-                    (left, free) = (left - 1, remaining);
+                    (blockCount, free) = (blockCount - 1, remaining);
                     yield return prefix;
                 }
             }
@@ -58,35 +58,35 @@ public static class IdleBlocks
     /// <summary>
     /// Whether to claim another block in advance. Applies only if the host already has one in the subnet.
     /// </summary>
-    public static bool IsShort(SubnetSpec subnet, HostNetworkState state)
+    public static bool IsLowOnAddresses(SubnetSpec subnet, HostNetworkState state)
     {
-        var (few, free) = (Few(subnet, state), 0.0);
-        if (few == 0)
+        var (lowWaterMark, free) = (GetLowWaterMark(subnet, state), 0.0);
+        if (lowWaterMark == 0)
             return false;
-        foreach (var (prefix, block) in state.OpenIn(subnet))
+        foreach (var (prefix, block) in state.GetAvailableBlocks(subnet))
         {
-            free += block.Free(prefix, subnet);
-            if (free >= few)
+            free += block.CountFree(prefix, subnet);
+            if (free >= lowWaterMark)
                 return false;
         }
 
-        return state.HasBlockOf(subnet);
+        return state.HasBlockIn(subnet);
     }
 
     /// <summary>
     /// Returns the low-water mark for free addresses, or 0 if blocks are too small to claim in advance.
     /// </summary>
-    private static double Few(SubnetSpec subnet, HostNetworkState state)
+    private static double GetLowWaterMark(SubnetSpec subnet, HostNetworkState state)
     {
-        var bits = subnet.Prefix.Family.BitWidth() - BlockPlan.Length(subnet, state.Spec!.Settings);
-        return bits < FewestBits ? 0 : Math.Max(1UL << Math.Min(bits - 2, 62), FewestFree); // a quarter of a block
+        var bits = subnet.Prefix.Family.BitWidth() - BlockPlan.GetPrefixLength(subnet, state.Spec!.Settings);
+        return bits < MinPreallocationBits ? 0 : Math.Max(1UL << Math.Min(bits - 2, 62), MinFreeAddresses); // a quarter of a block
     }
 
     /// <summary>
     /// Counts a subnet's free addresses in local blocks, including those in cooldown. Approximate above 2^53.
     /// </summary>
-    public static double Free(SubnetSpec subnet, HostNetworkState state) =>
-        state.OpenIn(subnet).Sum(b => b.Value.Free(b.Key, subnet));
+    public static double CountFree(SubnetSpec subnet, HostNetworkState state) =>
+        state.GetAvailableBlocks(subnet).Sum(b => b.Value.CountFree(b.Key, subnet));
 
     private static bool IsUnused(OwnBlock block, DateTimeOffset now, TimeSpan cooldown) =>
         block.Used.IsEmpty && block.Lent.IsEmpty && block.CoolingDown.Values.All(since => since + cooldown <= now);

@@ -13,20 +13,20 @@ public static class RequestedAddresses
     private static readonly Prefix AnyV6 = Prefix.Parse("::/0");
 
     /// <summary>Requests one address from each of the network's families.</summary>
-    public static ImmutableArray<Prefix> OfEachFamily(Ip? wanted4, Ip? wanted6) =>
-        [Of(IpFamily.V4, wanted4), Of(IpFamily.V6, wanted6)];
+    public static ImmutableArray<Prefix> OnePerFamily(Ip? ipv4, Ip? ipv6) =>
+        [ForFamily(IpFamily.V4, ipv4), ForFamily(IpFamily.V6, ipv6)];
 
-    public static Prefix Of(IpFamily family, Ip? wanted) =>
-        wanted is { } ip ? Prefix.Single(ip)
+    public static Prefix ForFamily(IpFamily family, Ip? address) =>
+        address is { } ip ? Prefix.Single(ip)
         : family == IpFamily.V4 ? AnyV4
         : AnyV6;
 
     /// <summary>Returns the requests that the given addresses do not satisfy.</summary>
-    public static ImmutableArray<Prefix> Unmet(
-        ImmutableArray<Prefix> wishes,
+    public static ImmutableArray<Prefix> GetUnsatisfied(
+        ImmutableArray<Prefix> requests,
         ImmutableArray<InterfaceAddress> addresses
-    ) => [.. wishes.Where(w => !w.IsDefault && !addresses.Any(a => w.Contains(a.Address)))];
+    ) => [.. requests.Where(w => !w.IsDefault && !addresses.Any(a => w.Contains(a.Address)))];
 
     /// <summary>Formats a request, omitting the prefix length of a single address.</summary>
-    public static string Words(Prefix wish) => wish.IsSingle ? wish.First.ToString() : wish.ToString();
+    public static string Format(Prefix request) => request.IsSingle ? request.First.ToString() : request.ToString();
 }

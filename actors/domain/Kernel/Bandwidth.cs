@@ -9,23 +9,24 @@ public sealed record Bandwidth(RateLimit? Ingress, RateLimit? Egress)
 {
     /// <summary>Creates limits from CNI units: rates in bits per second and bursts in bits. 0 means unset.</summary>
     /// <returns>Null if no value is set.</returns>
-    public static Bandwidth? Of(long ingressRate, long ingressBurst, long egressRate, long egressBurst) =>
-        (LimitOf(ingressRate, ingressBurst), LimitOf(egressRate, egressBurst)) is var (ingress, egress)
+    public static Bandwidth? Create(long ingressRate, long ingressBurst, long egressRate, long egressBurst) =>
+        (CreateLimit(ingressRate, ingressBurst), CreateLimit(egressRate, egressBurst)) is var (ingress, egress)
         && (ingress ?? egress) is not null
             ? new(ingress, egress)
             : null;
 
     /// <summary>Whether the kernel's limits match these. Directions without a requested limit are ignored.</summary>
-    public bool IsKeptBy(Bandwidth? there) =>
-        (Ingress is not { } ingress || (there?.Ingress is { } received && ingress.IsKeptAs(received)))
-        && (Egress is not { } egress || (there?.Egress is { } sent && egress.IsKeptAs(sent)));
+    public bool IsEnforcedBy(Bandwidth? actual) =>
+        (Ingress is not { } ingress || (actual?.Ingress is { } received && ingress.Matches(received)))
+        && (Egress is not { } egress || (actual?.Egress is { } sent && egress.Matches(sent)));
 
     public override string ToString() =>
-        string.Join(", ", new[] { Words("ingress", Ingress), Words("egress", Egress) }.OfType<string>());
+        string.Join(", ", new[] { FormatLimit("ingress", Ingress), FormatLimit("egress", Egress) }.OfType<string>());
 
-    private static string? Words(string way, RateLimit? limit) => limit is { } given ? $"{way} {given}" : null;
+    private static string? FormatLimit(string direction, RateLimit? limit) =>
+        limit is { } value ? $"{direction} {value}" : null;
 
-    private static RateLimit? LimitOf(long rate, long burst) => (rate, burst) == (0, 0) ? null : new(rate, burst);
+    private static RateLimit? CreateLimit(long rate, long burst) => (rate, burst) == (0, 0) ? null : new(rate, burst);
 }
 
 /// <param name="Rate">The rate in bits per second.</param>
@@ -38,10 +39,10 @@ public readonly record struct RateLimit(long Rate, long Burst)
     /// <summary>The kernel coalesces up to 64 KiB into one packet and drops any packet larger than the burst.</summary>
     public const long MinBurst = BitCount.Mega;
 
-    private const int BitsOfByte = 8;
+    private const int BitsPerByte = 8;
 
     /// <summary>tc stores both a burst's size in bytes and its duration as 32-bit values.</summary>
-    public long MaxBurst => Math.Min(Rate * 60, uint.MaxValue * (long)BitsOfByte);
+    public long MaxBurst => Math.Min(Rate * 60, uint.MaxValue * (long)BitsPerByte);
 
     /// <summary>
     /// The default burst: 250 ms of traffic. TCP may stall for 200 ms after a loss and catches up only with a longer
@@ -52,11 +53,11 @@ public readonly record struct RateLimit(long Rate, long Burst)
     /// <summary>
     /// Compares limits, allowing for the kernel rounding rates to bytes per second and bursts to 64 ns.
     /// </summary>
-    public bool IsKeptAs(RateLimit there) =>
-        Rate / BitsOfByte == there.Rate / BitsOfByte
-        && Math.Abs(Burst - there.Burst) <= (Burst / 100) + (Rate / 8_000_000);
+    public bool Matches(RateLimit actual) =>
+        Rate / BitsPerByte == actual.Rate / BitsPerByte
+        && Math.Abs(Burst - actual.Burst) <= (Burst / 100) + (Rate / 8_000_000);
 
-    public override string ToString() => $"{BitCount.Text(Rate)} (burst {BitCount.Text(Burst)})";
+    public override string ToString() => $"{BitCount.Format(Rate)} (burst {BitCount.Format(Burst)})";
 }
 
 /// <summary>Parses and formats bit counts in tc syntax: <c>64000</c>, <c>100mbit</c>, <c>2.5gbit</c>.</summary>
@@ -99,7 +100,7 @@ public static class BitCount
         return true;
     }
 
-    public static string Text(long bits)
+    public static string Format(long bits)
     {
         var (name, size) = Array.Find(Units, u => bits >= u.Bits && bits * 100m % u.Bits == 0);
         return size == 0 ? "0" : string.Create(CultureInfo.InvariantCulture, $"{(decimal)bits / size:0.##}{name}");

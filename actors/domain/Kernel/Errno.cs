@@ -34,14 +34,16 @@ public static class Errno
     public const int EHOSTUNREACH = 113;
 
     /// <summary>Creates a fault from an errno, the failed operation and any detail from the kernel.</summary>
-    public static KernelFault Fault(int errno, string asked, string? detail = null) =>
+    public static KernelFault Fault(int errno, string operation, string? detail = null) =>
         new(
-            ClassOf(errno),
+            Classify(errno),
             errno,
-            string.IsNullOrEmpty(detail) ? $"{asked}: {Text(errno)}" : $"{asked}: {Text(errno)}: {detail}"
+            string.IsNullOrEmpty(detail)
+                ? $"{operation}: {Describe(errno)}"
+                : $"{operation}: {Describe(errno)}: {detail}"
         );
 
-    public static FaultClass ClassOf(int errno) =>
+    public static FaultClass Classify(int errno) =>
         errno switch
         {
             EEXIST or EADDRINUSE => FaultClass.Exists,
@@ -55,7 +57,7 @@ public static class Errno
         };
 
     /// <summary>Returns the errno's name and strerror(3) text, such as <c>EEXIST File exists</c>.</summary>
-    public static string Text(int errno) =>
+    public static string Describe(int errno) =>
         errno switch
         {
             EPERM => "EPERM Operation not permitted",

@@ -3,9 +3,9 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>Settings for carrying L3 traffic to hosts on other segments.</summary>
-/// <param name="Usual">The default for networks that do not set <c>between_racks</c>.</param>
-/// <param name="End">The local tunnel endpoint, or null if other hosts cannot reach this one.</param>
-public sealed record Fabric(BetweenRacks Usual, TunnelEnd? End)
+/// <param name="DefaultMode">The default for networks that do not set <c>between_racks</c>.</param>
+/// <param name="LocalVtep">The local tunnel endpoint, or null if other hosts cannot reach this one.</param>
+public sealed record Fabric(BetweenRacks DefaultMode, TunnelEndpoint? LocalVtep)
 {
     /// <summary>
     /// Whether the kernel supports IPv6. If so, the host gets an address inside the tunnels for peers to probe.
@@ -15,8 +15,8 @@ public sealed record Fabric(BetweenRacks Usual, TunnelEnd? End)
     /// <summary>The settings of a standalone host.</summary>
     public static Fabric None { get; } = new(BetweenRacks.Off, null);
 
-    public BetweenRacks Of(NetworkSpec network) => network.BetweenRacks ?? Usual;
+    public BetweenRacks GetMode(NetworkSpec network) => network.BetweenRacks ?? DefaultMode;
 
     /// <returns>The local tunnel endpoint, or null if the network does not use tunnels.</returns>
-    public TunnelEnd? EndFor(NetworkSpec network) => Of(network) == BetweenRacks.Tunnel ? End : null;
+    public TunnelEndpoint? GetVtep(NetworkSpec network) => GetMode(network) == BetweenRacks.Tunnel ? LocalVtep : null;
 }

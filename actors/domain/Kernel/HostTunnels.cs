@@ -12,7 +12,7 @@ namespace IpvlanActors.Domain.Kernel;
 /// <param name="Hops">One next hop per remote host, parent link and address family.</param>
 /// <param name="Subnets">The parent link that receives inbound traffic for each subnet.</param>
 public sealed record HostTunnels(
-    TunnelEnd Self,
+    TunnelEndpoint Self,
     ImmutableHashSet<TunnelHop> Hops,
     ImmutableDictionary<Prefix, LinkName> Subnets
 )
@@ -23,22 +23,24 @@ public sealed record HostTunnels(
     /// <summary>The egress links of tunnelled routes.</summary>
     public IEnumerable<LinkName> Links => Hops.Select(h => h.Link).Distinct();
 
-    /// <param name="areHostsInside">Whether hosts have an IPv6 address inside the tunnels for probing.</param>
+    /// <param name="hasInnerAddresses">Whether hosts have an IPv6 address inside the tunnels for probing.</param>
     /// <returns>Null if no route needs a tunnel.</returns>
-    public static HostTunnels? Of(
-        TunnelEnd self,
+    public static HostTunnels? Create(
+        TunnelEndpoint self,
         IEnumerable<Route> routes,
         IEnumerable<(Prefix Subnet, LinkName Parent)> subnets,
-        bool areHostsInside = false
+        bool hasInnerAddresses = false
     )
     {
-        ImmutableHashSet<TunnelHop> hops = [.. routes.Select(TunnelHop.Of).OfType<TunnelHop>()];
+        ImmutableHashSet<TunnelHop> hops = [.. routes.Select(TunnelHop.FromRoute).OfType<TunnelHop>()];
         if (hops.IsEmpty)
             return null;
-        if (areHostsInside)
+        if (hasInnerAddresses)
         {
-            hops = hops.Union(hops.Select(h => TunnelHop.Inside(h.Host)));
-            subnets = subnets.Append((Prefix.Of(self.Inside, self.Inside.BitWidth), Ownership.TunnelBridge));
+            hops = hops.Union(hops.Select(h => TunnelHop.ToInnerAddress(h.Host)));
+            subnets = subnets.Append(
+                (Prefix.Create(self.InnerAddress, self.InnerAddress.BitWidth), Ownership.TunnelBridge)
+            );
         }
 
         // If two hosts' 32-bit numbers collide, pick one deterministically.
@@ -58,10 +60,10 @@ public sealed record HostTunnels(
 
 /// <summary>A host's VXLAN tunnel endpoint (VTEP).</summary>
 /// <param name="Port">The UDP port, the same on all hosts. Also the TCP probe port inside the tunnel.</param>
-public sealed record TunnelEnd(Ip Address, ushort Port)
+public sealed record TunnelEndpoint(Ip Address, ushort Port)
 {
     /// <summary>The host's address inside the tunnels, assigned to the tunnel bridge.</summary>
-    public Ip Inside => TunnelHop.Inside(Address).Gateway;
+    public Ip InnerAddress => TunnelHop.ToInnerAddress(Address).Gateway;
 }
 
 /// <summary>A synthetic next hop on a parent link that represents a host on another segment.</summary>
@@ -70,29 +72,31 @@ public sealed record TunnelEnd(Ip Address, ushort Port)
 public readonly record struct TunnelHop(LinkName Link, Ip Gateway, Ip Host)
 {
     /// <summary>Gateways use the ISATAP format fe80::5efe:A.B.C.D (RFC 5214).</summary>
-    private const ulong LinkLocal = 0xFE80_0000_0000_0000;
+    private const ulong LinkLocalPrefix = 0xFE80_0000_0000_0000;
 
-    private const ulong Embedded = 0x0000_5EFE_0000_0000;
+    private const ulong IsatapMarker = 0x0000_5EFE_0000_0000;
 
     /// <summary>Returns the hop to a host's own address inside the tunnel.</summary>
-    public static TunnelHop Inside(Ip host) => new(Ownership.TunnelBridge, GatewayTo(host, IpFamily.V6), host);
+    public static TunnelHop ToInnerAddress(Ip host) => new(Ownership.TunnelBridge, GetGateway(host, IpFamily.V6), host);
 
     /// <summary>Returns a route's tunnel hop, or null if it is not tunnelled.</summary>
-    public static TunnelHop? Of(Route route) =>
+    public static TunnelHop? FromRoute(Route route) =>
         route is { Tunnel: { } host, NextHop: { } gateway, Device: { } link } ? new(link, gateway, host) : null;
 
     /// <summary>
     /// Returns the host's address if both it and the route are IPv4. Otherwise returns a link-local address, because
     /// the kernel rejects gateways that are reached through another link.
     /// </summary>
-    public static Ip GatewayTo(Ip host, IpFamily family) =>
-        host.IsV4 && family == IpFamily.V4 ? host : Ip.FromBits(LinkLocal, Embedded | NumberOf(host), IpFamily.V6);
+    public static Ip GetGateway(Ip host, IpFamily family) =>
+        host.IsV4 && family == IpFamily.V4
+            ? host
+            : Ip.FromBits(LinkLocalPrefix, IsatapMarker | GetHostNumber(host), IpFamily.V6);
 
     /// <summary>
     /// Returns the last four bytes of a host's synthetic MAC address: its IPv4 address, or the FNV-1a hash of its IPv6
     /// address. Hashing is needed because addresses in different racks often differ only in the middle.
     /// </summary>
-    public static uint NumberOf(Ip host)
+    public static uint GetHostNumber(Ip host)
     {
         if (host.IsV4)
             return (uint)host.Low;

@@ -28,24 +28,24 @@ public interface IKernel : IDisposable
     ObservedLink? Find(LinkName name) => Observe([]).Link(name);
 
     /// <summary>Reads one sandbox like <see cref="Observe"/>, but skips the host's potentially large tables.</summary>
-    ObservedSandbox Look(Sandbox sandbox) => Observe([sandbox]).Sandboxes[0];
+    ObservedSandbox ObserveSandbox(Sandbox sandbox) => Observe([sandbox]).Sandboxes[0];
 
     /// <summary>
     /// Returns all other network namespaces that contain ipvland slaves of this host's links. Each namespace is scanned
     /// once, even if it has several paths.
     /// </summary>
-    /// <param name="but">Inodes of namespaces to skip.</param>
-    ImmutableArray<ObservedSandbox> Survey(IReadOnlySet<ulong> but);
+    /// <param name="excludedInodes">Inodes of namespaces to skip.</param>
+    ImmutableArray<ObservedSandbox> ScanNamespaces(IReadOnlySet<ulong> excludedInodes);
 
     /// <summary>Resolves a path to the namespace it currently refers to, or returns a fault.</summary>
-    (Sandbox? Sandbox, KernelFault? Fault) Identify(string path);
+    (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path);
 
     /// <summary>
     /// Returns each hop's neighbour state, in order. Also triggers an immediate probe of cached entries, which the
     /// kernel would otherwise recheck only after seconds of packet loss. Hosts behind a router are pinged instead. A
     /// later call reports the results.
     /// </summary>
-    ImmutableArray<NeighbourState> Neighbours(IReadOnlyList<Hop> hops);
+    ImmutableArray<NeighbourState> CheckNeighbours(IReadOnlyList<Hop> hops);
 
     /// <summary>
     /// Probes a host link for addresses of one family without claiming them. Blocks for a fraction of a second.
@@ -53,20 +53,20 @@ public interface IKernel : IDisposable
     /// <param name="mode">The mode of the containers being probed, which determines the probes they respond to.</param>
     /// <returns>The addresses in use, with the responders' MAC addresses.</returns>
     /// <remarks>Throws if the probe cannot be sent, so an empty result always means that it ran.</remarks>
-    ImmutableDictionary<Ip, string> WhoHas(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses);
+    ImmutableDictionary<Ip, string> ProbeAddresses(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses);
 
     /// <summary>Returns the given routes that are shadowed by third-party routes.</summary>
-    ImmutableArray<RouteOverruled> Overruled(ImmutableArray<Route> ours) => [];
+    ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes) => [];
 
     /// <summary>Detects the supported link types by creating each in a temporary namespace.</summary>
-    KernelAbilities Probe();
+    KernelFeatures Probe();
 
     /// <summary>
     /// Reports all changes to links, addresses, ipvland routes and the default route. Callbacks are coalesced and run
     /// on a dedicated thread. After a buffer overrun, everything is reported as changed. Call
     /// <see cref="IDisposable.Dispose"/> on the result to stop.
     /// </summary>
-    IDisposable Watch(Action<KernelChanges> changed);
+    IDisposable Watch(Action<KernelChanges> onChanged);
 }
 
 [Flags]
@@ -90,8 +90,8 @@ public enum KernelChanges : byte
 /// The link types that the kernel supports. <paramref name="Problems"/> describes each missing feature and how to fix
 /// it.
 /// </summary>
-public sealed record KernelAbilities(bool Ipvlan, bool Vlan, bool Dummy, ImmutableArray<string> Problems)
+public sealed record KernelFeatures(bool Ipvlan, bool Vlan, bool Dummy, ImmutableArray<string> Problems)
 {
-    /// <summary>Why the socket for <see cref="IKernel.WhoHas"/> cannot be opened, or null if it can.</summary>
+    /// <summary>Why the socket for <see cref="IKernel.ProbeAddresses"/> cannot be opened, or null if it can.</summary>
     public string? PacketSocketFailure { get; init; }
 }

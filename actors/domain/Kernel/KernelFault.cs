@@ -7,7 +7,7 @@ namespace IpvlanActors.Domain.Kernel;
 public sealed record KernelFault(FaultClass Class, int Errno, string Text)
 {
     /// <summary>A suggested fix that is more specific than the category's, or null.</summary>
-    public string? WayOut { get; init; }
+    public string? SuggestedFix { get; init; }
 }
 
 public enum FaultClass : byte

@@ -7,7 +7,7 @@ namespace IpvlanActors.Domain.Kernel;
 public static class KernelText
 {
     /// <summary>Summarizes an operation in one line.</summary>
-    public static string Of(KernelOp op) =>
+    public static string Format(KernelOp op) =>
         op switch
         {
             CreateDummy o => AddDummy(o.Name),
@@ -16,9 +16,9 @@ public static class KernelText
             SetLinkMtu o => $"ip link set {o.Name} mtu {o.Mtu}",
             DeleteLink o => $"ip link del {o.Name}",
             PlugSlave o => AddSlave(o.Slave),
-            RepairSlave o => $"ip{In(o.Slave.Sandbox)} link set {o.Slave.Name} up",
+            RepairSlave o => $"ip{NetnsOption(o.Slave.Sandbox)} link set {o.Slave.Name} up",
             CreateRuntimeLink o => AddRuntimeLink(o.Slave),
-            UnplugSlave o => $"ip{In(o.Sandbox)} link del {o.TemporaryName}",
+            UnplugSlave o => $"ip{NetnsOption(o.Sandbox)} link del {o.TemporaryName}",
             SetTunnels { Tunnels: { } tunnels } => AddTunnels(tunnels.Self),
             SetTunnels => $"ip link del {Ownership.TunnelLink}",
             AddRoute o => AddRoute(o.Route),
@@ -28,7 +28,7 @@ public static class KernelText
 
     public static string AddDummy(LinkName name) => $"ip link add {name} type dummy";
 
-    public static string AddTunnels(TunnelEnd self) =>
+    public static string AddTunnels(TunnelEndpoint self) =>
         $"ip link add {Ownership.TunnelLink} type vxlan external dstport {self.Port}";
 
     public static string AddVlan(LinkName name, LinkName baseLink, VlanId id) =>
@@ -37,71 +37,72 @@ public static class KernelText
     /// <summary>Returns the command that creates a slave in its namespace under its temporary name.</summary>
     public static string AddSlave(Slave slave) =>
         slave.IsParentInSandbox
-            ? $"ip{In(slave.Sandbox)} link add link {slave.Parent} name {slave.TemporaryName} type ipvlan mode "
-                + $"{Of(slave.Mode)} {Of(slave.Flag)}"
-            : $"ip link add link {slave.Parent} name {slave.TemporaryName} netns {NameOf(slave.Sandbox)} type "
-                + $"ipvlan mode {Of(slave.Mode)} {Of(slave.Flag)}";
+            ? $"ip{NetnsOption(slave.Sandbox)} link add link {slave.Parent} name {slave.TemporaryName} type ipvlan mode "
+                + $"{Format(slave.Mode)} {Format(slave.Flag)}"
+            : $"ip link add link {slave.Parent} name {slave.TemporaryName} netns {GetNamespaceName(slave.Sandbox)} type "
+                + $"ipvlan mode {Format(slave.Mode)} {Format(slave.Flag)}";
 
-    public static string NoParent(Slave slave) =>
+    public static string ParentNotFound(Slave slave) =>
         slave.IsParentInSandbox
             ? $"link {slave.Parent} not found in {slave.Sandbox.Path}"
             : $"link {slave.Parent} not found";
 
     public static string AddRuntimeLink(RuntimeLink slave) =>
-        $"ip link add link {slave.Parent} name {slave.Name} type ipvlan mode {Of(slave.Mode)} {Of(slave.Flag)}";
+        $"ip link add link {slave.Parent} name {slave.Name} type ipvlan mode {Format(slave.Mode)} {Format(slave.Flag)}";
 
     public static string MarkSlave(Slave slave) =>
-        $"ip{In(slave.Sandbox)} link set {slave.TemporaryName} name {slave.Name} alias "
+        $"ip{NetnsOption(slave.Sandbox)} link set {slave.TemporaryName} name {slave.Name} alias "
         + $"{slave.Alias}{(slave.Mtu is { } mtu ? $" mtu {mtu}" : "")}";
 
     public static string AddAddress(Slave slave, InterfaceAddress address) =>
-        $"ip{In(slave.Sandbox)} addr add {address} dev {slave.Name}{(address.Address.IsV6 ? " nodad" : "")}";
+        $"ip{NetnsOption(slave.Sandbox)} addr add {address} dev {slave.Name}{(address.Address.IsV6 ? " nodad" : "")}";
 
-    public static string SlaveUp(Slave slave) => $"ip{In(slave.Sandbox)} link set {slave.Name} up";
+    public static string SlaveUp(Slave slave) => $"ip{NetnsOption(slave.Sandbox)} link set {slave.Name} up";
 
     /// <summary>Returns all commands that <see cref="Slave.Bandwidth"/> may require.</summary>
-    public static IEnumerable<string> LimitsOf(Slave slave) =>
+    public static IEnumerable<string> GetLimitCommands(Slave slave) =>
         slave.Bandwidth is null ? [] : [LimitEgress(slave), AddIngress(slave), LimitIngress(slave)];
 
     public static string LimitEgress(Slave slave) =>
-        $"tc{In(slave.Sandbox)} qdisc replace dev {slave.Name} root tbf {Of(slave.Bandwidth?.Egress)} latency 50ms";
+        $"tc{NetnsOption(slave.Sandbox)} qdisc replace dev {slave.Name} root tbf {Format(slave.Bandwidth?.Egress)} latency 50ms";
 
-    public static string AddIngress(Slave slave) => $"tc{In(slave.Sandbox)} qdisc add dev {slave.Name} ingress";
+    public static string AddIngress(Slave slave) =>
+        $"tc{NetnsOption(slave.Sandbox)} qdisc add dev {slave.Name} ingress";
 
     public static string LimitIngress(Slave slave) =>
-        $"tc{In(slave.Sandbox)} filter add dev {slave.Name} ingress matchall action police "
-        + $"{Of(slave.Bandwidth?.Ingress)} conform-exceed drop/continue";
+        $"tc{NetnsOption(slave.Sandbox)} filter add dev {slave.Name} ingress matchall action police "
+        + $"{Format(slave.Bandwidth?.Ingress)} conform-exceed drop/continue";
 
     /// <summary>Creates the fault for a missing traffic control module, which the kernel reports as ENOENT.</summary>
-    public static KernelFault LacksLimits(string words, string? detail) =>
-        Errno.Fault(Errno.EOPNOTSUPP, words, detail) with
+    public static KernelFault LimitsUnsupportedFault(string command, string? detail) =>
+        Errno.Fault(Errno.EOPNOTSUPP, command, detail) with
         {
-            WayOut =
+            SuggestedFix =
                 "bandwidth limits require the kernel modules sch_tbf, sch_ingress, cls_matchall and act_police. "
                 + "Install them (check each with 'modprobe NAME'), or join without limits.",
         };
 
     public static string AddRoute(Route route, Sandbox? sandbox = null) =>
-        $"ip{In(sandbox)}{FamilyOf(route)} route add {route}";
+        $"ip{NetnsOption(sandbox)}{FamilyOption(route)} route add {route}";
 
     /// <summary>Creates the fault for a container that already has another route to the destination.</summary>
-    /// <param name="there">The conflicting route, or null if it has since been removed.</param>
-    public static KernelFault IsTaken(Route route, Route? there, Sandbox sandbox) =>
+    /// <param name="existing">The conflicting route, or null if it has since been removed.</param>
+    public static KernelFault RouteExistsFault(Route route, Route? existing, Sandbox sandbox) =>
         Errno.Fault(
             Errno.EEXIST,
             AddRoute(route, sandbox),
-            there is null ? null : $"route '{there}' already exists in {sandbox.Path}"
+            existing is null ? null : $"route '{existing}' already exists in {sandbox.Path}"
         ) with
         {
-            WayOut =
+            SuggestedFix =
                 "delete the conflicting route "
                 + $"first{(route.Destination.IsDefault ? ", or create the network with '-o default_route=no'" : "")}.",
         };
 
     public static string DeleteRoute(Route route, Sandbox? sandbox = null) =>
-        $"ip{In(sandbox)}{FamilyOf(route)} route del {route}";
+        $"ip{NetnsOption(sandbox)}{FamilyOption(route)} route del {route}";
 
-    public static string Of(IpvlanMode mode) =>
+    public static string Format(IpvlanMode mode) =>
         mode switch
         {
             IpvlanMode.L2 => "l2",
@@ -109,7 +110,7 @@ public static class KernelText
             _ => "l3s",
         };
 
-    public static string Of(IpvlanFlag flag) =>
+    public static string Format(IpvlanFlag flag) =>
         flag switch
         {
             IpvlanFlag.Bridge => "bridge",
@@ -118,18 +119,20 @@ public static class KernelText
         };
 
     /// <summary>Returns the namespace's <c>ip netns</c> name, or its path if it has none.</summary>
-    public static string NameOf(Sandbox sandbox)
+    public static string GetNamespaceName(Sandbox sandbox)
     {
-        const string named = "/run/netns/";
-        return sandbox.Path.StartsWith(named, StringComparison.Ordinal) ? sandbox.Path[named.Length..] : sandbox.Path;
+        const string netnsDirectory = "/run/netns/";
+        return sandbox.Path.StartsWith(netnsDirectory, StringComparison.Ordinal)
+            ? sandbox.Path[netnsDirectory.Length..]
+            : sandbox.Path;
     }
 
-    private static string Of(RateLimit? limit) =>
-        limit is { } given ? $"rate {BitCount.Text(given.Rate)} burst {given.Burst / 8}" : "";
+    private static string Format(RateLimit? limit) =>
+        limit is { } value ? $"rate {BitCount.Format(value.Rate)} burst {value.Burst / 8}" : "";
 
-    private static string In(Sandbox? sandbox) => sandbox is null ? "" : $" -n {NameOf(sandbox)}";
+    private static string NetnsOption(Sandbox? sandbox) => sandbox is null ? "" : $" -n {GetNamespaceName(sandbox)}";
 
     // iproute2 takes the family from the prefix, but "default" has none
-    private static string FamilyOf(Route route) =>
+    private static string FamilyOption(Route route) =>
         route.Destination is { IsDefault: true, Family: IpFamily.V6 } ? " -6" : "";
 }

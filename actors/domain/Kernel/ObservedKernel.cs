@@ -22,7 +22,7 @@ public sealed record ObservedKernel(
     public ObservedLink? Link(int index) => Links.FirstOrDefault(l => l.Index == index);
 
     /// <summary>Finds a link by name or alternative name.</summary>
-    public ObservedLink? LinkCalled(string name) =>
+    public ObservedLink? FindLinkByAnyName(string name) =>
         Links.FirstOrDefault(l => l.Name.Value == name)
         ?? Links.FirstOrDefault(l => l.AltNames.Length > 0 && l.AltNames.Split(' ').Contains(name));
 
@@ -30,7 +30,7 @@ public sealed record ObservedKernel(
     /// Returns the bridge, bond, team or Open vSwitch that intercepts a link's packets before ipvlan, or null. VRFs are
     /// ignored because they only select a routing table.
     /// </summary>
-    public ObservedLink? MasterOf(ObservedLink link) =>
+    public ObservedLink? FindMaster(ObservedLink link) =>
         link.MasterIndex != 0 && Link(link.MasterIndex) is { Kind: not "vrf" } master ? master : null;
 }
 
@@ -91,13 +91,13 @@ public sealed record ObservedSandbox(Sandbox Sandbox, bool Exists, ImmutableArra
     public string Path { get; init; } = Sandbox.Path;
 
     /// <summary>Links that ipvland does not manage, excluding loopback. Usually empty.</summary>
-    public ImmutableArray<ObservedLink> Others { get; init; } = [];
+    public ImmutableArray<ObservedLink> UnmanagedLinks { get; init; } = [];
 
-    /// <summary>The link in <see cref="Others"/> that has the default route (IPv4 preferred), or null.</summary>
+    /// <summary>The link in <see cref="UnmanagedLinks"/> that has the default route (IPv4 preferred), or null.</summary>
     public LinkName? DefaultLink { get; init; }
 
     public ObservedLink? Link(LinkName name) =>
-        Others.Concat(Slaves.Select(s => s.Link)).FirstOrDefault(l => l.Name == name);
+        UnmanagedLinks.Concat(Slaves.Select(s => s.Link)).FirstOrDefault(l => l.Name == name);
 }
 
 /// <summary>An ipvland slave in a sandbox, identified by alias or temporary name, with its configuration.</summary>

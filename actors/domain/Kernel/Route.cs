@@ -42,7 +42,7 @@ public sealed record Route(
     public uint AdvMss { get; init; }
 
     /// <summary>Returns the kernel's default metric for a family.</summary>
-    public static uint UsualMetric(IpFamily family) => family == IpFamily.V6 ? 1024u : 0u;
+    public static uint DefaultMetric(IpFamily family) => family == IpFamily.V6 ? 1024u : 0u;
 
     public static Route Unreachable(Prefix destination, uint metric) =>
         new(destination, RouteKind.Unreachable, null, null, metric, Ownership.RouteProtocol);
@@ -51,15 +51,15 @@ public sealed record Route(
         new(destination, RouteKind.Unicast, nextHop, device, Ownership.PeerMetric, Ownership.RouteProtocol);
 
     /// <param name="host">The remote tunnel endpoint.</param>
-    public static Route ByTunnel(Prefix destination, Ip host, LinkName device)
+    public static Route ViaTunnel(Prefix destination, Ip host, LinkName device)
     {
-        var gateway = TunnelHop.GatewayTo(host, destination.Family);
+        var gateway = TunnelHop.GetGateway(host, destination.Family);
         return ToPeer(destination, gateway, device) with { Tunnel = host, OnLink = gateway.IsV4 };
     }
 
     /// <summary>Creates a container's default route, through a gateway (L2) or on-link (L3).</summary>
     public static Route Default(IpFamily family, Ip? gateway, LinkName device) =>
-        InContainer(Prefix.Of(Ip.FromBits(0, 0, family), 0), gateway, device);
+        InContainer(Prefix.Create(Ip.FromBits(0, 0, family), 0), gateway, device);
 
     public static Route InContainer(Prefix destination, Ip? gateway, LinkName device) =>
         new(
@@ -67,7 +67,7 @@ public sealed record Route(
             RouteKind.Unicast,
             gateway,
             device,
-            UsualMetric(destination.Family),
+            DefaultMetric(destination.Family),
             Ownership.ContainerRouteProtocol
         );
 
@@ -100,21 +100,21 @@ public sealed record Route(
 }
 
 /// <summary>An ipvland route that is shadowed by a third-party route, such as one from a BGP daemon.</summary>
-public sealed record RouteOverruled(Route Ours, Route By)
+public sealed record ShadowedRoute(Route OwnRoute, Route ShadowedBy)
 {
     /// <summary>The display name of the shadowing route's source, derived from its protocol (rt_protos).</summary>
-    public string Maker =>
-        By.Protocol switch
+    public string SourceName =>
+        ShadowedBy.Protocol switch
         {
             3 => "another program (protocol boot)",
             4 => "another program (protocol static)",
             11 or 186 => "FRR",
             12 => "BIRD",
             16 => "DHCP",
-            _ => $"another program (protocol {By.Protocol})",
+            _ => $"another program (protocol {ShadowedBy.Protocol})",
         };
 
-    public override string ToString() => $"a route added by {Maker} takes precedence: {By}";
+    public override string ToString() => $"a route added by {SourceName} takes precedence: {ShadowedBy}";
 }
 
 /// <summary>The values match RTN_UNICAST, RTN_BLACKHOLE and RTN_UNREACHABLE in linux/rtnetlink.h.</summary>

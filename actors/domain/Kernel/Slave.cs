@@ -26,10 +26,10 @@ public sealed record Slave(
     /// <summary>
     /// Default routes taken over from endpoints that left the sandbox. Each is added only if no such route exists.
     /// </summary>
-    public ImmutableArray<Route> Inherited { get; init; } = [];
+    public ImmutableArray<Route> InheritedRoutes { get; init; } = [];
 
     /// <summary>Other endpoints' default routes to delete before adding this endpoint's.</summary>
-    public ImmutableArray<Route> Displaced { get; init; } = [];
+    public ImmutableArray<Route> DisplacedRoutes { get; init; } = [];
 
     /// <summary>The parent is a link of the sandbox itself.</summary>
     public bool IsParentInSandbox { get; init; }

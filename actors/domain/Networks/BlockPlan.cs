@@ -10,55 +10,57 @@ public static class BlockPlan
     /// <summary>
     /// A small subnet is split into 16 blocks, so that 16 hosts can share a /24; the smallest block is one address.
     /// </summary>
-    private const int BitsOfSmallSubnet = 4;
+    private const int SmallSubnetSplitBits = 4;
 
     /// <summary>The prefix length of the blocks of a subnet.</summary>
-    public static int Length(SubnetSpec subnet, NetworkSettings settings)
+    public static int GetPrefixLength(SubnetSpec subnet, NetworkSettings settings)
     {
         var v4 = subnet.Prefix.Family == IpFamily.V4;
-        var usual = Math.Max(
+        var defaultLength = Math.Max(
             v4 ? NetworkOptions.BlockLength4 : NetworkOptions.BlockLength6,
-            subnet.Prefix.Length + BitsOfSmallSubnet
+            subnet.Prefix.Length + SmallSubnetSplitBits
         );
-        var asked = v4 ? settings.BlockLength4 : settings.BlockLength6;
-        return Math.Clamp(asked ?? usual, subnet.Prefix.Length, subnet.Prefix.Family.BitWidth());
+        var configured = v4 ? settings.BlockLength4 : settings.BlockLength6;
+        return Math.Clamp(configured ?? defaultLength, subnet.Prefix.Length, subnet.Prefix.Family.BitWidth());
     }
 
-    public static Prefix BlockOf(Ip address, SubnetSpec subnet, NetworkSettings settings) =>
-        Prefix.Of(address, Length(subnet, settings));
+    public static Prefix GetBlock(Ip address, SubnetSpec subnet, NetworkSettings settings) =>
+        Prefix.Create(address, GetPrefixLength(subnet, settings));
 
     /// <summary>Whether a prefix is a single borrowed address rather than a block.</summary>
     public static bool IsLoan(Prefix prefix, NetworkSpec spec) =>
-        prefix.IsSingle && spec.SubnetOf(prefix.First) is { } subnet && Length(subnet, spec.Settings) < prefix.Length;
+        prefix.IsSingle
+        && spec.FindSubnet(prefix.First) is { } subnet
+        && GetPrefixLength(subnet, spec.Settings) < prefix.Length;
 
     /// <summary>Returns the lowest unowned block with an address available for automatic allocation, or null.</summary>
-    /// <param name="endOfRow">
+    /// <param name="findEndOfRun">
     /// An optional shortcut that returns the last block in a run of owned blocks, or its argument if that is unowned.
     /// </param>
-    public static Prefix? FirstFree(
+    public static Prefix? FindFirstFree(
         SubnetSpec subnet,
         NetworkSettings settings,
         Func<Prefix, bool> isOwned,
-        Func<Prefix, Prefix>? endOfRow = null
+        Func<Prefix, Prefix>? findEndOfRun = null
     )
     {
-        var (from, to) = DynamicRange(subnet);
+        var (from, to) = GetDynamicRange(subnet);
         if (from > to)
             return null;
-        var candidate = Prefix.Of(from, Length(subnet, settings));
+        var candidate = Prefix.Create(from, GetPrefixLength(subnet, settings));
         while (isOwned(candidate) || !HasDynamicAddress(candidate, subnet))
         {
-            var last = (endOfRow?.Invoke(candidate) ?? candidate).Last;
+            var last = (findEndOfRun?.Invoke(candidate) ?? candidate).Last;
             if (last >= to)
                 return null;
-            candidate = Prefix.Of(last.Offset(1), candidate.Length);
+            candidate = Prefix.Create(last.Offset(1), candidate.Length);
         }
 
         return candidate;
     }
 
     /// <summary>Returns the inclusive range for automatic allocation. First exceeds Last if it is empty.</summary>
-    public static (Ip First, Ip Last) DynamicRange(SubnetSpec subnet)
+    public static (Ip First, Ip Last) GetDynamicRange(SubnetSpec subnet)
     {
         if (subnet.Range is not { } range)
             return (subnet.FirstUsable, subnet.LastUsable);
@@ -67,11 +69,11 @@ public static class BlockPlan
 
     private static bool HasDynamicAddress(Prefix block, SubnetSpec subnet)
     {
-        var (from, to) = DynamicRange(subnet);
+        var (from, to) = GetDynamicRange(subnet);
         var last = Min(block.Last, to);
         for (var ip = Max(block.First, from); ip <= last; ip = ip.Offset(1))
         {
-            if (subnet.ReservedFor(ip) is null)
+            if (subnet.DescribeReservation(ip) is null)
                 return true;
             if (ip == last)
                 break;

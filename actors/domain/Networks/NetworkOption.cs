@@ -9,14 +9,14 @@ namespace IpvlanActors.Domain.Networks;
 /// <param name="help">One sentence for the command line, the README and the description of the API.</param>
 public sealed class NetworkOption(string key, string help)
 {
-    private const string EachHost = "@HOST";
+    private const string HostSuffix = "@HOST";
 
     public string Key { get; } = key;
 
     public string Help { get; } = help;
 
     /// <summary>Names of the same option in Docker or in earlier versions.</summary>
-    public ImmutableArray<string> OtherNames { get; init; } = [];
+    public ImmutableArray<string> Aliases { get; init; } = [];
 
     /// <summary>The allowed values, or empty for a numeric or free-text option.</summary>
     public ImmutableArray<string> Values { get; init; } = [];
@@ -44,81 +44,83 @@ public sealed class NetworkOption(string key, string help)
     } = "";
 
     /// <summary>Whether a requested value must match the value of an existing network.</summary>
-    public bool MustAgree { get; init; } = true;
+    public bool MustMatch { get; init; } = true;
 
     /// <summary>Formats the error for an invalid value, using Docker's wording where it exists.</summary>
-    public Func<string, string>? Invalid { get; init; }
+    public Func<string, string>? FormatError { get; init; }
 
     /// <summary>Validates a free-text option, given its name as typed and its value.</summary>
-    public Func<string, string, Refusal?>? CheckText { get; init; }
+    public Func<string, string, Refusal?>? ValidateText { get; init; }
 
     /// <summary>The usage text, such as <c>mtu=N</c> or <c>parent_in=host|container</c>.</summary>
     public string Usage => $"{Key}={(Values.IsEmpty ? Placeholder : string.Join('|', Values))}";
 
     /// <summary>The shell completions, such as <c>mtu=</c>, <c>parent@</c> or <c>parent_in=host</c>.</summary>
-    public IEnumerable<string> Beginnings =>
-        Key.EndsWith(EachHost, StringComparison.Ordinal)
-            ? [Key[..^(EachHost.Length - 1)]]
+    public IEnumerable<string> Completions =>
+        Key.EndsWith(HostSuffix, StringComparison.Ordinal)
+            ? [Key[..^(HostSuffix.Length - 1)]]
             : Values.DefaultIfEmpty("").Select(value => $"{Key}={value}");
 
     public string Description => $"{Help} (default: {DefaultText})";
 
-    public bool IsNamed(string name) =>
-        Key.EndsWith(EachHost, StringComparison.Ordinal)
-            ? name.StartsWith(Key[..^(EachHost.Length - 1)], StringComparison.Ordinal)
-            : name == Key || OtherNames.Contains(name);
+    public bool MatchesName(string name) =>
+        Key.EndsWith(HostSuffix, StringComparison.Ordinal)
+            ? name.StartsWith(Key[..^(HostSuffix.Length - 1)], StringComparison.Ordinal)
+            : name == Key || Aliases.Contains(name);
 
     /// <returns>The raw value, or null if the option is not set.</returns>
-    public string? Given(ImmutableSortedDictionary<string, string> options) =>
+    public string? GetRawValue(ImmutableSortedDictionary<string, string> options) =>
         options.TryGetValue(Key, out var value)
             ? value
-            : OtherNames.Select(name => options.GetValueOrDefault(name)).FirstOrDefault(other => other is not null);
+            : Aliases.Select(name => options.GetValueOrDefault(name)).FirstOrDefault(other => other is not null);
 
     /// <returns>The effective value: the normalized input, or the default.</returns>
-    public string In(ImmutableSortedDictionary<string, string> options) =>
-        Given(options) is { } given ? Usual(given) : DefaultFor?.Invoke(options) ?? Default;
+    public string GetValue(ImmutableSortedDictionary<string, string> options) =>
+        GetRawValue(options) is { } raw ? Normalize(raw) : DefaultFor?.Invoke(options) ?? Default;
 
     /// <returns>Display text, such as <c>mtu=1400</c> or <c>the default mtu (the parent's)</c>.</returns>
-    public string Shown(ImmutableSortedDictionary<string, string> options) =>
-        In(options) is { Length: > 0 } value ? $"{Key}={value}" : $"the default {Key} ({DefaultText})";
+    public string Format(ImmutableSortedDictionary<string, string> options) =>
+        GetValue(options) is { Length: > 0 } value ? $"{Key}={value}" : $"the default {Key} ({DefaultText})";
 
-    public bool IsOn(ImmutableSortedDictionary<string, string> options) => In(options) is "yes" or "true";
+    public bool IsEnabled(ImmutableSortedDictionary<string, string> options) => GetValue(options) is "yes" or "true";
 
     /// <returns>The number, or null if the option is unset or invalid.</returns>
-    public int? NumberIn(ImmutableSortedDictionary<string, string> options) =>
-        Given(options) is { } given && Check(Key, given) is null ? Number(given) : null;
+    public int? GetNumber(ImmutableSortedDictionary<string, string> options) =>
+        GetRawValue(options) is { } raw && Check(Key, raw) is null ? ParseNumber(raw) : null;
 
     /// <returns>An error that lists the allowed values, or null if the value is valid.</returns>
     public Refusal? Check(string name, string value)
     {
-        if (CheckText is not null)
-            return CheckText(name, value);
+        if (ValidateText is not null)
+            return ValidateText(name, value);
         if (Range is var (min, max))
         {
-            return Number(value) >= min && Number(value) <= max
+            return ParseNumber(value) >= min && ParseNumber(value) <= max
                 ? null
                 : Refuse(name, value, $"a number from {min} to {max}");
         }
 
-        var usual = Usual(value);
-        return Values.Contains(usual) || usual == Default ? null : Refuse(name, value, Either(Values));
+        var normalized = Normalize(value);
+        return Values.Contains(normalized) || normalized == Default
+            ? null
+            : Refuse(name, value, FormatAlternatives(Values));
     }
 
-    private Refusal Refuse(string name, string value, string wayOut) =>
+    private Refusal Refuse(string name, string value, string allowedValues) =>
         new(
             RefusalCodes.OptionInvalid,
-            $"{Invalid?.Invoke(value) ?? $"invalid option {name}={value} (default: {DefaultText})"}. The value must be "
-                + $"{wayOut}."
+            $"{FormatError?.Invoke(value) ?? $"invalid option {name}={value} (default: {DefaultText})"}. The value must be "
+                + $"{allowedValues}."
         );
 
-    private string Usual(string value) =>
-        Range is not null && Number(value) is { } number
+    private string Normalize(string value) =>
+        Range is not null && ParseNumber(value) is { } number
             ? number.ToString(CultureInfo.InvariantCulture)
             : Synonyms.FirstOrDefault(s => s.Typed == value).Usual ?? value;
 
-    private static int? Number(string text) =>
+    private static int? ParseNumber(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static string Either(ImmutableArray<string> words) =>
-        words is [.. var first, var last] && first.Length > 0 ? $"{string.Join(", ", first)} or {last}" : words[0];
+    private static string FormatAlternatives(ImmutableArray<string> values) =>
+        values is [.. var first, var last] && first.Length > 0 ? $"{string.Join(", ", first)} or {last}" : values[0];
 }

@@ -8,14 +8,14 @@ internal static class NetworkOptionRules
 {
     public static IEnumerable<Refusal> Check(ImmutableSortedDictionary<string, string> options, ParentChoice parents) =>
         [
-            .. options.Select(o => CheckOne(o.Key, o.Value, options)).OfType<Refusal>(),
+            .. options.Select(o => CheckOption(o.Key, o.Value, options)).OfType<Refusal>(),
             .. CheckParentIn(options, parents),
             .. CheckHostAccess(options, parents),
         ];
 
-    private static Refusal? CheckOne(string name, string value, ImmutableSortedDictionary<string, string> options)
+    private static Refusal? CheckOption(string name, string value, ImmutableSortedDictionary<string, string> options)
     {
-        if (NetworkOptions.Named(name) is not { } option)
+        if (NetworkOptions.Find(name) is not { } option)
         {
             return new(
                 RefusalCodes.OptionUnknown,
@@ -24,8 +24,8 @@ internal static class NetworkOptionRules
             );
         }
 
-        return option.OtherNames.Contains(name) && options.ContainsKey(option.Key)
-            ? Exclude($"{name}={value}", $"it is an alias of {option.Key}, which is also set")
+        return option.Aliases.Contains(name) && options.ContainsKey(option.Key)
+            ? RefuseCombination($"{name}={value}", $"it is an alias of {option.Key}, which is also set")
             : option.Check(name, value);
     }
 
@@ -45,7 +45,7 @@ internal static class NetworkOptionRules
             );
         }
 
-        if (NetworkOptions.Originate.Given(options) is { } originate)
+        if (NetworkOptions.Originate.GetRawValue(options) is { } originate)
         {
             yield return new(
                 RefusalCodes.OptionInvalid,
@@ -60,15 +60,15 @@ internal static class NetworkOptionRules
         ParentChoice parents
     )
     {
-        if (!NetworkOptions.HostAccess.IsOn(options))
+        if (!NetworkOptions.HostAccess.IsEnabled(options))
             yield break;
-        var access = $"host_access={NetworkOptions.HostAccess.Given(options)}";
-        if (NetworkOptions.Flag.In(options) == "private")
-            yield return Exclude(access, "ipvlan_flag=private isolates all endpoints, including the host's");
+        var access = $"host_access={NetworkOptions.HostAccess.GetRawValue(options)}";
+        if (NetworkOptions.Flag.GetValue(options) == "private")
+            yield return RefuseCombination(access, "ipvlan_flag=private isolates all endpoints, including the host's");
         if (parents.InContainer)
-            yield return Exclude(access, "with parent_in=container, the parent is not a host interface");
+            yield return RefuseCombination(access, "with parent_in=container, the parent is not a host interface");
     }
 
-    private static Refusal Exclude(string option, string why) =>
-        new(RefusalCodes.OptionInvalid, $"invalid option {option}: {why}. Remove one of the two options.");
+    private static Refusal RefuseCombination(string option, string reason) =>
+        new(RefusalCodes.OptionInvalid, $"invalid option {option}: {reason}. Remove one of the two options.");
 }

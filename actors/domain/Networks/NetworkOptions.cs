@@ -30,7 +30,7 @@ public static class NetworkOptions
         {
             Placeholder = "LINK",
             DefaultText = "none, for an isolated network",
-            CheckText = CheckLink,
+            ValidateText = CheckLink,
         };
 
     public static NetworkOption ParentAt { get; } =
@@ -38,7 +38,7 @@ public static class NetworkOptions
         {
             Placeholder = "LINK",
             DefaultText = "the value of parent",
-            CheckText = (name, value) =>
+            ValidateText = (name, value) =>
                 name.EndsWith('@') || value.Length == 0
                     ? new(
                         RefusalCodes.OptionInvalid,
@@ -65,7 +65,8 @@ public static class NetworkOptions
             Values = ["l2", "l3", "l3s"],
             Synonyms = [("", "l2")],
             Default = "l2",
-            Invalid = value => $"requested ipvlan mode '{value}' is not valid, 'l2' mode is the ipvlan driver default",
+            FormatError = value =>
+                $"requested ipvlan mode '{value}' is not valid, 'l2' mode is the ipvlan driver default",
         };
 
     public static NetworkOption Flag { get; } =
@@ -78,13 +79,14 @@ public static class NetworkOptions
             Values = ["bridge", "private", "vepa"],
             Synonyms = [("", "bridge")],
             Default = "bridge",
-            Invalid = value => $"requested ipvlan flag '{value}' is not valid, 'bridge' is the ipvlan driver default",
+            FormatError = value =>
+                $"requested ipvlan flag '{value}' is not valid, 'bridge' is the ipvlan driver default",
         };
 
     public static NetworkOption Mtu { get; } =
         new("mtu", "MTU of the container interfaces")
         {
-            OtherNames = ["com.docker.network.driver.mtu"],
+            Aliases = ["com.docker.network.driver.mtu"],
             Range = (68, 65535), // 68 is the kernel's minimum Ethernet MTU.
             DefaultText = "the parent's",
         };
@@ -99,7 +101,7 @@ public static class NetworkOptions
             Values = [None, OnLink],
             DefaultText = "the --gateway address, or the first address of the subnet",
             // The CNI plugin requests gateway=none if IPAM returns no gateway, which affects only that container.
-            MustAgree = false,
+            MustMatch = false,
         };
 
     public static NetworkOption DefaultRoute { get; } =
@@ -108,7 +110,7 @@ public static class NetworkOptions
             Values = ["yes", "no"],
             Default = "yes",
             // The tool that created the container's parent link has already added a default route.
-            DefaultFor = options => ParentIn!.In(options) == "container" ? "no" : "yes",
+            DefaultFor = options => ParentIn!.GetValue(options) == "container" ? "no" : "yes",
             DefaultText = "yes, but no with parent_in=container",
         };
 
@@ -170,11 +172,11 @@ public static class NetworkOptions
     ];
 
     /// <summary>Whether <c>gateway=none</c> is set.</summary>
-    public static bool AreWithoutGateway(ImmutableSortedDictionary<string, string> options) =>
-        Gateway.In(options) == None;
+    public static bool IsGatewayDisabled(ImmutableSortedDictionary<string, string> options) =>
+        Gateway.GetValue(options) == None;
 
     /// <returns>The option, or null if the name is unknown.</returns>
-    public static NetworkOption? Named(string name) => All.FirstOrDefault(o => o.IsNamed(name));
+    public static NetworkOption? Find(string name) => All.FirstOrDefault(o => o.MatchesName(name));
 
     private static Refusal? CheckLink(string name, string link) =>
         link switch

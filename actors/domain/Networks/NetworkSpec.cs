@@ -36,20 +36,20 @@ public sealed record NetworkSpec(
     public bool IsRouted => Mode != IpvlanMode.L2 && !IsIsolated && !Parents.InContainer;
 
     /// <summary>Whether the network provides a container's default route if no other network does.</summary>
-    public bool WantsDefaultRoute => NetworkOptions.DefaultRoute.IsOn(Options);
+    public bool WantsDefaultRoute => NetworkOptions.DefaultRoute.IsEnabled(Options);
 
     /// <summary>Whether each host gets its own endpoint while it has containers on the network.</summary>
-    public bool HasHostAccess => NetworkOptions.HostAccess.IsOn(Options);
+    public bool HasHostAccess => NetworkOptions.HostAccess.IsEnabled(Options);
 
     /// <summary>The cross-segment mode, or null to use each host's setting.</summary>
     public BetweenRacks? BetweenRacks =>
-        Enum.TryParse<BetweenRacks>(NetworkOptions.BetweenRacks.In(Options), ignoreCase: true, out var how)
-            ? how
+        Enum.TryParse<BetweenRacks>(NetworkOptions.BetweenRacks.GetValue(Options), ignoreCase: true, out var mode)
+            ? mode
             : null;
 
-    public IEnumerable<SubnetSpec> SubnetsOf(IpFamily family) => Subnets.Where(s => s.Prefix.Family == family);
+    public IEnumerable<SubnetSpec> GetSubnets(IpFamily family) => Subnets.Where(s => s.Prefix.Family == family);
 
-    public SubnetSpec? SubnetOf(Ip address) => Subnets.FirstOrDefault(s => s.Prefix.Contains(address));
+    public SubnetSpec? FindSubnet(Ip address) => Subnets.FirstOrDefault(s => s.Prefix.Contains(address));
 
     public bool Equals(NetworkSpec? other) =>
         ReferenceEquals(this, other)
@@ -112,7 +112,7 @@ public sealed record SubnetSpec(
     public bool IsUsable(Ip address) => address >= FirstUsable && address <= LastUsable;
 
     /// <summary>Describes what an address is reserved for, or returns null if it is not reserved.</summary>
-    public string? ReservedFor(Ip address)
+    public string? DescribeReservation(Ip address)
     {
         if (address == Gateway)
             return "the gateway";
@@ -126,7 +126,7 @@ public sealed record SubnetSpec(
     }
 
     /// <summary>Counts the reserved addresses in an inclusive range.</summary>
-    public int ReservedFrom(Ip first, Ip last)
+    public int CountReserved(Ip first, Ip last)
     {
         var count = Gateway is { } gateway && gateway >= first && gateway <= last ? 1 : 0;
         return Reserved.IsEmpty

@@ -14,13 +14,13 @@ public static class NetworkSpecReader
     /// <returns>The spec, or null and at least one refusal.</returns>
     public static (NetworkSpec? Spec, ImmutableArray<Refusal> Refusals) Read(NetworkRequest request)
     {
-        if (TooLarge(request) is { } tooLarge)
+        if (CheckLimits(request) is { } tooLarge)
             return (null, [tooLarge]);
         var refusals = new List<Refusal>();
         CheckName(request.Name, refusals);
         var parents = ReadParents(request.Options);
         refusals.AddRange(NetworkOptionRules.Check(request.Options, parents));
-        var subnets = SubnetReader.Read(request, NetworkOptions.AreWithoutGateway(request.Options), refusals);
+        var subnets = SubnetReader.Read(request, NetworkOptions.IsGatewayDisabled(request.Options), refusals);
         CheckFamilies(request, refusals);
         if (request.Internal && parents.InContainer)
         {
@@ -43,8 +43,8 @@ public static class NetworkSpecReader
         return (
             new NetworkSpec(
                 request.Name,
-                Enum.Parse<IpvlanMode>(NetworkOptions.Mode.In(request.Options), ignoreCase: true),
-                Enum.Parse<IpvlanFlag>(NetworkOptions.Flag.In(request.Options), ignoreCase: true),
+                Enum.Parse<IpvlanMode>(NetworkOptions.Mode.GetValue(request.Options), ignoreCase: true),
+                Enum.Parse<IpvlanFlag>(NetworkOptions.Flag.GetValue(request.Options), ignoreCase: true),
                 request.Internal,
                 parents,
                 subnets,
@@ -59,9 +59,9 @@ public static class NetworkSpecReader
 
     private static ParentChoice ReadParents(ImmutableSortedDictionary<string, string> options) =>
         new(
-            NetworkOptions.Parent.Given(options) ?? "",
+            NetworkOptions.Parent.GetRawValue(options) ?? "",
             options
-                .Where(o => NetworkOptions.ParentAt.IsNamed(o.Key))
+                .Where(o => NetworkOptions.ParentAt.MatchesName(o.Key))
                 .ToImmutableSortedDictionary(
                     o => o.Key[(o.Key.IndexOf('@', StringComparison.Ordinal) + 1)..],
                     o => o.Value,
@@ -69,25 +69,25 @@ public static class NetworkSpecReader
                 )
         )
         {
-            InContainer = NetworkOptions.ParentIn.In(options) == "container",
+            InContainer = NetworkOptions.ParentIn.GetValue(options) == "container",
         };
 
     private static NetworkSettings ReadSettings(ImmutableSortedDictionary<string, string> options) =>
         new(
-            NetworkOptions.Mtu.NumberIn(options),
-            NetworkOptions.BlockSize.NumberIn(options),
-            NetworkOptions.BlockSize6.NumberIn(options),
-            NetworkOptions.Originate.In(options) == "always"
+            NetworkOptions.Mtu.GetNumber(options),
+            NetworkOptions.BlockSize.GetNumber(options),
+            NetworkOptions.BlockSize6.GetNumber(options),
+            NetworkOptions.Originate.GetValue(options) == "always"
         );
 
     /// <summary>Returns an error if the request exceeds <see cref="InputLimits"/>, or null otherwise.</summary>
-    public static Refusal? TooLarge(NetworkRequest request)
+    public static Refusal? CheckLimits(NetworkRequest request)
     {
-        if (request.Name.Length > InputLimits.Text)
+        if (request.Name.Length > InputLimits.MaxTextLength)
         {
             return new(
                 RefusalCodes.NameInvalid,
-                $"network name is too long: {request.Name.Length} characters (maximum {InputLimits.NetworkName})."
+                $"network name is too long: {request.Name.Length} characters (maximum {InputLimits.MaxNetworkNameLength})."
             );
         }
 
@@ -100,13 +100,13 @@ public static class NetworkSpecReader
             ("options (-o)", request.Options.Count),
             ("--label", request.Labels.Count),
         ];
-        foreach (var (what, count) in lists)
+        foreach (var (listName, count) in lists)
         {
-            if (count > InputLimits.NetworkList)
+            if (count > InputLimits.MaxNetworkListItems)
             {
                 return new(
                     RefusalCodes.RequestInvalid,
-                    $"{what}: too many values for network {request.Name}: {count} (maximum {InputLimits.NetworkList}). "
+                    $"{listName}: too many values for network {request.Name}: {count} (maximum {InputLimits.MaxNetworkListItems}). "
                         + "Split it into several networks."
                 );
             }
@@ -120,12 +120,12 @@ public static class NetworkSpecReader
             .Concat(request.Gateways)
             .Concat(request.Ranges);
         var bytes = texts.Sum(t => (long)Encoding.UTF8.GetByteCount(t));
-        return bytes <= InputLimits.NetworkBytes
+        return bytes <= InputLimits.MaxNetworkBytes
             ? null
             : new(
                 RefusalCodes.RequestInvalid,
                 $"the options, labels and addresses of network {request.Name} total {bytes} bytes (maximum "
-                    + $"{InputLimits.NetworkBytes}, because every host stores them). Shorten the labels, or store "
+                    + $"{InputLimits.MaxNetworkBytes}, because every host stores them). Shorten the labels, or store "
                     + "large values elsewhere."
             );
     }
@@ -133,14 +133,14 @@ public static class NetworkSpecReader
     /// <summary>Adds the default subnet that the registry allocated.</summary>
     public static NetworkSpec WithDefaultSubnet(this NetworkSpec spec, Prefix pool)
     {
-        var subnet = SubnetReader.Default(pool, NetworkOptions.AreWithoutGateway(spec.Options));
+        var subnet = SubnetReader.CreateDefault(pool, NetworkOptions.IsGatewayDisabled(spec.Options));
         return spec with { Subnets = spec.Subnets.Insert(0, subnet), WantsDefaultSubnet = false };
     }
 
     private static void CheckName(string name, List<Refusal> refusals)
     {
         var ok =
-            name.Length is > 0 and <= InputLimits.NetworkName
+            name.Length is > 0 and <= InputLimits.MaxNetworkNameLength
             && char.IsAsciiLetterOrDigit(name[0])
             && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-');
         if (!ok)
@@ -148,7 +148,7 @@ public static class NetworkSpecReader
             refusals.Add(
                 new(
                     RefusalCodes.NameInvalid,
-                    $"invalid network name '{name}'. It must consist of 1 to {InputLimits.NetworkName} letters, "
+                    $"invalid network name '{name}'. It must consist of 1 to {InputLimits.MaxNetworkNameLength} letters, "
                         + "digits, '_', '.' or '-', and start with a letter or digit."
                 )
             );
@@ -162,10 +162,7 @@ public static class NetworkSpecReader
         if (request.Subnets.IsEmpty)
         {
             refusals.Add(
-                new(
-                    RefusalCodes.NoFamily,
-                    "--ipv4=false requires an IPv6 subnet. Add --subnet with an IPv6 prefix."
-                )
+                new(RefusalCodes.NoFamily, "--ipv4=false requires an IPv6 subnet. Add --subnet with an IPv6 prefix.")
             );
         }
 

@@ -27,13 +27,13 @@ public sealed record ParentChoice(string Name, ImmutableSortedDictionary<string,
     /// <summary>
     /// Returns the parent name for a host. It may be <see cref="Auto"/>, or empty if none is configured.
     /// </summary>
-    public string For(string host) => ByHost.GetValueOrDefault(host, Name);
+    public string ForHost(string host) => ByHost.GetValueOrDefault(host, Name);
 
     /// <summary>
     /// Rejects <c>parent_in=container</c> for runtimes. Such a slave must be created inside the container, but runtimes
     /// expect it on the host.
     /// </summary>
-    public static Refusal NotForRuntimes(string name) =>
+    public static Refusal UnsupportedByRuntime(string name) =>
         new(
             RefusalCodes.OptionInvalid,
             $"network {name} has parent_in=container, which Docker cannot use because it expects the interface to be "
@@ -64,7 +64,8 @@ public sealed record ParentLink(LinkName Name, ParentKind Made, LinkName? Base, 
 
     public static ParentLink Dummy(LinkName name) => new(name, ParentKind.Dummy, null, null);
 
-    public static ParentLink SubInterface(LinkName name, LinkName on, VlanId id) => new(name, ParentKind.Vlan, on, id);
+    public static ParentLink SubInterface(LinkName name, LinkName baseLink, VlanId id) =>
+        new(name, ParentKind.Vlan, baseLink, id);
 }
 
 public enum ParentKind : byte

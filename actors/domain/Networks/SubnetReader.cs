@@ -10,7 +10,7 @@ namespace IpvlanActors.Domain.Networks;
 /// </summary>
 internal static class SubnetReader
 {
-    private static readonly Prefix[] NotForHosts =
+    private static readonly Prefix[] UnassignablePrefixes =
     [
         Prefix.Parse("0.0.0.0/8"),
         Prefix.Parse("127.0.0.0/8"),
@@ -21,7 +21,7 @@ internal static class SubnetReader
         Prefix.Parse("ff00::/8"),
     ];
 
-    private static readonly ImmutableSortedDictionary<string, Ip> Unreserved = ImmutableSortedDictionary<
+    private static readonly ImmutableSortedDictionary<string, Ip> NoReservations = ImmutableSortedDictionary<
         string,
         Ip
     >.Empty;
@@ -29,17 +29,17 @@ internal static class SubnetReader
     public static ImmutableArray<SubnetSpec> Read(NetworkRequest request, bool noGateway, List<Refusal> refusals)
     {
         var prefixes = ReadPrefixes(request.Subnets, refusals);
-        var outside = request.Gateways.Where(g => IsOutside(g, request.Options, prefixes)).ToList();
+        var offSubnet = request.Gateways.Where(g => IsOffSubnetGateway(g, request.Options, prefixes)).ToList();
         var gateways = Assign(
-            [.. request.Gateways.Except(outside)],
+            [.. request.Gateways.Except(offSubnet)],
             "--gateway",
             RefusalCodes.GatewayInvalid,
             prefixes,
             ReadAddress,
             refusals,
-            orElse: ", or use '-o gateway=onlink' for a gateway outside the subnet"
+            extraAdvice: ", or use '-o gateway=onlink' for a gateway outside the subnet"
         );
-        AssignOutside(outside, gateways, prefixes, refusals);
+        AssignOffSubnetGateways(offSubnet, gateways, prefixes, refusals);
         var ranges = Assign(request.Ranges, "--ip-range", RefusalCodes.RangeInvalid, prefixes, ReadRange, refusals);
         var reserved = ReadReserved(request.AuxAddresses, prefixes, refusals);
         if (noGateway && !request.Gateways.IsEmpty)
@@ -55,7 +55,7 @@ internal static class SubnetReader
 
         var subnets = prefixes
             .All.Select(p =>
-                Complete(
+                CreateSubnet(
                     p,
                     gateways.TryGetValue(p, out var gateway) ? gateway : null,
                     ranges.TryGetValue(p, out var range) ? range : null,
@@ -70,13 +70,13 @@ internal static class SubnetReader
     }
 
     /// <summary>Creates the specification of a subnet allocated from a default pool.</summary>
-    public static SubnetSpec Default(Prefix pool, bool noGateway) =>
-        Complete(pool, null, null, ImmutableSortedDictionary<string, Ip>.Empty, noGateway) with
+    public static SubnetSpec CreateDefault(Prefix pool, bool noGateway) =>
+        CreateSubnet(pool, null, null, ImmutableSortedDictionary<string, Ip>.Empty, noGateway) with
         {
             IsDefault = true,
         };
 
-    private static SubnetSpec Complete(
+    private static SubnetSpec CreateSubnet(
         Prefix prefix,
         Ip? gateway,
         Prefix? range,
@@ -95,9 +95,9 @@ internal static class SubnetReader
         return subnet.IsUsable(first) ? subnet with { Gateway = first } : subnet;
     }
 
-    internal static ApartPrefixes ReadPrefixes(ImmutableArray<string> texts, List<Refusal> refusals)
+    internal static DisjointPrefixSet ReadPrefixes(ImmutableArray<string> texts, List<Refusal> refusals)
     {
-        var prefixes = new ApartPrefixes();
+        var prefixes = new DisjointPrefixSet();
         foreach (var text in texts)
         {
             if (!Prefix.TryParse(text, out var prefix))
@@ -109,7 +109,7 @@ internal static class SubnetReader
                     )
                 );
             }
-            else if (prefix.IsDefault || NotForHosts.FirstOrDefault(prefix.Overlaps) is { Length: > 0 })
+            else if (prefix.IsDefault || UnassignablePrefixes.FirstOrDefault(prefix.Overlaps) is { Length: > 0 })
             {
                 refusals.Add(
                     new(
@@ -119,7 +119,7 @@ internal static class SubnetReader
                     )
                 );
             }
-            else if (prefixes.Overlapping(prefix) is { } other)
+            else if (prefixes.FindOverlapping(prefix) is { } other)
             {
                 refusals.Add(
                     new(
@@ -138,18 +138,18 @@ internal static class SubnetReader
         return prefixes;
     }
 
-    private delegate (T Value, Ip Anchor, string? Problem) Reader<T>(string text, ApartPrefixes prefixes);
+    private delegate (T Value, Ip Anchor, string? Problem) Reader<T>(string text, DisjointPrefixSet prefixes);
 
     /// <summary>Parses each value and assigns it to the subnet that contains it, allowing one per subnet.</summary>
-    /// <param name="orElse">Additional advice for the error when no subnet matches.</param>
+    /// <param name="extraAdvice">Additional advice for the error when no subnet matches.</param>
     private static Dictionary<Prefix, T> Assign<T>(
         ImmutableArray<string> texts,
         string flag,
         string code,
-        ApartPrefixes prefixes,
+        DisjointPrefixSet prefixes,
         Reader<T> read,
         List<Refusal> refusals,
-        string orElse = ""
+        string extraAdvice = ""
     )
     {
         var assigned = new Dictionary<Prefix, T>();
@@ -160,13 +160,10 @@ internal static class SubnetReader
             {
                 refusals.Add(new(code, $"{flag} {text}: {problem}."));
             }
-            else if (prefixes.Around(anchor) is not { } subnet)
+            else if (prefixes.FindContaining(anchor) is not { } subnet)
             {
                 refusals.Add(
-                    new(
-                        code,
-                        $"{flag} {text}: no matching subnet. Add a --subnet that contains it{orElse}."
-                    )
+                    new(code, $"{flag} {text}: no matching subnet. Add a --subnet that contains it{extraAdvice}.")
                 );
             }
             else if (!assigned.TryAdd(subnet, value))
@@ -188,22 +185,23 @@ internal static class SubnetReader
     /// Whether a gateway is validly outside all subnets. Unless it is IPv6 link-local, this requires
     /// <c>gateway=onlink</c>, to catch typos.
     /// </summary>
-    private static bool IsOutside(
+    private static bool IsOffSubnetGateway(
         string text,
         ImmutableSortedDictionary<string, string> options,
-        ApartPrefixes prefixes
+        DisjointPrefixSet prefixes
     ) =>
         Ip.TryParse(text, out var gateway)
-        && prefixes.Around(gateway) is null
+        && prefixes.FindContaining(gateway) is null
         && (
-            gateway is { IsV6: true, IsLinkLocal: true } || NetworkOptions.Gateway.In(options) == NetworkOptions.OnLink
+            gateway is { IsV6: true, IsLinkLocal: true }
+            || NetworkOptions.Gateway.GetValue(options) == NetworkOptions.OnLink
         );
 
     /// <summary>Assigns each off-subnet gateway to all subnets of its family that have no gateway.</summary>
-    private static void AssignOutside(
+    private static void AssignOffSubnetGateways(
         List<string> texts,
         Dictionary<Prefix, Ip> gateways,
-        ApartPrefixes prefixes,
+        DisjointPrefixSet prefixes,
         List<Refusal> refusals
     )
     {
@@ -226,25 +224,25 @@ internal static class SubnetReader
         }
     }
 
-    private static (Ip Value, Ip Anchor, string? Problem) ReadAddress(string text, ApartPrefixes prefixes) =>
+    private static (Ip Value, Ip Anchor, string? Problem) ReadAddress(string text, DisjointPrefixSet prefixes) =>
         Ip.TryParse(text, out var ip)
             ? (ip, ip, null)
             : (default, default, "must be an IP address, such as 192.168.1.1 or 2001:db8::1");
 
-    private static (Prefix Value, Ip Anchor, string? Problem) ReadRange(string text, ApartPrefixes prefixes)
+    private static (Prefix Value, Ip Anchor, string? Problem) ReadRange(string text, DisjointPrefixSet prefixes)
     {
         if (!Prefix.TryParse(text, out var range))
             return (default, default, "must be a CIDR prefix, such as 192.168.1.128/25");
         if (!Prefix.TryParseExact(text, out _))
             return (default, default, $"it has host bits set; it should be {range}");
-        return prefixes.FirstIn(range) is { } smaller && smaller != range
+        return prefixes.FindFirstWithin(range) is { } smaller && smaller != range
             ? (default, default, $"CIDR block is bigger than its parent subnet {smaller}")
             : (range, range.First, null);
     }
 
     private static Dictionary<Prefix, ImmutableSortedDictionary<string, Ip>> ReadReserved(
         ImmutableArray<KeyValuePair<string, string>> texts,
-        ApartPrefixes prefixes,
+        DisjointPrefixSet prefixes,
         List<Refusal> refusals
     )
     {
@@ -252,35 +250,33 @@ internal static class SubnetReader
         var (names, taken) = (new HashSet<string>(StringComparer.Ordinal), new HashSet<Ip>());
         foreach (var (name, text) in texts)
         {
-            var written = $"--aux-address {name}={text}";
+            var argument = $"--aux-address {name}={text}";
             if (name.Length == 0 || !names.Add(name))
             {
                 refusals.Add(
                     new(
                         RefusalCodes.AuxAddressInvalid,
-                        $"{written}: the name is empty or already in use. Give each auxiliary address a unique name."
+                        $"{argument}: the name is empty or already in use. Give each auxiliary address a unique name."
                     )
                 );
             }
             else if (!Ip.TryParse(text, out var ip))
             {
-                refusals.Add(new(RefusalCodes.AuxAddressInvalid, $"{written}: '{text}' is not an IP address."));
+                refusals.Add(new(RefusalCodes.AuxAddressInvalid, $"{argument}: '{text}' is not an IP address."));
             }
-            else if (prefixes.Around(ip) is not { } subnet)
+            else if (prefixes.FindContaining(ip) is not { } subnet)
             {
-                refusals.Add(
-                    new(RefusalCodes.AuxAddressInvalid, $"{written}: no matching subnet. Add its --subnet.")
-                );
+                refusals.Add(new(RefusalCodes.AuxAddressInvalid, $"{argument}: no matching subnet. Add its --subnet."));
             }
             else if (!taken.Add(ip))
             {
                 refusals.Add(
-                    new(RefusalCodes.AuxAddressInvalid, $"{written}: {ip} is already reserved under another name.")
+                    new(RefusalCodes.AuxAddressInvalid, $"{argument}: {ip} is already reserved under another name.")
                 );
             }
             else
             {
-                reserved[subnet] = reserved.GetValueOrDefault(subnet, Unreserved).Add(name, ip);
+                reserved[subnet] = reserved.GetValueOrDefault(subnet, NoReservations).Add(name, ip);
             }
         }
 

@@ -18,35 +18,36 @@ public sealed record BlockAnnouncements(uint Table, bool MayAnnounce)
     /// <summary>
     /// Whether the table is RT_TABLE_DEFAULT, RT_TABLE_MAIN or RT_TABLE_LOCAL, which the kernel consults by default.
     /// </summary>
-    public static bool IsTableOfKernel(uint table) => table is >= 253 and <= 255;
+    public static bool IsReservedTable(uint table) => table is >= 253 and <= 255;
 
-    public ImmutableArray<Route> Of(IEnumerable<Route> routes) =>
+    public ImmutableArray<Route> Apply(IEnumerable<Route> routes) =>
         [
             .. routes.SelectMany(r =>
-                !IsOfBlock(r) ? [r]
-                : MayAnnounce ? InBoth(r)
+                !IsBlockRoute(r) ? [r]
+                : MayAnnounce ? ForBothTables(r)
                 : []
             ),
         ];
 
     /// <summary>Applies the same table placement to incremental route operations.</summary>
-    public ImmutableArray<KernelOp> Of(IEnumerable<KernelOp> ops) =>
+    public ImmutableArray<KernelOp> Apply(IEnumerable<KernelOp> ops) =>
         [
             .. ops.SelectMany(op =>
                 op switch
                 {
-                    AddRoute add when IsOfBlock(add.Route) => MayAnnounce
-                        ? InBoth(add.Route).Select(KernelOp (r) => new AddRoute(r))
+                    AddRoute add when IsBlockRoute(add.Route) => MayAnnounce
+                        ? ForBothTables(add.Route).Select(KernelOp (r) => new AddRoute(r))
                         : [],
-                    DeleteRoute delete when IsOfBlock(delete.Route) => InBoth(delete.Route)
+                    DeleteRoute delete when IsBlockRoute(delete.Route) => ForBothTables(delete.Route)
                         .Select(KernelOp (r) => new DeleteRoute(r)),
                     _ => [op],
                 }
             ),
         ];
 
-    private static bool IsOfBlock(Route route) =>
+    private static bool IsBlockRoute(Route route) =>
         route is { Metric: Ownership.BlockUnreachableMetric, Protocol: Ownership.RouteProtocol, Table: 0 };
 
-    private IEnumerable<Route> InBoth(Route route) => Table == 0 ? [route] : [route, route with { Table = Table }];
+    private IEnumerable<Route> ForBothTables(Route route) =>
+        Table == 0 ? [route] : [route, route with { Table = Table }];
 }

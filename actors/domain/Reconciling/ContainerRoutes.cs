@@ -15,35 +15,35 @@ namespace IpvlanActors.Domain.Reconciling;
 public static class ContainerRoutes
 {
     /// <summary>Returns an endpoint's routes based on its own state alone.</summary>
-    public static ImmutableArray<Route> Of(EndpointState endpoint, NetworkSpec spec)
+    public static ImmutableArray<Route> ForEndpoint(EndpointState endpoint, NetworkSpec spec)
     {
         if (endpoint.IsHandedOver)
             return For(spec, endpoint.Addresses, endpoint.Interface, endpoint.HasDefault);
-        var routes = Alone(endpoint, spec);
+        var routes = GetStandaloneRoutes(endpoint, spec);
         if (endpoint.OtherDefaults == Families.None)
             return routes;
-        var instead = For(spec, endpoint.Addresses, endpoint.Interface, endpoint.Routes, withDefault: false)
-            .Where(r => IsAmong(r, endpoint.OtherDefaults));
+        var subnetRoutes = For(spec, endpoint.Addresses, endpoint.Interface, endpoint.Routes, withDefault: false)
+            .Where(r => IsInFamilies(r, endpoint.OtherDefaults));
         return
         [
             .. routes
-                .Concat(instead)
-                .Where(r => !r.IsDefault || !IsAmong(r, endpoint.OtherDefaults))
+                .Concat(subnetRoutes)
+                .Where(r => !r.IsDefault || !IsInFamilies(r, endpoint.OtherDefaults))
                 .DistinctBy(r => (r.Destination, r.Table)),
         ];
     }
 
     /// <summary>Returns an endpoint's routes, taking the container's other endpoints into account.</summary>
-    public static ImmutableArray<Route> Of(EndpointState endpoint, NetworkSpec spec, HostView view) =>
-        [.. Of(Yielding(endpoint, view), spec), .. Inherited(endpoint, view)];
+    public static ImmutableArray<Route> ForEndpoint(EndpointState endpoint, NetworkSpec spec, HostView view) =>
+        [.. ForEndpoint(ApplyDefaultPrecedence(endpoint, view), spec), .. GetInheritedRoutes(endpoint, view)];
 
     /// <summary>
     /// Returns the routes to offer a runtime that may choose another network's default route. Includes routes to the
     /// network's other subnets, which are needed in that case.
     /// </summary>
-    public static ImmutableArray<Route> Offer(EndpointState endpoint, NetworkSpec spec) =>
+    public static ImmutableArray<Route> ForRuntime(EndpointState endpoint, NetworkSpec spec) =>
         [
-            .. Of(endpoint, spec)
+            .. ForEndpoint(endpoint, spec)
                 .Concat(For(spec, endpoint.Addresses, endpoint.Interface, withDefault: false))
                 .DistinctBy(r => r.Destination),
         ];
@@ -52,26 +52,26 @@ public static class ContainerRoutes
     /// Returns the endpoint's effective state when another endpoint in the container has explicitly requested the
     /// default route.
     /// </summary>
-    public static EndpointState Yielding(EndpointState endpoint, HostView view)
+    public static EndpointState ApplyDefaultPrecedence(EndpointState endpoint, HostView view)
     {
-        var taken = OthersOf(endpoint, view)
-            .Where(other => ComesBefore(other.BringsDefault, endpoint))
-            .Aggregate(Families.None, (all, other) => all | FamiliesOf(Defaults(other, view)));
+        var taken = GetSiblings(endpoint, view)
+            .Where(other => TakesPrecedence(other.BringsDefault, endpoint))
+            .Aggregate(Families.None, (all, other) => all | GetFamilies(GetDefaultRoutes(other, view)));
         return taken == Families.None ? endpoint : endpoint with { OtherDefaults = endpoint.OtherDefaults | taken };
     }
 
     /// <summary>Returns other endpoints' default routes that this endpoint's default routes replace.</summary>
-    public static ImmutableArray<Route> Displaced(EndpointState endpoint, HostView view)
+    public static ImmutableArray<Route> GetDisplacedRoutes(EndpointState endpoint, HostView view)
     {
         if (endpoint.BringsDefault != true)
             return [];
-        var families = FamiliesOf(Defaults(endpoint, view));
+        var families = GetFamilies(GetDefaultRoutes(endpoint, view));
         return
         [
-            .. OthersOf(endpoint, view)
-                .Where(other => ComesBefore(endpoint.BringsDefault, other))
-                .SelectMany(other => Defaults(other, view))
-                .Where(r => IsAmong(r, families)),
+            .. GetSiblings(endpoint, view)
+                .Where(other => TakesPrecedence(endpoint.BringsDefault, other))
+                .SelectMany(other => GetDefaultRoutes(other, view))
+                .Where(r => IsInFamilies(r, families)),
         ];
     }
 
@@ -79,57 +79,58 @@ public static class ContainerRoutes
     /// Returns the families for which other endpoints keep the default route when this one joins. The result is
     /// persisted with the join so that replay is deterministic.
     /// </summary>
-    /// <param name="brings">See <see cref="EndpointJoined.BringsDefault"/>.</param>
-    public static Families DefaultsOfOthers(
+    /// <param name="requestsDefault">See <see cref="EndpointJoined.BringsDefault"/>.</param>
+    public static Families GetOtherDefaultFamilies(
         EndpointId endpoint,
-        bool? brings,
+        bool? requestsDefault,
         ObservedSandbox sandbox,
         HostView view
     ) =>
-        view.EndpointsIn(sandbox.Sandbox)
+        view.GetEndpointsIn(sandbox.Sandbox)
             .Where(e =>
                 e.Endpoint != endpoint
-                && !ComesBefore(brings, e)
+                && !TakesPrecedence(requestsDefault, e)
                 && sandbox.Slaves.Any(s => s.Link.Alias == Ownership.SlaveAlias(e.Network, e.Endpoint))
             )
-            .Aggregate(Families.None, (all, other) => all | FamiliesOf(Defaults(other, view)));
+            .Aggregate(Families.None, (all, other) => all | GetFamilies(GetDefaultRoutes(other, view)));
 
     /// <summary>
     /// Returns the default routes that an endpoint inherits from endpoints that left its namespace. The eligible
     /// endpoint that joined first inherits them.
     /// </summary>
-    public static ImmutableArray<Route> Inherited(EndpointState endpoint, HostView view)
+    public static ImmutableArray<Route> GetInheritedRoutes(EndpointState endpoint, HostView view)
     {
         if (endpoint is not { IsJoined: true, IsHandedOver: false } || endpoint.OtherDefaults == Families.None)
             return [];
         var others = Families.None;
-        foreach (var other in OthersOf(endpoint, view).Where(o => !ComesBefore(endpoint.BringsDefault, o)))
+        foreach (var other in GetSiblings(endpoint, view).Where(o => !TakesPrecedence(endpoint.BringsDefault, o)))
         {
-            var brings = FamiliesOf(Defaults(other, view));
-            others |= IsBefore(other, endpoint) ? brings : brings & ~other.OtherDefaults;
+            var families = GetFamilies(GetDefaultRoutes(other, view));
+            others |= JoinedBefore(other, endpoint) ? families : families & ~other.OtherDefaults;
         }
 
-        return [.. Defaults(endpoint, view).Where(r => IsAmong(r, endpoint.OtherDefaults & ~others))];
+        return [.. GetDefaultRoutes(endpoint, view).Where(r => IsInFamilies(r, endpoint.OtherDefaults & ~others))];
     }
 
-    private static IEnumerable<EndpointState> OthersOf(EndpointState endpoint, HostView view) =>
-        endpoint.Sandbox is { } sandbox ? view.EndpointsIn(sandbox).Where(e => e.Endpoint != endpoint.Endpoint) : [];
+    private static IEnumerable<EndpointState> GetSiblings(EndpointState endpoint, HostView view) =>
+        endpoint.Sandbox is { } sandbox ? view.GetEndpointsIn(sandbox).Where(e => e.Endpoint != endpoint.Endpoint) : [];
 
     /// <summary>
     /// An endpoint that explicitly requested the default route takes precedence over one that did not.
     /// </summary>
-    private static bool ComesBefore(bool? brings, EndpointState other) => brings == true && other.BringsDefault != true;
+    private static bool TakesPrecedence(bool? requestsDefault, EndpointState other) =>
+        requestsDefault == true && other.BringsDefault != true;
 
-    private static bool IsBefore(EndpointState one, EndpointState other) =>
-        (one.Joined, one.Endpoint).CompareTo((other.Joined, other.Endpoint)) < 0;
+    private static bool JoinedBefore(EndpointState endpoint, EndpointState other) =>
+        (endpoint.Joined, endpoint.Endpoint).CompareTo((other.Joined, other.Endpoint)) < 0;
 
     /// <summary>Returns the default routes the endpoint would have if it were the container's only one.</summary>
-    private static IEnumerable<Route> Defaults(EndpointState endpoint, HostView view) =>
+    private static IEnumerable<Route> GetDefaultRoutes(EndpointState endpoint, HostView view) =>
         view.Networks.GetValueOrDefault(endpoint.Network)?.Spec is { } spec
-            ? Alone(endpoint, spec).Where(r => r.IsDefault)
+            ? GetStandaloneRoutes(endpoint, spec).Where(r => r.IsDefault)
             : [];
 
-    private static ImmutableArray<Route> Alone(EndpointState endpoint, NetworkSpec spec) =>
+    private static ImmutableArray<Route> GetStandaloneRoutes(EndpointState endpoint, NetworkSpec spec) =>
         For(
             spec,
             endpoint.Addresses,
@@ -138,12 +139,12 @@ public static class ContainerRoutes
             endpoint.BringsDefault ?? spec.WantsDefaultRoute
         );
 
-    private static Families FamiliesOf(IEnumerable<Route> routes) =>
-        routes.Aggregate(Families.None, (all, route) => all | FamilyOf(route));
+    private static Families GetFamilies(IEnumerable<Route> routes) =>
+        routes.Aggregate(Families.None, (all, route) => all | GetFamily(route));
 
-    private static bool IsAmong(Route route, Families families) => (FamilyOf(route) & families) != 0;
+    private static bool IsInFamilies(Route route, Families families) => (GetFamily(route) & families) != 0;
 
-    private static Families FamilyOf(Route route) =>
+    private static Families GetFamily(Route route) =>
         route.Destination.Family == IpFamily.V4 ? Families.V4 : Families.V6;
 
     /// <param name="withDefault">
@@ -160,9 +161,9 @@ public static class ContainerRoutes
         foreach (var address in addresses)
         {
             var family = address.Address.Family;
-            var byDevice = spec.Mode != IpvlanMode.L2;
-            var gateway = byDevice || spec.IsIsolated ? null : spec.SubnetOf(address.Address)?.Gateway;
-            if (!byDevice && gateway is null)
+            var usesDeviceRoutes = spec.Mode != IpvlanMode.L2;
+            var gateway = usesDeviceRoutes || spec.IsIsolated ? null : spec.FindSubnet(address.Address)?.Gateway;
+            if (!usesDeviceRoutes && gateway is null)
                 continue;
             if (withDefault && !spec.IsIsolated)
             {
@@ -171,34 +172,39 @@ public static class ContainerRoutes
             else
             {
                 routes.AddRange(
-                    spec.SubnetsOf(family)
+                    spec.GetSubnets(family)
                         .Where(s => !addresses.Any(a => a.Prefix == s.Prefix))
                         .Select(s => Route.InContainer(s.Prefix, gateway, device))
                 );
             }
         }
 
-        return [.. routes.DistinctBy(r => r.Destination).Select(r => OnLink(r, spec))];
+        return [.. routes.DistinctBy(r => r.Destination).Select(r => WithOnLinkFlag(r, spec))];
     }
 
     /// <summary>Whether the container runtime should install a default route through this endpoint.</summary>
-    /// <param name="isPicked">
+    /// <param name="runtimeSelectsDefault">
     /// Whether the runtime chooses among all networks' default routes by user preference.
     /// </param>
-    public static bool BringsDefault(EndpointState endpoint, Sandbox sandbox, bool isPicked, HostView view)
+    public static bool ProvidesDefaultRoute(
+        EndpointState endpoint,
+        Sandbox sandbox,
+        bool runtimeSelectsDefault,
+        HostView view
+    )
     {
         if (view.Networks.GetValueOrDefault(endpoint.Network)?.Spec is not { } spec)
             return false;
         var others = view
             .Endpoints.Values.Where(e =>
-                !isPicked
+                !runtimeSelectsDefault
                 && e.Endpoint != endpoint.Endpoint
                 && e is { IsHandedOver: true, IsJoined: true, HasDefault: true }
                 && e.Sandbox == sandbox
             )
             .Select(e => view.Networks.GetValueOrDefault(e.Network)?.Spec)
             .OfType<NetworkSpec>();
-        return MayBringDefault(spec, endpoint.BringsDefault, others)
+        return CanProvideDefaultRoute(spec, endpoint.BringsDefault, others)
             // An L2 network without a gateway has no default route.
             && For(spec, endpoint.Addresses, endpoint.Interface).Any(r => r.IsDefault);
     }
@@ -207,10 +213,10 @@ public static class ContainerRoutes
     /// Whether an additional network may provide a container's default route. Several gateway routes can be offered,
     /// because the runtime picks one. A device route must be the only one, because the kernel would reject a second.
     /// </summary>
-    /// <param name="wish">The endpoint's override, or null to use the network's setting.</param>
+    /// <param name="requested">The endpoint's override, or null to use the network's setting.</param>
     /// <param name="others">The networks that already provide the container's default route.</param>
-    public static bool MayBringDefault(NetworkSpec spec, bool? wish, IEnumerable<NetworkSpec> others) =>
-        (wish ?? spec.WantsDefaultRoute)
+    public static bool CanProvideDefaultRoute(NetworkSpec spec, bool? requested, IEnumerable<NetworkSpec> others) =>
+        (requested ?? spec.WantsDefaultRoute)
         && !spec.IsIsolated
         && others.All(o => spec.Mode == IpvlanMode.L2 && o.Mode == IpvlanMode.L2);
 
@@ -222,18 +228,21 @@ public static class ContainerRoutes
         NetworkSpec spec,
         ImmutableArray<InterfaceAddress> addresses,
         LinkName device,
-        GivenRoutes? given,
+        GivenRoutes? custom,
         bool withDefault = true
     )
     {
-        if (given is null)
+        if (custom is null)
             return For(spec, addresses, device, withDefault);
         if (spec.Mode == IpvlanMode.L2)
         {
             return
             [
-                .. given.All.Select(r =>
-                    OnLink(InContainer(r, r.Via ?? GatewayOf(r.Destination.Family, spec, addresses), device), spec)
+                .. custom.All.Select(r =>
+                    WithOnLinkFlag(
+                        ToContainerRoute(r, r.Via ?? GetGateway(r.Destination.Family, spec, addresses), device),
+                        spec
+                    )
                 ),
             ];
         }
@@ -241,27 +250,27 @@ public static class ContainerRoutes
         return
         [
             .. For(spec, addresses, device, withDefault)
-                .Concat(given.All.Select(r => InContainer(r, null, device)))
+                .Concat(custom.All.Select(r => ToContainerRoute(r, null, device)))
                 .DistinctBy(r => (r.Destination, r.Table)),
         ];
     }
 
-    private static Route InContainer(GivenRoute given, Ip? gateway, LinkName device)
+    private static Route ToContainerRoute(GivenRoute custom, Ip? gateway, LinkName device)
     {
-        var route = Route.InContainer(given.Destination, gateway, device);
+        var route = Route.InContainer(custom.Destination, gateway, device);
         return route with
         {
-            Metric = given.Metric == 0 ? route.Metric : given.Metric,
-            Mtu = given.Mtu,
-            AdvMss = given.AdvMss,
-            Table = given.Table,
+            Metric = custom.Metric == 0 ? route.Metric : custom.Metric,
+            Mtu = custom.Mtu,
+            AdvMss = custom.AdvMss,
+            Table = custom.Table,
         };
     }
 
     /// <summary>
     /// Sets the onlink flag for a gateway outside its subnet. IPv6 link-local gateways do not need it.
     /// </summary>
-    private static Route OnLink(Route route, NetworkSpec spec) =>
+    private static Route WithOnLinkFlag(Route route, NetworkSpec spec) =>
         route.NextHop is { IsLinkLocal: false } hop
         && spec.Subnets.Any(s => s.Gateway == hop && !s.Prefix.Contains(hop))
             ? route with
@@ -271,12 +280,12 @@ public static class ContainerRoutes
             : route;
 
     /// <summary>Returns an endpoint's gateway for a family, or null if the network does not use one.</summary>
-    public static Ip? GatewayOf(IpFamily family, NetworkSpec spec, ImmutableArray<InterfaceAddress> addresses)
+    public static Ip? GetGateway(IpFamily family, NetworkSpec spec, ImmutableArray<InterfaceAddress> addresses)
     {
         foreach (var address in addresses)
         {
             if (address.Address.Family == family && spec is { Mode: IpvlanMode.L2, IsIsolated: false })
-                return spec.SubnetOf(address.Address)?.Gateway;
+                return spec.FindSubnet(address.Address)?.Gateway;
         }
 
         return null;

@@ -10,33 +10,33 @@ namespace IpvlanActors.Domain.Reconciling;
 
 /// <summary>The desired kernel state. It depends only on the current journal state, never on history.</summary>
 /// <param name="Parents">Parent links that ipvland creates. Several networks may share one.</param>
-/// <param name="Required">Externally managed parent links that must exist.</param>
+/// <param name="ExternalParents">Externally managed parent links that must exist.</param>
 public sealed record DesiredKernel(
     ImmutableSortedDictionary<LinkName, DesiredParent> Parents,
-    ImmutableSortedDictionary<LinkName, ImmutableArray<NetworkId>> Required,
+    ImmutableSortedDictionary<LinkName, ImmutableArray<NetworkId>> ExternalParents,
     ImmutableArray<Slave> Slaves,
     ImmutableArray<Route> Routes
 )
 {
     /// <summary>Links managed by container runtimes. Reconciliation neither creates nor deletes them.</summary>
-    public ImmutableArray<RuntimeLink> Loose { get; init; } = [];
+    public ImmutableArray<RuntimeLink> RuntimeLinks { get; init; } = [];
 
     /// <summary>Container links that are missing from the journal. They and their parents are preserved.</summary>
-    public StrayLinks Strays { get; init; } = StrayLinks.None;
+    public OrphanedLinks Orphans { get; init; } = OrphanedLinks.None;
 
     /// <summary>The tunnels to hosts on other segments.</summary>
     public HostTunnels? Tunnels { get; init; }
 
     /// <summary>The state without any ipvland objects.</summary>
-    public static DesiredKernel Nothing { get; } = From(HostView.Empty, []);
+    public static DesiredKernel Empty { get; } = From(HostView.Empty, []);
 
     public static DesiredKernel From(HostView view, IEnumerable<Route> peerRoutes, Fabric? fabric = null) =>
         new(
-            ParentsOf(view),
+            GetParents(view),
             view.Networks.Where(n => n.Value.Parent is { Made: ParentKind.Given })
                 .GroupBy(n => n.Value.Parent!.Name, n => n.Key)
                 .ToImmutableSortedDictionary(g => g.Key, g => g.ToImmutableArray()),
-            [.. view.Endpoints.Values.Where(e => e.IsJoined).Select(e => SlaveOf(e, view)).OfType<Slave>()],
+            [.. view.Endpoints.Values.Where(e => e.IsJoined).Select(e => GetSlave(e, view)).OfType<Slave>()],
             [
                 .. UnreachableRoutes(view, fabric),
                 .. view.Networks.Values.Where(n => HostEndpoint.IsJoined(n, view)).SelectMany(HostEndpoint.Routes),
@@ -44,17 +44,17 @@ public sealed record DesiredKernel(
             ]
         )
         {
-            Loose = [.. view.Endpoints.Values.Select(e => RuntimeLinkOf(e, view)).OfType<RuntimeLink>()],
+            RuntimeLinks = [.. view.Endpoints.Values.Select(e => GetRuntimeLink(e, view)).OfType<RuntimeLink>()],
         };
 
     /// <summary>Returns an endpoint's desired link, or null if it has none or its network is not attached.</summary>
-    public static Slave? SlaveOf(EndpointState endpoint, HostView view) =>
+    public static Slave? GetSlave(EndpointState endpoint, HostView view) =>
         view.Networks.TryGetValue(endpoint.Network, out var network)
-        && SlaveOf(ContainerRoutes.Yielding(endpoint, view), network) is { } slave
+        && GetSlave(ContainerRoutes.ApplyDefaultPrecedence(endpoint, view), network) is { } slave
             ? slave with
             {
-                Inherited = ContainerRoutes.Inherited(endpoint, view),
-                Displaced = ContainerRoutes.Displaced(endpoint, view),
+                InheritedRoutes = ContainerRoutes.GetInheritedRoutes(endpoint, view),
+                DisplacedRoutes = ContainerRoutes.GetDisplacedRoutes(endpoint, view),
             }
             : null;
 
@@ -62,7 +62,7 @@ public sealed record DesiredKernel(
     /// Returns an endpoint's desired link, if any. It has none if its block was revoked, because the address may have
     /// been reassigned.
     /// </summary>
-    public static Slave? SlaveOf(EndpointState endpoint, HostNetworkState network) =>
+    public static Slave? GetSlave(EndpointState endpoint, HostNetworkState network) =>
         endpoint is { IsJoined: true, IsHandedOver: false, Sandbox: { } sandbox }
         && network is { Spec: { } spec, Parent: { } parent }
         && network.Owns(endpoint.Addresses)
@@ -75,8 +75,8 @@ public sealed record DesiredKernel(
                 spec.Mode,
                 spec.Flag,
                 spec.Settings.Mtu,
-                sandbox.IsHost ? HostEndpoint.Alone(endpoint.Addresses) : endpoint.Addresses,
-                sandbox.IsHost ? [] : ContainerRoutes.Of(endpoint, spec)
+                sandbox.IsHost ? HostEndpoint.WithHostPrefixLength(endpoint.Addresses) : endpoint.Addresses,
+                sandbox.IsHost ? [] : ContainerRoutes.ForEndpoint(endpoint, spec)
             )
             {
                 IsParentInSandbox = endpoint.Parent is not null,
@@ -87,7 +87,7 @@ public sealed record DesiredKernel(
     /// <summary>
     /// Returns a handed-over endpoint's link, or null if it has none or this host no longer owns its address.
     /// </summary>
-    public static RuntimeLink? RuntimeLinkOf(EndpointState endpoint, HostView view) =>
+    public static RuntimeLink? GetRuntimeLink(EndpointState endpoint, HostView view) =>
         endpoint is { IsJoined: true, IsHandedOver: true }
         && view.Networks.GetValueOrDefault(endpoint.Network) is { Spec: { } spec, Parent: { } parent } network
         && network.Owns(endpoint.Addresses)
@@ -102,26 +102,26 @@ public sealed record DesiredKernel(
     /// ipvlan delivers to them before the route lookup.
     /// </summary>
     public static IEnumerable<Route> UnreachableRoutes(HostView view, Fabric? fabric = null) =>
-        view.Networks.Values.SelectMany(n => UnreachableRoutesOf(n, fabric));
+        view.Networks.Values.SelectMany(n => GetUnreachableRoutes(n, fabric));
 
     /// <summary>
     /// Returns one network's unreachable routes. With <c>between_racks=routed</c>, subnet-wide routes are omitted so
     /// that traffic reaches the router.
     /// </summary>
-    public static IEnumerable<Route> UnreachableRoutesOf(HostNetworkState network, Fabric? fabric = null) =>
+    public static IEnumerable<Route> GetUnreachableRoutes(HostNetworkState network, Fabric? fabric = null) =>
         network.Spec is { IsRouted: true } spec
             ? spec
-                .Subnets.Where(_ => fabric?.Of(spec) != BetweenRacks.Routed)
+                .Subnets.Where(_ => fabric?.GetMode(spec) != BetweenRacks.Routed)
                 .Select(s => Route.Unreachable(s.Prefix, Ownership.PoolUnreachableMetric))
-                .Concat(network.Blocks.Keys.Select(UnreachableRouteOf))
+                .Concat(network.Blocks.Keys.Select(GetUnreachableRoute))
             : [];
 
-    public static Route UnreachableRouteOf(Prefix block) => Route.Unreachable(block, Ownership.BlockUnreachableMetric);
+    public static Route GetUnreachableRoute(Prefix block) => Route.Unreachable(block, Ownership.BlockUnreachableMetric);
 
     /// <summary>Returns the tunnels that the routes require.</summary>
-    public static HostTunnels? TunnelsOf(Fabric fabric, IEnumerable<Route> routes, HostView view) =>
-        fabric.End is { } self
-            ? HostTunnels.Of(
+    public static HostTunnels? GetTunnels(Fabric fabric, IEnumerable<Route> routes, HostView view) =>
+        fabric.LocalVtep is { } self
+            ? HostTunnels.Create(
                 self,
                 routes,
                 view.Networks.Values.Where(n => n is { Spec.IsRouted: true, Parent: not null })
@@ -130,13 +130,13 @@ public sealed record DesiredKernel(
             )
             : null;
 
-    private static ImmutableSortedDictionary<LinkName, DesiredParent> ParentsOf(HostView view)
+    private static ImmutableSortedDictionary<LinkName, DesiredParent> GetParents(HostView view)
     {
         var parents = ImmutableSortedDictionary.CreateBuilder<LinkName, DesiredParent>();
         foreach (var network in view.Networks.Values.Where(n => n.OwnsParent))
         {
             var others = parents.GetValueOrDefault(network.Parent!.Name)?.Networks ?? [];
-            parents[network.Parent.Name] = DesiredParent.Of(network, others);
+            parents[network.Parent.Name] = DesiredParent.Create(network, others);
         }
 
         return parents.ToImmutable();
@@ -147,14 +147,14 @@ public sealed record DesiredKernel(
 public sealed record DesiredParent(ParentLink Link, string Alias, ImmutableArray<NetworkId> Networks)
 {
     /// <param name="others">Other networks that share the parent.</param>
-    public static DesiredParent Of(HostNetworkState network, ImmutableArray<NetworkId> others) =>
+    public static DesiredParent Create(HostNetworkState network, ImmutableArray<NetworkId> others) =>
         new(
             network.Parent!,
             network.Parent!.Made == ParentKind.Dummy ? Ownership.DummyAlias(network.Network) : Ownership.VlanAlias,
             [.. others, network.Network]
         );
 
-    public KernelOp Creation =>
+    public KernelOp CreateOp =>
         Link.Made == ParentKind.Dummy
             ? new CreateDummy(Link.Name, Alias)
             : new CreateVlan(Link.Name, Link.Base!.Value, Link.Vlan!.Value, Alias);

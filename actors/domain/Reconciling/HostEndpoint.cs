@@ -17,22 +17,23 @@ public static class HostEndpoint
     public const string Name = "@host";
 
     public static bool IsJoined(HostNetworkState network, HostView view) =>
-        network.HolderNamed(Name) is { } own && view.Endpoints.GetValueOrDefault(own) is { IsJoined: true };
+        network.FindHolderByName(Name) is { } hostEndpoint
+        && view.Endpoints.GetValueOrDefault(hostEndpoint) is { IsJoined: true };
 
     /// <summary>
     /// Checks that the host endpoint is joined if there are other local endpoints, and absent otherwise.
     /// </summary>
-    public static bool IsAsItShouldBe(HostNetworkState network, HostView view)
+    public static bool IsInDesiredState(HostNetworkState network, HostView view)
     {
-        var isThere = network.HolderNamed(Name) is not null;
-        var hasOthers = network.Holders.Count > (isThere ? 1 : 0);
-        return isThere ? hasOthers && IsJoined(network, view) : !hasOthers;
+        var exists = network.FindHolderByName(Name) is not null;
+        var hasOthers = network.Holders.Count > (exists ? 1 : 0);
+        return exists ? hasOthers && IsJoined(network, view) : !hasOthers;
     }
 
     /// <summary>
     /// Converts addresses to /32 or /128 so that the host does not route the whole subnet through this link.
     /// </summary>
-    public static ImmutableArray<InterfaceAddress> Alone(ImmutableArray<InterfaceAddress> addresses) =>
+    public static ImmutableArray<InterfaceAddress> WithHostPrefixLength(ImmutableArray<InterfaceAddress> addresses) =>
         [.. addresses.Select(a => new InterfaceAddress(a.Address, a.Address.BitWidth))];
 
     public static IEnumerable<Route> Routes(HostNetworkState network) =>

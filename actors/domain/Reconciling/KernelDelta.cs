@@ -22,24 +22,28 @@ public sealed record KernelDelta(
     public static KernelDelta Between(DesiredKernel desired, ObservedKernel observed)
     {
         var problems = new List<KernelProblem>();
-        var parents = Parents(desired, observed, problems);
-        var (plug, unplug, gone) = Slaves(desired, observed, Available(parents, observed), problems);
+        var parents = DiffParents(desired, observed, problems);
+        var (plug, unplug, gone) = DiffSlaves(desired, observed, GetAvailableLinks(parents, observed), problems);
         KernelOp[] tunnels = Equals(desired.Tunnels, observed.Tunnels) ? [] : [new SetTunnels(desired.Tunnels)];
-        var routes = Routes(desired.Routes, observed);
+        var routes = DiffRoutes(desired.Routes, observed);
         return new(
             [
                 .. parents,
                 .. desired.Tunnels is null ? routes.Concat(tunnels) : tunnels.Concat(routes),
                 .. plug,
                 .. unplug,
-                .. Leftovers(desired, observed),
+                .. DeleteUnusedLinks(desired, observed),
             ],
             [.. problems],
             gone
         );
     }
 
-    private static List<KernelOp> Parents(DesiredKernel desired, ObservedKernel observed, List<KernelProblem> problems)
+    private static List<KernelOp> DiffParents(
+        DesiredKernel desired,
+        ObservedKernel observed,
+        List<KernelProblem> problems
+    )
     {
         var ops = new List<KernelOp>();
         foreach (var (name, parent) in desired.Parents)
@@ -59,11 +63,11 @@ public sealed record KernelDelta(
                 {
                     if (!link.Up)
                         ops.Add(new SetLinkUp(name));
-                    if (LostMtu(link, observed) is { } mtu)
+                    if (GetMtuToRestore(link, observed) is { } mtu)
                         ops.Add(new SetLinkMtu(name, mtu));
                 }
             }
-            else if (observed.Links.FirstOrDefault(l => IsThat(parent, l, observed)) is { } renamed)
+            else if (observed.Links.FirstOrDefault(l => MatchesParent(parent, l, observed)) is { } renamed)
             {
                 problems.Add(
                     new(
@@ -74,24 +78,24 @@ public sealed record KernelDelta(
                     )
                 );
             }
-            else if (parent.Link.Base is { } on && observed.Link(on) is not { Up: true })
+            else if (parent.Link.Base is { } baseLink && observed.Link(baseLink) is not { Up: true })
             {
-                var state = observed.Link(on) is null ? "is missing" : "is down";
+                var state = observed.Link(baseLink) is null ? "is missing" : "is down";
                 problems.Add(
                     new(
                         parent.Networks,
-                        $"cannot create VLAN {name}: link {on} {state}. The VLAN will be created automatically "
-                            + $"once {on} is up."
+                        $"cannot create VLAN {name}: link {baseLink} {state}. The VLAN will be created automatically "
+                            + $"once {baseLink} is up."
                     )
                 );
             }
             else
             {
-                ops.Add(parent.Creation);
+                ops.Add(parent.CreateOp);
             }
         }
 
-        foreach (var (name, networks) in desired.Required)
+        foreach (var (name, networks) in desired.ExternalParents)
         {
             if (observed.Link(name) is not { } link)
                 problems.Add(new(networks, $"parent link {name} is missing. Restore it so that endpoints can join."));
@@ -106,7 +110,7 @@ public sealed record KernelDelta(
     /// Returns the MTU to restore on a VLAN, or null. The kernel lowers a VLAN's MTU with its base link's but does not
     /// raise it again; containers follow the VLAN in both directions. A VLAN on MACsec must stay smaller.
     /// </summary>
-    private static int? LostMtu(ObservedLink link, ObservedKernel observed) =>
+    private static int? GetMtuToRestore(ObservedLink link, ObservedKernel observed) =>
         link.Kind == "vlan" && observed.Link(link.ParentIndex) is { Kind: not "macsec", Mtu: var mtu } && link.Mtu < mtu
             ? mtu
             : null;
@@ -114,7 +118,7 @@ public sealed record KernelDelta(
     /// <summary>
     /// Matches a parent even if it was renamed. Containers still use it, and a duplicate VLAN cannot be created.
     /// </summary>
-    private static bool IsThat(DesiredParent parent, ObservedLink link, ObservedKernel observed) =>
+    private static bool MatchesParent(DesiredParent parent, ObservedLink link, ObservedKernel observed) =>
         link.Alias == parent.Alias
         && (
             parent.Link.Made == ParentKind.Dummy
@@ -128,34 +132,34 @@ public sealed record KernelDelta(
     /// Returns the links that exist or are about to be created. Slaves of other parents are deferred, and the problem
     /// is reported on the parent.
     /// </summary>
-    private static HashSet<LinkName> Available(List<KernelOp> parents, ObservedKernel observed) =>
+    private static HashSet<LinkName> GetAvailableLinks(List<KernelOp> parents, ObservedKernel observed) =>
         [
             .. observed.Links.Select(l => l.Name),
             .. parents.OfType<CreateDummy>().Select(o => o.Name),
             .. parents.OfType<CreateVlan>().Select(o => o.Name),
         ];
 
-    private static IEnumerable<KernelOp> Routes(ImmutableArray<Route> desired, ObservedKernel observed)
+    private static IEnumerable<KernelOp> DiffRoutes(ImmutableArray<Route> desired, ObservedKernel observed)
     {
         // Keys may not be unique, because another process can append a second next hop to an ipvland route.
-        var held = observed.Routes.ToHashSet();
+        var installed = observed.Routes.ToHashSet();
         var wanted = new Dictionary<(Prefix, uint, uint), Route>();
         foreach (var route in desired)
             wanted.TryAdd(route.Key, route);
         foreach (var route in observed.Routes)
         {
-            if (!wanted.TryGetValue(route.Key, out var right) || right != route)
+            if (!wanted.TryGetValue(route.Key, out var expected) || expected != route)
                 yield return new DeleteRoute(route);
         }
 
         foreach (var route in wanted.Values)
         {
-            if (!held.Contains(route))
+            if (!installed.Contains(route))
                 yield return new AddRoute(route);
         }
     }
 
-    private static (List<KernelOp> Plug, List<KernelOp> Unplug, ImmutableArray<EndpointId> Gone) Slaves(
+    private static (List<KernelOp> Plug, List<KernelOp> Unplug, ImmutableArray<EndpointId> Gone) DiffSlaves(
         DesiredKernel desired,
         ObservedKernel observed,
         HashSet<LinkName> available,
@@ -178,15 +182,15 @@ public sealed record KernelDelta(
         // Match by inode. Endpoints may have joined one namespace through different paths, and each path shows all
         // their links.
         var known = desired.Slaves.Select(s => (s.Sandbox.Inode, s.Sandbox.BootId, s.Alias)).ToHashSet();
-        var loose = desired.Loose.Select(s => s.Alias).ToHashSet(StringComparer.Ordinal);
+        var preservedAliases = desired.RuntimeLinks.Select(s => s.Alias).ToHashSet(StringComparer.Ordinal);
         foreach (var sandbox in observed.Sandboxes)
         {
             foreach (var slave in sandbox.Slaves)
             {
                 if (
                     Ownership.IsSlaveAlias(slave.Link.Alias, out var network, out var endpoint)
-                    && !loose.Contains(slave.Link.Alias)
-                    && !desired.Strays.Has(slave.Link.Alias)
+                    && !preservedAliases.Contains(slave.Link.Alias)
+                    && !desired.Orphans.Contains(slave.Link.Alias)
                     && known.Add((sandbox.Sandbox.Inode, sandbox.Sandbox.BootId, slave.Link.Alias))
                 )
                 {
@@ -208,7 +212,7 @@ public sealed record KernelDelta(
                     + $"{slave.Endpoint.Short} has no link. Restore the parent, and the endpoint's link will be "
                     + "re-created within a minute."
                 : $"parent link {slave.Parent} is down in {slave.Sandbox.Path}. Run 'ip -n "
-                    + $"{KernelText.NameOf(slave.Sandbox)} link set {slave.Parent} up'.";
+                    + $"{KernelText.GetNamespaceName(slave.Sandbox)} link set {slave.Parent} up'.";
             problems.Add(new([slave.Network], text) { Endpoint = slave.Endpoint });
         }
 
@@ -225,42 +229,42 @@ public sealed record KernelDelta(
         Fabric? fabric = null
     )
     {
-        var unreachable = DesiredKernel.UnreachableRoutesOf(network, fabric).Select(KernelOp (r) => new AddRoute(r));
+        var unreachable = DesiredKernel.GetUnreachableRoutes(network, fabric).Select(KernelOp (r) => new AddRoute(r));
         if (!network.OwnsParent)
             return network.Parent is { Made: ParentKind.Container } || parent is { Up: true } ? [.. unreachable] : null;
-        var desired = DesiredParent.Of(network, []);
+        var desired = DesiredParent.Create(network, []);
         if (parent is null)
-            return [desired.Creation, .. unreachable];
+            return [desired.CreateOp, .. unreachable];
         return parent.Up && parent.Alias == desired.Alias ? [.. unreachable] : null;
     }
 
     /// <summary>Returns the operations, if any, needed to create or repair one slave.</summary>
     public static IEnumerable<KernelOp> ForSlave(Slave slave, ObservedSandbox sandbox, List<KernelProblem> problems)
     {
-        if (!slave.Inherited.IsEmpty)
+        if (!slave.InheritedRoutes.IsEmpty)
         {
             slave = slave with
             {
-                Routes = [.. slave.Routes, .. slave.Inherited.Where(r => !HasRoute(sandbox, r.Destination))],
+                Routes = [.. slave.Routes, .. slave.InheritedRoutes.Where(r => !HasRoute(sandbox, r.Destination))],
             };
         }
 
-        if (sandbox.Slaves.FirstOrDefault(s => IsOf(s, slave)) is not { } there)
+        if (sandbox.Slaves.FirstOrDefault(s => MatchesSlave(s, slave)) is not { } actual)
             return [new PlugSlave(slave)];
         // Only ipvlan links have a mode. It is null when macvlan links are substituted.
-        if (there.Link.Mode is not null && (there.Link.Mode != slave.Mode || there.Link.Flag != slave.Flag))
+        if (actual.Link.Mode is not null && (actual.Link.Mode != slave.Mode || actual.Link.Flag != slave.Flag))
         {
             problems.Add(
                 new(
                     [slave.Network],
-                    $"parent {slave.Parent} was switched to mode {there.Link.Mode} {there.Link.Flag} by another "
+                    $"parent {slave.Parent} was switched to mode {actual.Link.Mode} {actual.Link.Flag} by another "
                         + $"program's ipvlan link, which also affects endpoint {slave.Endpoint.Short}. "
                         + "Remove that link."
                 )
             );
         }
 
-        return IsRight(slave, there) ? [] : [new RepairSlave(slave)];
+        return IsUpToDate(slave, actual) ? [] : [new RepairSlave(slave)];
     }
 
     /// <summary>Whether an ipvland link has a route to the destination, or another link has a default route.</summary>
@@ -268,28 +272,28 @@ public sealed record KernelDelta(
         sandbox.DefaultLink is not null
         || sandbox.Slaves.Any(s => s.Routes.Any(r => r.Destination == destination && r.Table == 0));
 
-    private static bool IsOf(ObservedSlave observed, Slave slave) =>
+    private static bool MatchesSlave(ObservedSlave observed, Slave slave) =>
         observed.Link.Alias == slave.Alias
         || (observed.Link.Alias.Length == 0 && observed.Link.Name == slave.TemporaryName);
 
-    private static bool IsRight(Slave slave, ObservedSlave there) =>
-        there.Link.Name == slave.Name
-        && there.Link.Alias == slave.Alias
-        && there.Link.Up
-        && (slave.Mtu is not { } mtu || there.Link.Mtu == mtu)
-        && slave.Addresses.All(there.Addresses.Contains)
-        && slave.Routes.All(there.Routes.Contains)
-        && there.Ipv6 == slave.HasIpv6
-        && slave.Bandwidth?.IsKeptBy(there.Bandwidth) != false;
+    private static bool IsUpToDate(Slave slave, ObservedSlave actual) =>
+        actual.Link.Name == slave.Name
+        && actual.Link.Alias == slave.Alias
+        && actual.Link.Up
+        && (slave.Mtu is not { } mtu || actual.Link.Mtu == mtu)
+        && slave.Addresses.All(actual.Addresses.Contains)
+        && slave.Routes.All(actual.Routes.Contains)
+        && actual.Ipv6 == slave.HasIpv6
+        && slave.Bandwidth?.IsEnforcedBy(actual.Bandwidth) != false;
 
     /// <summary>
     /// Deletes unused parents and leftover slaves. A slave belongs in the host namespace only if it is the host's own
     /// or is being handed over.
     /// </summary>
-    private static IEnumerable<KernelOp> Leftovers(DesiredKernel desired, ObservedKernel observed)
+    private static IEnumerable<KernelOp> DeleteUnusedLinks(DesiredKernel desired, ObservedKernel observed)
     {
-        var loose = desired
-            .Loose.Select(s => s.Alias)
+        var preservedAliases = desired
+            .RuntimeLinks.Select(s => s.Alias)
             .Concat(desired.Slaves.Where(s => s.Sandbox.IsHost).Select(s => s.Alias))
             .ToHashSet(StringComparer.Ordinal);
         return observed
@@ -298,9 +302,9 @@ public sealed record KernelDelta(
                 {
                     "dummy" or "vlan" => Ownership.IsOurAlias(l.Alias)
                         && !desired.Parents.ContainsKey(l.Name)
-                        && !desired.Strays.HangOn(l)
-                        && !desired.Parents.Values.Any(p => IsThat(p, l, observed)),
-                    "ipvlan" => Ownership.IsSlaveAlias(l.Alias, out _, out _) && !loose.Contains(l.Alias),
+                        && !desired.Orphans.DependOn(l)
+                        && !desired.Parents.Values.Any(p => MatchesParent(p, l, observed)),
+                    "ipvlan" => Ownership.IsSlaveAlias(l.Alias, out _, out _) && !preservedAliases.Contains(l.Alias),
                     _ => false,
                 }
             )

@@ -54,14 +54,14 @@ public static class CatalogueCheck
     }
 
     /// <summary>Returns the unjournaled addresses in a network, whichever of its IDs their links carry.</summary>
-    public static IEnumerable<Ip> UnjournaledIn(
+    public static IEnumerable<Ip> GetUnjournaled(
         Catalogue catalogue,
         NetworkId network,
         ILookup<NetworkId, Ip> unjournaled
-    ) => unjournaled.Count == 0 ? [] : catalogue.IdsOf(network).SelectMany(id => unjournaled[id]);
+    ) => unjournaled.Count == 0 ? [] : catalogue.GetIds(network).SelectMany(id => unjournaled[id]);
 
     /// <summary>Returns the networks in which the host has something that the catalogue does not explain.</summary>
-    public static IEnumerable<NetworkId> Unexplained(
+    public static IEnumerable<NetworkId> FindInconsistentNetworks(
         Catalogue catalogue,
         HostView view,
         ILookup<NetworkId, Ip> unjournaled
@@ -69,7 +69,7 @@ public static class CatalogueCheck
     {
         if (!catalogue.RecordsRemovals || view.Host.Id is not { } self)
             return [];
-        var journaled = view.Networks.Where(n => !Explains(catalogue, self, n.Value)).Select(n => n.Key);
+        var journaled = view.Networks.Where(n => !IsConsistent(catalogue, self, n.Value)).Select(n => n.Key);
         return catalogue.Hosts.Count > 1
             ? journaled.Union(
                 unjournaled.Where(n => n.Any(a => !IsProtected(n.Key, Prefix.Single(a)))).Select(n => n.Key)
@@ -77,10 +77,10 @@ public static class CatalogueCheck
             : journaled;
 
         bool IsProtected(NetworkId network, Prefix address) =>
-            catalogue.Networks.GetValueOrDefault(catalogue.KeyOf(network))?.OwnerOf(address)?.Host == self;
+            catalogue.Networks.GetValueOrDefault(catalogue.GetKey(network))?.FindOwner(address)?.Host == self;
     }
 
-    private static bool Explains(Catalogue catalogue, HostId self, HostNetworkState network)
+    private static bool IsConsistent(Catalogue catalogue, HostId self, HostNetworkState network)
     {
         if (!catalogue.Networks.TryGetValue(network.Network, out var entry))
         {
@@ -88,10 +88,10 @@ public static class CatalogueCheck
                 || (catalogue.HasRemoved(network.Network) && network.Blocks.Values.All(b => b.Used.IsEmpty));
         }
 
-        return entry.Knows(self, network.LastEpoch)
+        return entry.CoversEpoch(self, network.LastEpoch)
             && !network.Blocks.Any(b =>
                 !b.Value.Used.IsEmpty
-                && BlockCheck.LoansIn(entry, b.Key, self).Any(l => b.Value.Used.ContainsKey(l.Key.First))
+                && BlockCheck.GetLoans(entry, b.Key, self).Any(l => b.Value.Used.ContainsKey(l.Key.First))
             );
     }
 
@@ -106,10 +106,10 @@ public static class CatalogueCheck
 
     private static bool IsPreserved(NetworkId network, Catalogue current, Catalogue next)
     {
-        if (!next.Networks.TryGetValue(next.KeyOf(network), out var entry))
+        if (!next.Networks.TryGetValue(next.GetKey(network), out var entry))
             return next.Tombstones.IsRemoved(network) || IsInConflict(next, network);
         return current.Networks.GetValueOrDefault(network)?.Granted is not { } before
-            || entry.Granted?.ChangedSince(before).All(h => entry.Knows(h, before.GetValueOrDefault(h))) != false;
+            || entry.Granted?.ChangedSince(before).All(h => entry.CoversEpoch(h, before.GetValueOrDefault(h))) != false;
     }
 
     private static bool IsInConflict(Catalogue catalogue, NetworkId network) =>

@@ -4,8 +4,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Domain.Recovery;
 
 /// <summary>Determines which claims in one network are still valid.</summary>
-/// <param name="own">The network in the registry's journal before the merge.</param>
-internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry own, List<NetworkEvidence> sources)
+/// <param name="registered">The network in the registry's journal before the merge.</param>
+internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered, List<NetworkEvidence> sources)
 {
     private readonly ILookup<HostId, Holding> _holdings = sources
         .Where(s => s.Holding is not null)
@@ -14,39 +14,41 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry own, List<N
     /// <summary>False during a full recovery, when the registry's journal is only one source among others.</summary>
     private bool IsRegistryTrusted => !draft.State.IsDoubted;
 
-    public IEnumerable<HostClaim> ValidClaims()
+    public IEnumerable<HostClaim> GetValidClaims()
     {
         var held =
             from source in sources
             from claim in source.Holding?.Claims ?? PrefixMap<long>.Empty
             let hostClaim = new HostClaim(claim.Key, source.Report!.Host, claim.Value)
-            where !IsRegistryTrusted || draft.IsForeign(source.Report!) || !HasEnded(own, hostClaim)
+            where !IsRegistryTrusted || draft.IsForeign(source.Report!) || !HasEnded(registered, hostClaim)
             select hostClaim;
-        var listed = sources.SelectMany(s => Listed(s.Entry).Select(c => (Claim: c, Cluster: ClusterOf(s)))).Distinct();
+        var listed = sources
+            .SelectMany(s => GetListedClaims(s.Entry).Select(c => (Claim: c, Cluster: GetCluster(s))))
+            .Distinct();
         return held.Concat(listed.Where(l => IsValid(l.Claim, l.Cluster)).Select(l => l.Claim));
     }
 
     /// <summary>Returns the highest epoch that any source knows for each host.</summary>
-    public IEnumerable<(HostId Host, long Epoch)> Epochs() =>
-        sources.SelectMany(EpochsOf).GroupBy(e => e.Host, e => e.Epoch).Select(g => (g.Key, g.Max())).Order();
+    public IEnumerable<(HostId Host, long Epoch)> GetHighestEpochs() =>
+        sources.SelectMany(GetEpochs).GroupBy(e => e.Host, e => e.Epoch).Select(g => (g.Key, g.Max())).Order();
 
-    public long LastEpoch() =>
+    public long GetLastEpoch() =>
         sources
             .SelectMany(s => (s.Holding?.Lent.Values ?? []).Append(s.Entry?.LastEpoch ?? 0))
-            .Concat(Epochs().Select(e => e.Epoch))
+            .Concat(GetHighestEpochs().Select(e => e.Epoch))
             .Max();
 
     /// <summary>Returns whether the owner of a block is certain not to allocate a lent address in it.</summary>
-    public bool Honours(HostClaim owner, HostClaim loan)
+    public bool OwnerKnowsLoan(HostClaim owner, HostClaim loan)
     {
-        if (IsRegistryTrusted && Lists(own, owner) && Lists(own, loan))
+        if (IsRegistryTrusted && Lists(registered, owner) && Lists(registered, loan))
             return true;
         if (draft.Reports.GetValueOrDefault(owner.Host) is not { IsLegacy: false })
         {
             return sources.Exists(s =>
                 s.Report is not null
                 && s.Entry is { } entry
-                && (!IsRegistryTrusted || !Lists(own, owner))
+                && (!IsRegistryTrusted || !Lists(registered, owner))
                 && Lists(entry, owner)
                 && Lists(entry, loan)
             );
@@ -55,7 +57,7 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry own, List<N
         // A host that takes a block from the catalogue records the loans in it at the same time.
         return Holds(owner)
             ? _holdings[owner.Host].Any(h => h.Lent.ContainsKey(loan.Block))
-            : !IsRegistryTrusted || !Lists(own, owner);
+            : !IsRegistryTrusted || !Lists(registered, owner);
     }
 
     /// <summary>Returns whether the host has seen the contest, and therefore stopped allocating in the block.</summary>
@@ -69,17 +71,19 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry own, List<N
     private bool IsValid(HostClaim claim, Guid cluster)
     {
         var report = draft.Reports.GetValueOrDefault(claim.Host);
-        if (own.Blocks.GetValueOrDefault(claim.Block) == new BlockOwner(claim.Host, claim.Epoch, IsOffered: true))
+        if (
+            registered.Blocks.GetValueOrDefault(claim.Block) == new BlockOwner(claim.Host, claim.Epoch, IsOffered: true)
+        )
             return false; // an offer in progress, not yet a claim
-        if (report is { IsLegacy: true } && own.Contested.Around(claim.Block) is not null)
+        if (report is { IsLegacy: true } && registered.Contested.FindLongestMatch(claim.Block) is not null)
             return Holds(claim); // an older host cannot acknowledge a contest, only release its claim
-        if (IsRegistryTrusted && own.Knows(claim.Host, claim.Epoch))
-            return Lists(own, claim);
+        if (IsRegistryTrusted && registered.CoversEpoch(claim.Host, claim.Epoch))
+            return Lists(registered, claim);
 
         // An older catalogue has no record of removals, so it counts only if the owner has reported too.
         return !sources.Exists(s =>
             s.Entry is { } entry
-            && ClusterOf(s) == cluster
+            && GetCluster(s) == cluster
             && (entry.Granted is not null || report is not null)
             && HasEnded(entry, claim)
         );
@@ -87,13 +91,13 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry own, List<N
 
     private bool Holds(HostClaim claim) => _holdings[claim.Host].Any(h => h.Claims.ContainsKey(claim.Block));
 
-    private Guid ClusterOf(NetworkEvidence source) =>
+    private Guid GetCluster(NetworkEvidence source) =>
         source.Report is { } report && draft.IsForeign(report) ? report.Catalogue.Cluster : draft.State.Cluster;
 
-    private static IEnumerable<(HostId Host, long Epoch)> EpochsOf(NetworkEvidence source)
+    private static IEnumerable<(HostId Host, long Epoch)> GetEpochs(NetworkEvidence source)
     {
         var epochs = source.Entry?.Granted?.Select(g => (g.Key, g.Value))
-            ?? Listed(source.Entry).Select(c => (c.Host, c.Epoch));
+            ?? GetListedClaims(source.Entry).Select(c => (c.Host, c.Epoch));
         if (source is not { Report: { } report, Holding: { } holding })
             return epochs;
 
@@ -101,7 +105,7 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry own, List<N
         return epochs.Append((report.Host, Math.Max(holding.LastEpoch, report.IsLegacy ? source.Entry!.LastEpoch : 0)));
     }
 
-    private static IEnumerable<HostClaim> Listed(CatalogueEntry? entry) =>
+    private static IEnumerable<HostClaim> GetListedClaims(CatalogueEntry? entry) =>
         entry is null
             ? []
             : entry
@@ -109,10 +113,11 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry own, List<N
                 .Concat(entry.Contested.Values.SelectMany(c => c.Claims));
 
     private static bool HasEnded(CatalogueEntry entry, HostClaim claim) =>
-        entry.Knows(claim.Host, claim.Epoch) && !Lists(entry, claim);
+        entry.CoversEpoch(claim.Host, claim.Epoch) && !Lists(entry, claim);
 
     private static bool Lists(CatalogueEntry entry, HostClaim claim) =>
         entry.Blocks.GetValueOrDefault(claim.Block).Host == claim.Host
-        || entry.Contested.Around(claim.Block)?.Value.Claims.Any(c => c.Block == claim.Block && c.Host == claim.Host)
-            == true;
+        || entry
+            .Contested.FindLongestMatch(claim.Block)
+            ?.Value.Claims.Any(c => c.Block == claim.Block && c.Host == claim.Host) == true;
 }

@@ -11,17 +11,19 @@ internal static class ConflictTexts
     private const int MaxListed = 5;
 
     /// <summary>Returns why the network cannot be listed next to the registry's networks, or null if it can.</summary>
-    public static Conflict? Clash(RegistryState state, NetworkId id, NetworkSpec spec)
+    public static Conflict? FindNetworkConflict(RegistryState state, NetworkId id, NetworkSpec spec)
     {
-        var overlap = spec.Subnets.Select(s => state.SubnetAt(s.Prefix)).FirstOrDefault(o => o is not null);
-        var namesake = state.Named(spec.Name) is { } named ? state.Networks[named] : null;
-        if ((namesake ?? overlap?.Network ?? state.AgainstParentOf(id, spec)) is not { } other)
+        var overlap = spec
+            .Subnets.Select(s => state.FindOverlappingSubnet(s.Prefix))
+            .FirstOrDefault(o => o is not null);
+        var sameName = state.FindByName(spec.Name) is { } named ? state.Networks[named] : null;
+        if ((sameName ?? overlap?.Network ?? state.FindParentConflict(id, spec)) is not { } other)
             return null;
 
-        var otherId = state.Named(other.Name)!.Value;
+        var otherId = state.FindByName(other.Name)!.Value;
         var differences = string.Join("; ", NetworkDifferences.Between(spec, other));
         var reason =
-            namesake is not null
+            sameName is not null
                 ? "have the same name" + (differences.Length > 0 ? $" but differ in {differences}" : "")
             : overlap is not null ? "have overlapping subnets"
             : $"use parent {spec.Parents.Name} with different modes or flags";
@@ -48,8 +50,8 @@ internal static class ConflictTexts
             id,
             [block],
             hosts,
-            $"in block {block} of network {NameOf(draft, id)}, "
-                + List(duplicates.Select(d => $"{d.Key} is in use on {Names(draft, d)}"))
+            $"in block {block} of network {GetNetworkName(draft, id)}, "
+                + FormatList(duplicates.Select(d => $"{d.Key} is in use on {FormatHostNames(draft, d)}"))
                 + ".",
             "On one of the hosts, find the container with 'ipvlanctl endpoint ls', then stop it or run "
                 + "'ipvlanctl endpoint rm NAME'."
@@ -61,7 +63,7 @@ internal static class ConflictTexts
             id,
             [block],
             hosts,
-            $"block {block} of network {NameOf(draft, id)} is claimed by {Names(draft, hosts)}.",
+            $"block {block} of network {GetNetworkName(draft, id)} is claimed by {FormatHostNames(draft, hosts)}.",
             "This resolves automatically once these hosts are up and run the current version. "
                 + "If one is gone for good, run 'ipvlanctl cluster forget HOST'."
         );
@@ -77,7 +79,7 @@ internal static class ConflictTexts
             id,
             [.. addresses.Select(Prefix.Single)],
             [host],
-            $"host {draft.NameOf(host)} uses {List(addresses.Select(a => a.ToString()))} in network {network}.",
+            $"host {draft.GetHostName(host)} uses {FormatList(addresses.Select(a => a.ToString()))} in network {network}.",
             removed is null
                 ? "Stop those containers, or restore a backup with 'ipvland journal restore FILE'."
                 : $"Restore the network with 'ipvlanctl network recover {id.Short}', or remove the endpoints "
@@ -85,15 +87,15 @@ internal static class ConflictTexts
         );
     }
 
-    private static string NameOf(MergeDraft draft, NetworkId id) => draft.Registry.Journal(id).State.Spec!.Name;
+    private static string GetNetworkName(MergeDraft draft, NetworkId id) => draft.Registry.Journal(id).State.Spec!.Name;
 
-    private static string Names(MergeDraft draft, IEnumerable<HostId> hosts) =>
-        string.Join(" and ", hosts.Select(draft.NameOf).Order(StringComparer.Ordinal));
+    private static string FormatHostNames(MergeDraft draft, IEnumerable<HostId> hosts) =>
+        string.Join(" and ", hosts.Select(draft.GetHostName).Order(StringComparer.Ordinal));
 
     private static string Describe(NetworkId id, NetworkSpec spec) =>
-        $"{spec.Name} ({id.Short}, {List(spec.Subnets.Select(s => s.Prefix.ToString()))})";
+        $"{spec.Name} ({id.Short}, {FormatList(spec.Subnets.Select(s => s.Prefix.ToString()))})";
 
-    private static string List(IEnumerable<string> items)
+    private static string FormatList(IEnumerable<string> items)
     {
         var all = items.ToList();
         return string.Join(", ", all.Take(MaxListed))

@@ -44,11 +44,11 @@ internal static class HostMerge
     }
 
     /// <summary>Returns the hosts that have not reported. A machine's new identity reports for its old one.</summary>
-    public static ImmutableArray<HostId> Missing(MergeDraft draft, MergeContext context) =>
+    public static ImmutableArray<HostId> GetMissingHosts(MergeDraft draft, MergeContext context) =>
         [
             .. draft
                 .State.Hosts.Keys.Union(context.Reachable)
-                .Where(h => !draft.Reports.ContainsKey(h) && !Candidates(draft, context, h).Any())
+                .Where(h => !draft.Reports.ContainsKey(h) && !GetSuccessorCandidates(draft, context, h).Any())
                 .Order(),
         ];
 
@@ -56,38 +56,38 @@ internal static class HostMerge
     /// The same name and machine ID prove that two hosts are one machine. Without a recorded machine ID, the name needs
     /// support from an operator, or from containers that run in the lost host's blocks.
     /// </summary>
-    public static void FindHeirs(MergeDraft draft, MergeContext context)
+    public static void FindSuccessors(MergeDraft draft, MergeContext context)
     {
         foreach (var lost in draft.State.Hosts.Keys)
         {
             if (
-                Candidates(draft, context, lost).ToList() is [var heir]
+                GetSuccessorCandidates(draft, context, lost).ToList() is [var successor]
                 && (
                     draft.State.Machines.ContainsKey(lost)
                     || context.DeclaredLost.Contains(lost)
-                    || RunsContainersOf(draft, heir, lost)
+                    || RunsContainersOf(draft, successor, lost)
                 )
             )
             {
-                draft.Heirs[lost] = heir;
+                draft.Successors[lost] = successor;
             }
         }
     }
 
-    private static IEnumerable<HostId> Candidates(MergeDraft draft, MergeContext context, HostId lost) =>
+    private static IEnumerable<HostId> GetSuccessorCandidates(MergeDraft draft, MergeContext context, HostId lost) =>
         context.Reachable.Contains(lost)
             ? []
-            : draft.State.Heirs(lost).Where(h => draft.Reports.ContainsKey(h) && context.Reachable.Contains(h));
+            : draft.State.GetSuccessors(lost).Where(h => draft.Reports.ContainsKey(h) && context.Reachable.Contains(h));
 
-    private static bool RunsContainersOf(MergeDraft draft, HostId heir, HostId lost)
+    private static bool RunsContainersOf(MergeDraft draft, HostId successor, HostId lost)
     {
         var owners =
-            from network in draft.Reports[heir].Holdings
+            from network in draft.Reports[successor].Holdings
             from address in network.Value.Unjournaled
             from blocks in draft
                 .Catalogues.Select(c => c.Networks.GetValueOrDefault(network.Key)?.Blocks)
                 .Append(draft.Registry.Journal(network.Key).State.Owners)
-            select blocks?.Around(Prefix.Single(address))?.Value.Host;
+            select blocks?.FindLongestMatch(Prefix.Single(address))?.Value.Host;
         return owners.Contains(lost);
     }
 }

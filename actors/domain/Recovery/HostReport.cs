@@ -36,9 +36,9 @@ public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<Netw
     public ImmutableArray<KnownMember> Members { get; init; } = [];
 
     /// <param name="unjournaled">See <see cref="Holding.Unjournaled"/>.</param>
-    public static HostReport Of(HostView view, Catalogue catalogue, ILookup<NetworkId, Ip> unjournaled)
+    public static HostReport Create(HostView view, Catalogue catalogue, ILookup<NetworkId, Ip> unjournaled)
     {
-        var holdings = view.Networks.ToSortedMap(n => n.Key, n => HoldingOf(n.Value));
+        var holdings = view.Networks.ToSortedMap(n => n.Key, n => CreateHolding(n.Value));
         foreach (var addresses in unjournaled)
         {
             var holding = holdings.GetValueOrDefault(addresses.Key) ?? new(null, DateTimeOffset.UnixEpoch, 0);
@@ -50,7 +50,7 @@ public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<Netw
 
     /// <summary>Reads the format of version 0.9 and older: a catalogue with the host's own blocks added.</summary>
     public static HostReport FromLegacy(HostId host, Catalogue catalogue) =>
-        new(host, catalogue, catalogue.Networks.ToSortedMap(n => n.Key, n => HoldingOf(host, n.Value)))
+        new(host, catalogue, catalogue.Networks.ToSortedMap(n => n.Key, n => CreateHolding(host, n.Value)))
         {
             IsLegacy = true,
         };
@@ -75,7 +75,7 @@ public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<Netw
         };
     }
 
-    private static Holding HoldingOf(HostNetworkState network) =>
+    private static Holding CreateHolding(HostNetworkState network) =>
         new(network.Spec, network.Created, network.LastEpoch)
         {
             Claims = network.Blocks.ToPrefixMap(b => b.Key, b => b.Value.Epoch),
@@ -86,7 +86,7 @@ public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<Netw
                 .ToPrefixMap(l => Prefix.Single(l.Key), l => l.Value.Epoch),
         };
 
-    private static Holding HoldingOf(HostId host, CatalogueEntry entry)
+    private static Holding CreateHolding(HostId host, CatalogueEntry entry)
     {
         var claims = entry.Blocks.Where(b => b.Value.Host == host).ToPrefixMap(b => b.Key, b => b.Value.Epoch);
         return new(entry.Spec, entry.Created, claims.Values.DefaultIfEmpty().Max()) { Claims = claims };

@@ -60,15 +60,15 @@ public sealed record MergeCheck(
         && Other.Registry != default
         && (catalogue.Version == 0 || catalogue.Cluster != Other.Cluster);
 
-    private bool IsEstablished => Other.Known.Length > 1;
+    private bool IsEstablished => Other.KnownHosts.Length > 1;
 
     /// <summary>Returns the reasons to refuse the merge. It may proceed if there are none.</summary>
     public ImmutableArray<Refusal> Evaluate(MergePreview preview) =>
-        Obstacle() is { } obstacle ? [obstacle]
+        CheckPreconditions() is { } refusal ? [refusal]
         : MustFollow ? []
         : [.. preview.Conflicts.Select(c => new Refusal(RefusalCodes.MergeConflict, $"{c.Text} {c.Advice}"))];
 
-    private Refusal? Obstacle()
+    private Refusal? CheckPreconditions()
     {
         var hasRegistry = Other.Registry != default;
         if (!Other.IsMember)
@@ -92,7 +92,7 @@ public sealed record MergeCheck(
         if (HasAbsorbed(Joining, Other.Cluster))
             return Refuse(RefusalCodes.NotReady, "it was merged into this cluster. Its hosts follow automatically.");
         var hasData = !Own.IsAlone || !Joining[0].Catalogue.Networks.IsEmpty || !Joining[0].Holdings.IsEmpty;
-        if (hasData && Outdated() is { Length: > 0 } outdated)
+        if (hasData && FormatOutdatedHosts() is { Length: > 0 } outdated)
         {
             return Refuse(
                 RefusalCodes.MergeConflict,
@@ -108,7 +108,7 @@ public sealed record MergeCheck(
             );
     }
 
-    private string Outdated()
+    private string FormatOutdatedHosts()
     {
         var all = Target.AddRange(Joining);
         var names = string.Join(", ", all.Where(r => r.IsLegacy).Select(r => r.Catalogue.HostName(r.Host)));

@@ -30,7 +30,7 @@ internal sealed class MergeDraft
     public IEnumerable<Catalogue> Catalogues => Reports.Values.Select(r => r.Catalogue);
 
     /// <summary>Maps a host that lost its data to the new identity of its machine.</summary>
-    public SortedDictionary<HostId, HostId> Heirs { get; } = [];
+    public SortedDictionary<HostId, HostId> Successors { get; } = [];
 
     public List<Conflict> Conflicts { get; } = [];
 
@@ -39,7 +39,7 @@ internal sealed class MergeDraft
 
     public NetworkId Resolve(NetworkId network) => State.Tombstones.Resolve(network);
 
-    public string NameOf(HostId host) => State.Hosts.GetValueOrDefault(host)?.Name ?? host.ToString();
+    public string GetHostName(HostId host) => State.Hosts.GetValueOrDefault(host)?.Name ?? host.ToString();
 
     public void Emit(RegistryEvent @event)
     {

@@ -21,7 +21,7 @@ public sealed record MergePreview(
 {
     /// <param name="target">Reports from the reachable hosts of the cluster to join.</param>
     /// <param name="joining">Reports from the reachable hosts of the joining cluster.</param>
-    public static MergePreview Of(
+    public static MergePreview Compute(
         Stamp now,
         IReadOnlyCollection<HostReport> target,
         IReadOnlyCollection<HostReport> joining
@@ -36,13 +36,13 @@ public sealed record MergePreview(
         var conflicts = after
             .State.Conflicts.Except(before.State.Conflicts)
             .Except(own.State.Conflicts)
-            .Where(c => !ResolvesItself(c, after.State, all));
+            .Where(c => !ResolvesAutomatically(c, after.State, all));
         var networks = own
             .State.Networks.Where(n => after.State.Networks.ContainsKey(after.State.Tombstones.Resolve(n.Key)))
             .ToLookup(n => before.State.Networks.ContainsKey(after.State.Tombstones.Resolve(n.Key)), n => n.Value.Name);
         var shared =
             from subnet in own.State.Networks.Values.SelectMany(n => n.Subnets).Select(s => s.Prefix)
-            where before.State.SubnetAt(subnet) is not null
+            where before.State.FindOverlappingSubnet(subnet) is not null
             from other in before.State.Networks.Values.SelectMany(n => n.Subnets).Select(s => s.Prefix)
             where other.Overlaps(subnet)
             select other.Contains(subnet) ? subnet : other;
@@ -50,7 +50,7 @@ public sealed record MergePreview(
             [.. networks[false].Order(StringComparer.Ordinal)],
             [.. networks[true].Order(StringComparer.Ordinal)],
             [.. own.State.Hosts.Values.Select(h => h.Name).Order(StringComparer.Ordinal)],
-            [.. conflicts.Select(c => BetweenClusters(c, own.State)), .. HostConflicts(after.State, all)],
+            [.. conflicts.Select(c => ToClusterConflict(c, own.State)), .. FindHostConflicts(after.State, all)],
             [.. shared]
         );
     }
@@ -76,7 +76,7 @@ public sealed record MergePreview(
     }
 
     /// <summary>A contested block is divided automatically if its hosts all use different addresses.</summary>
-    private static bool ResolvesItself(Conflict conflict, RegistryState state, List<HostReport> reports)
+    private static bool ResolvesAutomatically(Conflict conflict, RegistryState state, List<HostReport> reports)
     {
         var parties = reports.FindAll(r => conflict.Hosts.Contains(r.Host) && !r.IsLegacy);
         var used = parties
@@ -90,7 +90,7 @@ public sealed record MergePreview(
             && used.Distinct().Count() == used.Count;
     }
 
-    private static Conflict BetweenClusters(Conflict conflict, RegistryState joining) =>
+    private static Conflict ToClusterConflict(Conflict conflict, RegistryState joining) =>
         conflict with
         {
             Kind = ConflictKind.Cluster,
@@ -101,7 +101,7 @@ public sealed record MergePreview(
                     : conflict.Advice,
         };
 
-    private static IEnumerable<Conflict> HostConflicts(RegistryState state, List<HostReport> reports)
+    private static IEnumerable<Conflict> FindHostConflicts(RegistryState state, List<HostReport> reports)
     {
         foreach (
             var hosts in reports

@@ -6,24 +6,24 @@ namespace IpvlanActors.Domain.Recovery;
 internal static class NetworkDifferences
 {
     /// <summary>Returns the names of the properties that differ. An omitted option equals its default.</summary>
-    public static IEnumerable<string> Between(NetworkSpec one, NetworkSpec other)
+    public static IEnumerable<string> Between(NetworkSpec first, NetworkSpec second)
     {
-        if (!Subnets(one).SetEquals(Subnets(other)))
+        if (!GetSubnets(first).SetEquals(GetSubnets(second)))
             yield return "subnets, gateways or address ranges";
-        if (one.Internal != other.Internal)
+        if (first.Internal != second.Internal)
             yield return "--internal";
-        foreach (var name in one.Options.Keys.Union(other.Options.Keys).Order(StringComparer.Ordinal))
+        foreach (var name in first.Options.Keys.Union(second.Options.Keys).Order(StringComparer.Ordinal))
         {
-            if (Option(one, name) != Option(other, name))
+            if (GetOption(first, name) != GetOption(second, name))
                 yield return name;
         }
     }
 
-    private static HashSet<SubnetSpec> Subnets(NetworkSpec spec) =>
+    private static HashSet<SubnetSpec> GetSubnets(NetworkSpec spec) =>
         [.. spec.Subnets.Select(s => s with { IsDefault = false })];
 
-    private static string? Option(NetworkSpec spec, string name) =>
-        NetworkOptions.Named(name) is { } option && option != NetworkOptions.ParentAt
-            ? option.In(spec.Options)
+    private static string? GetOption(NetworkSpec spec, string name) =>
+        NetworkOptions.Find(name) is { } option && option != NetworkOptions.ParentAt
+            ? option.GetValue(spec.Options)
             : spec.Options.GetValueOrDefault(name);
 }

@@ -75,7 +75,7 @@ internal static class NetworkMerge
         }
 
         draft.Emit(new VersionsSkipped(draft.Now, events));
-        draft.Emit(new TombstoneRecorded(draft.Now, RemovedNetwork.Of(id, state.Spec!, removedAt)));
+        draft.Emit(new TombstoneRecorded(draft.Now, RemovedNetwork.Create(id, state.Spec!, removedAt)));
     }
 
     /// <summary>Starts the journal of each network whose name <see cref="RecoverNetwork"/> has reserved.</summary>
@@ -91,9 +91,13 @@ internal static class NetworkMerge
     private static void Import(MergeDraft draft, NetworkId id, List<NetworkEvidence> sources, List<NetworkEvidence> all)
     {
         var spec = draft.Registry.Journal(id).State.Spec ?? sources[0].Spec!;
-        if (draft.State.Named(spec.Name) is { } twin && twin != id && CanUnify(draft, sources, twin, all))
+        if (
+            draft.State.FindByName(spec.Name) is { } existingId
+            && existingId != id
+            && CanUnify(draft, sources, existingId, all)
+        )
         {
-            draft.Record(new ReplacedNetwork(id, twin));
+            draft.Record(new ReplacedNetwork(id, existingId));
             if (Exists(draft, id))
                 Retire(draft, id, draft.Now.At);
             return;
@@ -109,7 +113,7 @@ internal static class NetworkMerge
 
         if (draft.State.Networks.ContainsKey(id))
             return;
-        if (ConflictTexts.Clash(draft.State, id, spec) is { } conflict)
+        if (ConflictTexts.FindNetworkConflict(draft.State, id, spec) is { } conflict)
             draft.Conflicts.Add(conflict);
         else
             draft.Emit(new NetworkNameReserved(draft.Now, id, spec));
@@ -123,19 +127,19 @@ internal static class NetworkMerge
     private static bool CanUnify(
         MergeDraft draft,
         List<NetworkEvidence> sources,
-        NetworkId twin,
+        NetworkId existingId,
         List<NetworkEvidence> all
     )
     {
         var reports = sources
-            .Concat(all.Where(e => draft.Resolve(e.Network) == twin))
+            .Concat(all.Where(e => draft.Resolve(e.Network) == existingId))
             .Select(e => e.Report)
             .OfType<HostReport>()
             .ToList();
         var conflicts = draft.Catalogues.SelectMany(c => c.Conflicts).Concat(draft.State.Conflicts);
-        return Exists(draft, twin)
+        return Exists(draft, existingId)
             && !conflicts.Any(c => c.Kind == ConflictKind.Network && c.Network == draft.Resolve(sources[0].Network))
-            && !NetworkDifferences.Between(sources[0].Spec!, draft.State.Networks[twin]).Any()
+            && !NetworkDifferences.Between(sources[0].Spec!, draft.State.Networks[existingId]).Any()
             && reports.Exists(draft.IsForeign)
             && !reports.Exists(r => r.IsLegacy)
             && reports.DistinctBy(r => r.Host).Count() == reports.Count;
@@ -148,7 +152,7 @@ internal static class NetworkMerge
             .State.Conflicts.Where(c =>
                 c is { Kind: ConflictKind.Orphan, Hosts: [var host] }
                 && draft.State.Hosts.ContainsKey(host)
-                && !draft.Heirs.ContainsKey(host)
+                && !draft.Successors.ContainsKey(host)
                 && !draft.Reports.ContainsKey(host)
             )
             .ToList();
@@ -156,8 +160,8 @@ internal static class NetworkMerge
         {
             var (id, host) = (draft.Resolve(source.Network), source.Report!.Host);
             if (source.Spec is { } spec) // publishes the removal again if it has aged out of the catalogue
-                draft.Record(RemovedNetwork.Of(id, spec, draft.Now.At));
-            if (source.InUse.Any() && !draft.Heirs.ContainsKey(host))
+                draft.Record(RemovedNetwork.Create(id, spec, draft.Now.At));
+            if (source.InUse.Any() && !draft.Successors.ContainsKey(host))
                 orphans.Add(ConflictTexts.Orphan(draft, source.Network, host, [.. source.InUse.Order()]));
         }
 

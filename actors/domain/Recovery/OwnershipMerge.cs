@@ -28,23 +28,23 @@ internal sealed class OwnershipMerge
         (_draft, _id, _sources) = (draft, id, sources);
         _before = State.ToEntry();
         _evidence = new(draft, _before, sources);
-        _lastEpoch = _evidence.LastEpoch();
+        _lastEpoch = _evidence.GetLastEpoch();
     }
 
     private NetworkState State => _draft.Registry.Journal(_id).State;
 
     public void Run()
     {
-        var claims = _evidence.ValidClaims().Select(Inherit).ToLookup(c => BlockOf(c.Block.First));
+        var claims = _evidence.GetValidClaims().Select(Inherit).ToLookup(c => FindBlock(c.Block.First));
         var journaled = UsesByBlock(h => h.Used);
         var unjournaled = UsesByBlock(h => h.Unjournaled);
         var blocks = claims
             .Select(g => g.Key)
             .Union(unjournaled.Select(g => g.Key))
-            .Union(_before.Blocks.Keys.Concat(_before.Contested.Keys).Select(b => BlockOf(b.First)));
+            .Union(_before.Blocks.Keys.Concat(_before.Contested.Keys).Select(b => FindBlock(b.First)));
         foreach (var block in blocks.OfType<Prefix>().Order())
         {
-            var valid = WithoutRemovedRivals([.. claims[block]], unjournaled[block].Any());
+            var valid = DropRemovedHostClaims([.. claims[block]], unjournaled[block].Any());
             foreach (var use in unjournaled[block].Where(u => !valid.Exists(u.IsWithin)))
             {
                 valid.Add(
@@ -60,7 +60,7 @@ internal sealed class OwnershipMerge
         }
 
         var contested = State.Contested.Values.SelectMany(c => c.Claims).Select(c => (c.Host, c.Epoch));
-        foreach (var (host, epoch) in _evidence.Epochs().Concat(contested))
+        foreach (var (host, epoch) in _evidence.GetHighestEpochs().Concat(contested))
         {
             if (epoch > State.Granted.GetValueOrDefault(host))
                 _draft.Emit(_id, new ClaimsMerged(_draft.Now, host, epoch));
@@ -115,15 +115,15 @@ internal sealed class OwnershipMerge
             && !uses.Exists(u => loans.Exists(l => l.Block.First == u.Address && l.Host != u.Host))
             && claims
                 .Where(c => c.Block == block && IsMember(c.Host))
-                .All(owner => loans.TrueForAll(l => IsInheritedLoan(owner, l) || _evidence.Honours(owner, l)));
+                .All(owner => loans.TrueForAll(l => IsInheritedLoan(owner, l) || _evidence.OwnerKnowsLoan(owner, l)));
     }
 
     /// <summary>Returns whether only the borrower's identity changes, which does not affect the lender.</summary>
     private bool IsInheritedLoan(HostClaim owner, HostClaim loan) =>
         _before.Blocks.TryGetValue(loan.Block, out var before)
         && !before.IsOffered
-        && _draft.Heirs.GetValueOrDefault(before.Host) == loan.Host
-        && _evidence.Honours(owner, loan with { Host = before.Host });
+        && _draft.Successors.GetValueOrDefault(before.Host) == loan.Host
+        && _evidence.OwnerKnowsLoan(owner, loan with { Host = before.Host });
 
     /// <summary>Gives the block to the claimant that uses most of it, and lends the others their addresses.</summary>
     private List<HostClaim> Divide(Prefix block, List<HostClaim> claims, List<Use> uses)
@@ -150,7 +150,7 @@ internal sealed class OwnershipMerge
             .OrderByDescending(IsListed)
             .DistinctBy(c => c.Block)
             .ToPrefixMap(c => c.Block, c => new BlockOwner(c.Host, c.Epoch));
-        foreach (var (loan, borrower) in _before.Blocks.Inside(block))
+        foreach (var (loan, borrower) in _before.Blocks.GetContained(block))
         {
             if (owners.GetValueOrDefault(loan).Host != borrower.Host && !(borrower.IsOffered && keepOffers))
                 _draft.Emit(_id, new AddressReturned(_draft.Now, loan.First, borrower.Epoch));
@@ -185,27 +185,31 @@ internal sealed class OwnershipMerge
         ];
 
     /// <summary>A removed host never competes with a member.</summary>
-    private List<HostClaim> WithoutRemovedRivals(List<HostClaim> claims, bool hasContainers) =>
+    private List<HostClaim> DropRemovedHostClaims(List<HostClaim> claims, bool hasContainers) =>
         claims.FindAll(c =>
             IsMember(c.Host) || (!hasContainers && !claims.Exists(o => IsMember(o.Host) && o.Block.Contains(c.Block)))
         );
 
     private HostClaim Inherit(HostClaim claim) =>
-        _draft.Heirs.TryGetValue(claim.Host, out var heir) ? new(claim.Block, heir, NewEpoch) : claim;
+        _draft.Successors.TryGetValue(claim.Host, out var successor) ? new(claim.Block, successor, NewEpoch) : claim;
 
     private bool IsMember(HostId host) =>
         _draft.State.Hosts.ContainsKey(host) || !_draft.State.Tombstones.HostRemovals.ContainsKey(host);
 
     private bool IsListed(HostClaim claim) => _before.Blocks.GetValueOrDefault(claim.Block).Host == claim.Host;
 
-    private Prefix? BlockOf(Ip address) =>
-        _before.Spec.SubnetOf(address) is { } subnet ? BlockPlan.BlockOf(address, subnet, _before.Spec.Settings) : null;
+    private Prefix? FindBlock(Ip address) =>
+        _before.Spec.FindSubnet(address) is { } subnet
+            ? BlockPlan.GetBlock(address, subnet, _before.Spec.Settings)
+            : null;
 
     private ILookup<Prefix?, Use> UsesByBlock(Func<Holding, ImmutableArray<Ip>> addresses) =>
         _sources
-            .Where(s => s.Holding is not null && IsMember(s.Report!.Host) && !_draft.Heirs.ContainsKey(s.Report.Host))
+            .Where(s =>
+                s.Holding is not null && IsMember(s.Report!.Host) && !_draft.Successors.ContainsKey(s.Report.Host)
+            )
             .SelectMany(s => addresses(s.Holding!).Select(a => new Use(a, s.Report!.Host)))
-            .ToLookup(u => BlockOf(u.Address));
+            .ToLookup(u => FindBlock(u.Address));
 
     private sealed record Use(Ip Address, HostId Host)
     {

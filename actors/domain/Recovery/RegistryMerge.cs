@@ -26,7 +26,7 @@ public static class RegistryMerge
             draft.Emit(
                 new RegistryDoubted(
                     now,
-                    $"host {draft.NameOf(ahead.Host)} knows of changes that its journal lacks",
+                    $"host {draft.GetHostName(ahead.Host)} knows of changes that its journal lacks",
                     registry.Version
                 )
             );
@@ -34,13 +34,13 @@ public static class RegistryMerge
         }
 
         HostMerge.MergeHosts(draft, context);
-        if (draft.State.IsDoubted && HostMerge.Missing(draft, context) is { IsEmpty: false } missing)
+        if (draft.State.IsDoubted && HostMerge.GetMissingHosts(draft, context) is { IsEmpty: false } missing)
             return draft.ToResult(missing);
 
-        HostMerge.FindHeirs(draft, context);
+        HostMerge.FindSuccessors(draft, context);
         MergeRevocations(draft);
         NetworkMerge.Run(draft);
-        foreach (var lost in draft.Heirs.Keys)
+        foreach (var lost in draft.Successors.Keys)
             draft.Emit(new HostForgotten(now, lost));
         RecordMergedClusters(draft);
         ImmutableArray<Conflict> conflicts =

@@ -25,7 +25,7 @@ public sealed record RegistrySnapshot(RegistryState State, long Events, SortedMa
     public NetworkJournal Journal(NetworkId network) => Networks.GetValueOrDefault(network) ?? NetworkJournal.Empty;
 
     /// <summary>Returns the network whose journal no longer counts towards the version after the event.</summary>
-    public static NetworkId? RetiredBy(RegistryEvent @event) =>
+    public static NetworkId? GetRetiredNetwork(RegistryEvent @event) =>
         @event switch
         {
             NetworkNameFreed e => e.Network,
@@ -37,7 +37,7 @@ public sealed record RegistrySnapshot(RegistryState State, long Events, SortedMa
         new(
             RegistryDecider.Evolve(State, @event),
             Events + 1,
-            RetiredBy(@event) is { } id ? Networks.Remove(id) : Networks
+            GetRetiredNetwork(@event) is { } id ? Networks.Remove(id) : Networks
         );
 
     public RegistrySnapshot Apply(NetworkId network, NetworkEvent @event) =>

@@ -37,11 +37,11 @@ public sealed record Catalogue(
         !Networks.ContainsKey(network) && (!RecordsRemovals || Tombstones.IsRemoved(network));
 
     /// <summary>Returns the key in <see cref="Networks"/> for any ID of a unified network.</summary>
-    public NetworkId KeyOf(NetworkId network) =>
-        Tombstones.Aliases.IsEmpty ? network : IdsOf(network).FirstOrDefault(Networks.ContainsKey, network);
+    public NetworkId GetKey(NetworkId network) =>
+        Tombstones.Aliases.IsEmpty ? network : GetIds(network).FirstOrDefault(Networks.ContainsKey, network);
 
     /// <summary>Returns the registry's ID of the network, followed by its aliases.</summary>
-    public IEnumerable<NetworkId> IdsOf(NetworkId network)
+    public IEnumerable<NetworkId> GetIds(NetworkId network)
     {
         var id = Tombstones.Resolve(network);
         return Tombstones.Aliases.Keys.Where(alias => Tombstones.Resolve(alias) == id).Order().Prepend(id);
@@ -85,10 +85,10 @@ public sealed record CatalogueEntry(
     public PrefixMap<Contest> Contested { get; init; } = PrefixMap<Contest>.Empty;
 
     /// <summary>Returns whether the registry knew the claim. If so, and it is not listed, it has ended.</summary>
-    public bool Knows(HostId host, long epoch) => epoch <= (Granted?.GetValueOrDefault(host) ?? LastEpoch);
+    public bool CoversEpoch(HostId host, long epoch) => epoch <= (Granted?.GetValueOrDefault(host) ?? LastEpoch);
 
     /// <summary>The owner of the smallest block that holds this prefix.</summary>
-    public BlockOwner? OwnerOf(Prefix prefix) => Blocks.Around(prefix)?.Value;
+    public BlockOwner? FindOwner(Prefix prefix) => Blocks.FindLongestMatch(prefix)?.Value;
 
     /// <summary>
     /// Compares only the changed blocks of related entries, because dictionaries call this on every update.

@@ -14,11 +14,11 @@ public readonly record struct SubnetPool(Prefix Base, int Size)
     {
         pool =
             text?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [var prefix, "size", var length]
-            && Prefix.TryParseExact(prefix, out var whole)
+            && Prefix.TryParseExact(prefix, out var basePrefix)
             && int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var size)
-            && size >= whole.Length
-            && size <= whole.First.BitWidth - 2 // Leaves room for a gateway and one container.
-                ? new(whole, size)
+            && size >= basePrefix.Length
+            && size <= basePrefix.First.BitWidth - 2 // Leaves room for a gateway and one container.
+                ? new(basePrefix, size)
                 : null;
         return pool is not null;
     }
@@ -39,24 +39,24 @@ public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
     /// <summary>
     /// Returns the configured pools plus defaults for any missing family. The IPv6 default is specific to the host.
     /// </summary>
-    public static DefaultPools Of(HostId host, ImmutableArray<SubnetPool> given) =>
+    public static DefaultPools Create(HostId host, ImmutableArray<SubnetPool> configured) =>
         new([
-            .. given,
-            .. given.Any(p => p.Base.Family == IpFamily.V4) ? [] : Standard.All,
-            .. given.Any(p => p.Base.Family == IpFamily.V6) ? [] : new[] { UniqueLocal(host) },
+            .. configured,
+            .. configured.Any(p => p.Base.Family == IpFamily.V4) ? [] : Standard.All,
+            .. configured.Any(p => p.Base.Family == IpFamily.V6) ? [] : new[] { CreateUniqueLocalPool(host) },
         ]);
 
     /// <summary>
     /// The first subnet that overlaps none of <paramref name="taken"/> (networks, addresses, routes, name servers).
     /// </summary>
     /// <param name="isTaken">An additional overlap check for each candidate.</param>
-    public Prefix? FirstFree(IpFamily family, IReadOnlyCollection<Prefix> taken, Func<Prefix, bool>? isTaken = null)
+    public Prefix? FindFirstFree(IpFamily family, IReadOnlyCollection<Prefix> taken, Func<Prefix, bool>? isTaken = null)
     {
         foreach (var pool in All.Where(p => p.Base.Family == family && !taken.Any(t => t.Contains(p.Base))))
         {
-            for (var n = 0UL; n < pool.Base.CountOf(pool.Size); n++)
+            for (var n = 0UL; n < pool.Base.CountSubnets(pool.Size); n++)
             {
-                var candidate = pool.Base.Nth(pool.Size, n);
+                var candidate = pool.Base.GetSubnet(pool.Size, n);
                 if (!taken.Any(candidate.Overlaps) && isTaken?.Invoke(candidate) != true)
                     return candidate;
             }
@@ -65,7 +65,7 @@ public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
         return null;
     }
 
-    public string Exhausted(IpFamily family) =>
+    public string FormatExhaustedError(IpFamily family) =>
         $"all predefined address pools ({string.Join(", ", All.Where(p => p.Base.Family == family))}) are in use by "
         + "networks, routes, addresses or name servers. Specify --subnet, or configure other pools in "
         + "ipvland.addresses.pools.";
@@ -78,7 +78,7 @@ public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
     /// Derives a unique local /48 in fd00::/8 (RFC 4193). The 40-bit global ID comes from the host ID, which is random
     /// and stable.
     /// </summary>
-    private static SubnetPool UniqueLocal(HostId host)
+    private static SubnetPool CreateUniqueLocalPool(HostId host)
     {
         const int Site = 48,
             Subnet = 64;
@@ -86,6 +86,6 @@ public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
         var high = 0xfdUL;
         foreach (var octet in random)
             high = (high << 8) | octet;
-        return new(Prefix.Of(Ip.FromBits(high << 16, 0, IpFamily.V6), Site), Subnet);
+        return new(Prefix.Create(Ip.FromBits(high << 16, 0, IpFamily.V6), Site), Subnet);
     }
 }

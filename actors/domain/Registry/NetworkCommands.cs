@@ -17,21 +17,26 @@ public sealed record CreateNetwork(Stamp Stamp, NetworkId Network, NetworkSpec S
 
 /// <summary>Requests a block for the calling host.</summary>
 /// <param name="Subnet">The subnet in which the host needs addresses.</param>
-/// <param name="Wanted">
+/// <param name="RequestedAddress">
 /// An address outside the host's current blocks that the new block must contain, or null for any block.
 /// </param>
 /// <param name="Cooldown">The delay before a block released by another host can be claimed.</param>
-/// <param name="Seen">
+/// <param name="LastSeenEpoch">
 /// The highest epoch the host has ever held. A later grant to the host means that a reply was lost. A registry that has
 /// not reached this epoch was restored from an older journal, so its ownership data is unreliable.
 /// </param>
-public sealed record ClaimBlock(Stamp Stamp, Prefix Subnet, Ip? Wanted, TimeSpan Cooldown, long Seen = 0)
-    : NetworkCommand(Stamp)
+public sealed record ClaimBlock(
+    Stamp Stamp,
+    Prefix Subnet,
+    Ip? RequestedAddress,
+    TimeSpan Cooldown,
+    long LastSeenEpoch = 0
+) : NetworkCommand(Stamp)
 {
     /// <summary>Nothing is granted within the prefixes of these conflicts.</summary>
     public ImmutableArray<Conflict> Conflicts { get; init; } = [];
 
-    public Conflict? ConflictAt(Prefix prefix) => Conflicts.FirstOrDefault(c => c.Covers(prefix));
+    public Conflict? FindConflict(Prefix prefix) => Conflicts.FirstOrDefault(c => c.Covers(prefix));
 }
 
 /// <summary>

@@ -43,9 +43,12 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
 
             (ClaimBlock c, _) => Claim(c, state),
             (ReleaseBlocks c, _) => Accept([
-                .. c.Claims.Distinct().Select(claim => Released(claim, c.Stamp, state)).OfType<NetworkEvent>(),
+                .. c
+                    .Claims.Distinct()
+                    .Select(claim => CreateReleaseEvent(claim, c.Stamp, state))
+                    .OfType<NetworkEvent>(),
             ]),
-            (TakeBlocks c, _) => Accept([.. Taken(c, state)]),
+            (TakeBlocks c, _) => Accept([.. ReclaimBlocks(c, state)]),
 
             (OfferAddress c, _) => Offer(c, state),
             (LendAddress c, _) => Lend(c, state),
@@ -72,15 +75,15 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         @event switch
         {
             NetworkCreated e => state with { Spec = e.Spec, Created = e.Stamp },
-            BlockClaimed e => Seen(state, e.Epoch).WithClaimed(e.Block, new(e.Owner, e.Epoch)),
-            BlockReleased e => Freed(state, e.Block, e.Stamp, byForce: false),
-            EpochsSkipped e => Seen(state, e.To),
-            BlockFenced e => Freed(Seen(state, e.Epoch), e.Block, e.Stamp, byForce: true),
-            LoanOffered e => Lent(state, new(e.Address, e.From, e.To, e.Epoch, Agreed: false)),
-            AddressLent e => Lent(state, new(e.Address, e.From, e.To, e.Epoch, Agreed: true)),
+            BlockClaimed e => AdvanceEpoch(state, e.Epoch).WithClaimed(e.Block, new(e.Owner, e.Epoch)),
+            BlockReleased e => FreeBlock(state, e.Block, e.Stamp, byForce: false),
+            EpochsSkipped e => AdvanceEpoch(state, e.To),
+            BlockFenced e => FreeBlock(AdvanceEpoch(state, e.Epoch), e.Block, e.Stamp, byForce: true),
+            LoanOffered e => ApplyLoan(state, new(e.Address, e.From, e.To, e.Epoch, Agreed: false)),
+            AddressLent e => ApplyLoan(state, new(e.Address, e.From, e.To, e.Epoch, Agreed: true)),
             AddressReturned e => state.WithReturned(e.Address),
-            ClaimRecovered e => Recovered(state, e),
-            ClaimsMerged e => Seen(state, e.Epoch).WithGranted(e.Host, e.Epoch),
+            ClaimRecovered e => ApplyClaimRecovered(state, e),
+            ClaimsMerged e => AdvanceEpoch(state, e.Epoch).WithGranted(e.Host, e.Epoch),
             BlockContested e => state with { Contested = state.Contested.SetItem(e.Block, e.Contest) },
             ContestResolved e => state with { Contested = state.Contested.Remove(e.Block) },
             NetworkRemoved => state.WithRemoved(),
@@ -89,11 +92,11 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
 
     private static Decision<NetworkEvent> Claim(ClaimBlock claim, NetworkState state)
     {
-        if (claim.Seen > state.LastEpoch)
-            return Refuse(RefusalCodes.Fenced, Behind(claim, state));
+        if (claim.LastSeenEpoch > state.LastEpoch)
+            return Refuse(RefusalCodes.Fenced, FormatStaleRegistryError(claim, state));
         if (state.Spec!.Subnets.FirstOrDefault(s => s.Prefix == claim.Subnet) is not { } subnet)
             return Refuse(RefusalCodes.SubnetInvalid, $"{claim.Subnet} is not a subnet of network {state.Spec.Name}.");
-        if (claim.Wanted is { } outside && !subnet.Prefix.Contains(outside))
+        if (claim.RequestedAddress is { } outside && !subnet.Prefix.Contains(outside))
         {
             return Refuse(
                 RefusalCodes.AddressInvalid,
@@ -102,24 +105,24 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             );
         }
 
-        if (claim.Wanted is not { } wanted)
+        if (claim.RequestedAddress is not { } requested)
         {
-            return state.UnheardOf(claim) is { } lost && claim.ConflictAt(lost) is null
-                ? Accept(Claimed(claim, lost, state))
+            return state.FindUndeliveredGrant(claim) is { } lost && claim.FindConflict(lost) is null
+                ? Accept(CreateClaimedEvent(claim, lost, state))
                 : ClaimAny(subnet, claim, state);
         }
 
-        if (claim.ConflictAt(Prefix.Single(wanted)) is { } conflict)
+        if (claim.FindConflict(Prefix.Single(requested)) is { } conflict)
             return new Decision<NetworkEvent>.Refused(conflict.ToRefusal());
-        return state.Loans.TryGetValue(wanted, out var loan)
+        return state.Loans.TryGetValue(requested, out var loan)
             ? ClaimLoan(loan, claim, state.LastEpoch + 1)
-            : ClaimAround(wanted, subnet, claim, state);
+            : ClaimContaining(requested, subnet, claim, state);
     }
 
     /// <summary>
     /// Renews a loan that the caller already has, since a repeated request means that the reply was lost.
     /// </summary>
-    private static Decision<NetworkEvent> ClaimLoan(Loan loan, ClaimBlock claim, long next)
+    private static Decision<NetworkEvent> ClaimLoan(Loan loan, ClaimBlock claim, long nextEpoch)
     {
         if (loan.To != claim.Stamp.Host)
         {
@@ -138,36 +141,36 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             );
         }
 
-        return Accept(new AddressLent(claim.Stamp, loan.Address, loan.From, loan.To, next));
+        return Accept(new AddressLent(claim.Stamp, loan.Address, loan.From, loan.To, nextEpoch));
     }
 
     /// <summary>
     /// Claims the block containing an address. If the caller already owns it, the reply was lost and it is granted
     /// again.
     /// </summary>
-    private static Decision<NetworkEvent> ClaimAround(
-        Ip wanted,
+    private static Decision<NetworkEvent> ClaimContaining(
+        Ip requested,
         SubnetSpec subnet,
         ClaimBlock claim,
         NetworkState state
     )
     {
-        var block = BlockPlan.BlockOf(wanted, subnet, state.Spec!.Settings);
+        var block = BlockPlan.GetBlock(requested, subnet, state.Spec!.Settings);
         if (state.Blocks.TryGetValue(block, out var owner) && owner.Host != claim.Stamp.Host)
-            return Refuse(RefusalCodes.AddressElsewhere, Elsewhere(wanted, block, owner.Host));
+            return Refuse(RefusalCodes.AddressElsewhere, FormatOwnedElsewhereError(requested, block, owner.Host));
         if (state.Loans.Values.FirstOrDefault(l => block.Contains(l.Address)) is { } loan)
         {
             if (owner.Host == claim.Stamp.Host) // A grant or release is still in flight.
             {
                 return Refuse(
                     RefusalCodes.NotReady,
-                    $"address {wanted} is in block {block}, which is being reassigned. Retry in a few seconds."
+                    $"address {requested} is in block {block}, which is being reassigned. Retry in a few seconds."
                 );
             }
 
             return Refuse(
                 RefusalCodes.AddressElsewhere,
-                $"address {wanted} is in block {block}, which cannot be allocated while host {loan.To} uses "
+                $"address {requested} is in block {block}, which cannot be allocated while host {loan.To} uses "
                     + $"{loan.Address}. Use an address outside that block, or remove the endpoint on that host."
             );
         }
@@ -175,26 +178,26 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         return state.CooldownUntil(block, claim) is { } until
             ? Refuse(
                 RefusalCodes.NotReady,
-                $"address {wanted} is in block {block}, which was revoked from host {state.CoolingDown[block].Last} "
-                    + $"and is in cooldown until {Time(until)}. Retry then, or use an address outside that block."
+                $"address {requested} is in block {block}, which was revoked from host {state.CoolingDown[block].Last} "
+                    + $"and is in cooldown until {FormatTime(until)}. Retry then, or use an address outside that block."
             )
-            : Accept(Claimed(claim, block, state));
+            : Accept(CreateClaimedEvent(claim, block, state));
     }
 
     private static Decision<NetworkEvent> ClaimAny(SubnetSpec subnet, ClaimBlock claim, NetworkState state)
     {
-        bool IsTaken(Prefix block) => state.Blocks.ContainsKey(block) || state.IsLentFrom(block);
+        bool IsTaken(Prefix block) => state.Blocks.ContainsKey(block) || state.HasLoansIn(block);
         if (
-            BlockPlan.FirstFree(
+            BlockPlan.FindFirstFree(
                 subnet,
                 state.Spec!.Settings,
-                b => IsTaken(b) || state.CooldownUntil(b, claim) is not null || claim.ConflictAt(b) is not null,
-                b => claim.ConflictAt(b)?.Prefixes.First(p => p.Contains(b)) ?? state.Blocks.EndOfRow(b)
+                b => IsTaken(b) || state.CooldownUntil(b, claim) is not null || claim.FindConflict(b) is not null,
+                b => claim.FindConflict(b)?.Prefixes.First(p => p.Contains(b)) ?? state.Blocks.FindEndOfRun(b)
             ) is
             { } block
         )
         {
-            return Accept(Claimed(claim, block, state));
+            return Accept(CreateClaimedEvent(claim, block, state));
         }
 
         if (
@@ -209,10 +212,10 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             .CoolingDown.Keys.Where(b => subnet.Prefix.Contains(b) && !IsTaken(b))
             .Select(b => state.CooldownUntil(b, claim))
             .Min();
-        return Refuse(RefusalCodes.AddressesExhausted, Exhausted(subnet, soonest, state));
+        return Refuse(RefusalCodes.AddressesExhausted, FormatExhaustedError(subnet, soonest, state));
     }
 
-    private static NetworkEvent? Released(Claim claim, Stamp stamp, NetworkState state)
+    private static NetworkEvent? CreateReleaseEvent(Claim claim, Stamp stamp, NetworkState state)
     {
         if (state.Blocks.TryGetValue(claim.Block, out var owner) && owner == new BlockOwner(stamp.Host, claim.Epoch))
             return new BlockReleased(stamp, claim.Block, claim.Epoch);
@@ -230,7 +233,7 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
     /// Releases a host's blocks if it is the caller, and fences them otherwise. Addresses that it lent stay with the
     /// borrowers, whose containers use them. Their blocks cannot be claimed until they are returned.
     /// </summary>
-    private static IEnumerable<NetworkEvent> Taken(TakeBlocks c, NetworkState state)
+    private static IEnumerable<NetworkEvent> ReclaimBlocks(TakeBlocks c, NetworkState state)
     {
         var epoch = state.LastEpoch;
         foreach (var (block, owner) in state.Blocks.Where(b => b.Value.Host == c.Host))
@@ -244,22 +247,33 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             yield return new AddressReturned(c.Stamp, loan.Address, loan.Epoch);
     }
 
-    private static NetworkState Recovered(NetworkState state, ClaimRecovered e) =>
+    private static NetworkState ApplyClaimRecovered(NetworkState state, ClaimRecovered e) =>
         state.Spec is { } spec && BlockPlan.IsLoan(e.Block, spec)
-            ? Lent(
+            ? ApplyLoan(
                 state,
-                new(e.Block.First, state.Blocks.Around(e.Block)?.Value.Host ?? default, e.Owner, e.Epoch, Agreed: true)
+                new(
+                    e.Block.First,
+                    state.Blocks.FindLongestMatch(e.Block)?.Value.Host ?? default,
+                    e.Owner,
+                    e.Epoch,
+                    Agreed: true
+                )
             )
-            : Seen(state, e.Epoch).WithClaimed(e.Block, new(e.Owner, e.Epoch));
+            : AdvanceEpoch(state, e.Epoch).WithClaimed(e.Block, new(e.Owner, e.Epoch));
 
     private static Decision<NetworkEvent> Offer(OfferAddress c, NetworkState state)
     {
         var claim = c.Claim;
-        if (state.LenderFor(claim) is { } owner)
-            return Accept(new LoanOffered(c.Stamp, claim.Wanted!.Value, owner, c.Stamp.Host, state.LastEpoch + 1));
-        return state.Loans.TryGetValue(claim.Wanted ?? default, out var loan)
+        if (state.FindLender(claim) is { } owner)
+            return Accept(
+                new LoanOffered(c.Stamp, claim.RequestedAddress!.Value, owner, c.Stamp.Host, state.LastEpoch + 1)
+            );
+        return state.Loans.TryGetValue(claim.RequestedAddress ?? default, out var loan)
             ? ClaimLoan(loan, claim, state.LastEpoch + 1)
-            : Refuse(RefusalCodes.NotReady, $"the block containing {claim.Wanted} changed owner. Retry the request.");
+            : Refuse(
+                RefusalCodes.NotReady,
+                $"the block containing {claim.RequestedAddress} changed owner. Retry the request."
+            );
     }
 
     private static Decision<NetworkEvent> Lend(LendAddress c, NetworkState state)
@@ -269,47 +283,50 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         return loan.Agreed ? Accept() : Accept(new AddressLent(c.Stamp, loan.Address, loan.From, loan.To, loan.Epoch));
     }
 
-    private static string Behind(ClaimBlock claim, NetworkState state) =>
+    private static string FormatStaleRegistryError(ClaimBlock claim, NetworkState state) =>
         $"cannot allocate blocks in network {state.Spec!.Name}: the registry was restored from an outdated copy (it is "
-        + $"at epoch {state.LastEpoch}, but host {claim.Stamp.Host} has a claim from epoch {claim.Seen}). Restore the "
+        + $"at epoch {state.LastEpoch}, but host {claim.Stamp.Host} has a claim from epoch {claim.LastSeenEpoch}). Restore the "
         + "registry's latest journal.";
 
-    private static string Elsewhere(Ip wanted, Prefix block, HostId owner) =>
-        $"address {wanted} is in block {block}, which is owned by host {owner}. Use an address outside that block, or "
+    private static string FormatOwnedElsewhereError(Ip requested, Prefix block, HostId owner) =>
+        $"address {requested} is in block {block}, which is owned by host {owner}. Use an address outside that block, or "
         + "start the container on that host.";
 
-    private static string Exhausted(SubnetSpec subnet, DateTimeOffset? soonest, NetworkState state)
+    private static string FormatExhaustedError(SubnetSpec subnet, DateTimeOffset? soonest, NetworkState state)
     {
-        var perBlock = Prefix.Of(subnet.Prefix.First, BlockPlan.Length(subnet, state.Spec!.Settings)).HostBits;
+        var perBlock = Prefix
+            .Create(subnet.Prefix.First, BlockPlan.GetPrefixLength(subnet, state.Spec!.Settings))
+            .HostBits;
         var owners = state
             .Blocks.Where(b => subnet.Prefix.Contains(b.Key))
             .GroupBy(b => b.Value.Host)
             .OrderByDescending(g => g.Count())
             .Select(g => $"host {g.Key} owns {g.Count()} ({(BigInteger)g.Count() << perBlock} addresses)");
-        var coolingDown = soonest is { } until ? $"; one block is in cooldown until {Time(until)}" : "";
+        var coolingDown = soonest is { } until ? $"; one block is in cooldown until {FormatTime(until)}" : "";
         return $"no free address block in subnet {subnet.Prefix} of network {state.Spec.Name} "
             + $"({string.Join(", ", owners)}{coolingDown}). Remove endpoints on those hosts (empty blocks are released "
             + "automatically), run 'ipvlanctl cluster forget HOST' for a host that is permanently down, or create a "
             + "network with a larger subnet.";
     }
 
-    private static BlockClaimed Claimed(ClaimBlock claim, Prefix block, NetworkState state) =>
+    private static BlockClaimed CreateClaimedEvent(ClaimBlock claim, Prefix block, NetworkState state) =>
         new(claim.Stamp, block, claim.Stamp.Host, state.LastEpoch + 1);
 
-    private static NetworkState Seen(NetworkState state, long epoch) =>
+    private static NetworkState AdvanceEpoch(NetworkState state, long epoch) =>
         state with
         {
             LastEpoch = Math.Max(state.LastEpoch, epoch),
         };
 
-    private static NetworkState Freed(NetworkState state, Prefix block, Stamp stamp, bool byForce) =>
+    private static NetworkState FreeBlock(NetworkState state, Prefix block, Stamp stamp, bool byForce) =>
         state.Blocks.TryGetValue(block, out var owner)
             ? state.WithFreed(block, new(owner.Host, stamp.At, byForce))
             : state;
 
-    private static NetworkState Lent(NetworkState state, Loan loan) => Seen(state, loan.Epoch).WithLent(loan);
+    private static NetworkState ApplyLoan(NetworkState state, Loan loan) =>
+        AdvanceEpoch(state, loan.Epoch).WithLent(loan);
 
-    private static string Time(DateTimeOffset time) => $"{time.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z";
+    private static string FormatTime(DateTimeOffset time) => $"{time.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z";
 
     private static Decision<NetworkEvent> Accept(params ReadOnlySpan<NetworkEvent> events) => Outcome.Accept(events);
 

@@ -29,10 +29,10 @@ public sealed record BlockCooldown(HostId Last, DateTimeOffset Since, bool ByFor
     /// How long a reply to a claim stays valid. Also the minimum cooldown of a revoked block, because a grant to its
     /// previous owner may still be in flight.
     /// </summary>
-    public static TimeSpan AnswerLifetime { get; } = TimeSpan.FromSeconds(30);
+    public static TimeSpan ReplyLifetime { get; } = TimeSpan.FromSeconds(30);
 
-    public DateTimeOffset Until(TimeSpan cooldown) =>
-        Since + (ByForce && cooldown < AnswerLifetime ? AnswerLifetime : cooldown);
+    public DateTimeOffset GetExpiry(TimeSpan cooldown) =>
+        Since + (ByForce && cooldown < ReplyLifetime ? ReplyLifetime : cooldown);
 }
 
 /// <summary>A network's cluster-wide state: its specification and block ownership.</summary>
@@ -55,12 +55,12 @@ public sealed record NetworkState(
     /// <summary>
     /// The latest block granted to each host in each subnet. Check <see cref="Blocks"/> for its current owner.
     /// </summary>
-    private ImmutableDictionary<(HostId Host, Prefix Subnet), Prefix> Newest { get; init; } = [];
+    private ImmutableDictionary<(HostId Host, Prefix Subnet), Prefix> LatestGrants { get; init; } = [];
 
     /// <summary>
     /// Each block's previous owner, whose containers may still be running regardless of what its daemon reported.
     /// </summary>
-    private ImmutableDictionary<Prefix, HostId> Before { get; init; } = [];
+    private ImmutableDictionary<Prefix, HostId> PreviousOwners { get; init; } = [];
 
     /// <summary>
     /// The highest epoch ever granted to each host: a version vector. A claim at or below it that is no longer listed
@@ -75,7 +75,7 @@ public sealed record NetworkState(
     public bool Exists => Spec is not null && !Removed;
 
     /// <summary>Returns a block's previous owner, or null if no other host has owned it.</summary>
-    public HostId? OwnerBefore(Prefix block) => Before.TryGetValue(block, out var host) ? host : null;
+    public HostId? GetPreviousOwner(Prefix block) => PreviousOwners.TryGetValue(block, out var host) ? host : null;
 
     /// <summary>
     /// Blocks and loans as published in the catalogue, where a loan is a longer prefix. Includes pending offers,
@@ -83,62 +83,64 @@ public sealed record NetworkState(
     /// incrementally, because it is read for every network on every change.
     /// </summary>
     public PrefixMap<BlockOwner> Owners { get; private init; } =
-        Blocks.SetItems(Loans.Values.Select(l => KeyValuePair.Create(l.Prefix, Borrower(l))));
+        Blocks.SetItems(Loans.Values.Select(l => KeyValuePair.Create(l.Prefix, ToBlockOwner(l))));
 
     /// <summary>
     /// Returns the caller's latest block if the reply that granted it was lost. The host releases earlier lost grants
     /// when it compares its blocks with the catalogue.
     /// </summary>
-    public Prefix? UnheardOf(ClaimBlock claim) =>
-        NewestOf(claim) is { } newest && newest.Epoch > claim.Seen && !IsLentFrom(newest.Block) ? newest.Block : null;
+    public Prefix? FindUndeliveredGrant(ClaimBlock claim) =>
+        FindLatestGrant(claim) is { } newest && newest.Epoch > claim.LastSeenEpoch && !HasLoansIn(newest.Block)
+            ? newest.Block
+            : null;
 
     /// <summary>
     /// Returns the result of an accepted claim. If later commands were persisted in the same batch, this is the host's
     /// newest block in the subnet, or null if that was released.
     /// </summary>
-    public Claim? GrantFor(ClaimBlock claim)
+    public Claim? FindGrant(ClaimBlock claim)
     {
-        if (claim.Wanted is not { } wanted)
-            return NewestOf(claim);
-        if (Loans.TryGetValue(wanted, out var loan))
+        if (claim.RequestedAddress is not { } requested)
+            return FindLatestGrant(claim);
+        if (Loans.TryGetValue(requested, out var loan))
             return loan.Agreed && loan.To == claim.Stamp.Host ? new(loan.Prefix, loan.Epoch) : null;
-        return BlockAround(wanted) is { } block ? OfAsker(block, claim) : null;
+        return FindContainingBlock(requested) is { } block ? FindCallerClaim(block, claim) : null;
     }
 
     /// <summary>
     /// Returns the host that could lend the requested address, or null. It must be another host, and its block must be
     /// larger than one address.
     /// </summary>
-    public HostId? LenderFor(ClaimBlock claim) =>
-        claim.Wanted is { } wanted
-        && claim.Subnet.Contains(wanted)
-        && !Loans.ContainsKey(wanted)
-        && claim.ConflictAt(Prefix.Single(wanted)) is null
-        && BlockAround(wanted) is { IsSingle: false } block
+    public HostId? FindLender(ClaimBlock claim) =>
+        claim.RequestedAddress is { } requested
+        && claim.Subnet.Contains(requested)
+        && !Loans.ContainsKey(requested)
+        && claim.FindConflict(Prefix.Single(requested)) is null
+        && FindContainingBlock(requested) is { IsSingle: false } block
         && Blocks.TryGetValue(block, out var owner)
         && owner.Host != claim.Stamp.Host
             ? owner.Host
             : null;
 
-    public IEnumerable<Claim> OwnedBy(HostId host) =>
+    public IEnumerable<Claim> GetClaims(HostId host) =>
         Owners.Where(b => b.Value.Host == host).Select(b => new Claim(b.Key, b.Value.Epoch));
 
     /// <summary>Returns every host that may have addresses of the network.</summary>
-    public IEnumerable<HostId> Claimants() =>
+    public IEnumerable<HostId> GetClaimants() =>
         Owners.Values.Select(o => o.Host).Union(Contested.Values.SelectMany(c => c.Claims).Select(c => c.Host));
 
     public CatalogueEntry ToEntry() =>
         new(Spec!, Created.At, Owners, LastEpoch) { Granted = Granted, Contested = Contested };
 
-    public bool IsLentFrom(Prefix block) => !Loans.IsEmpty && Loans.Keys.Any(block.Contains);
+    public bool HasLoansIn(Prefix block) => !Loans.IsEmpty && Loans.Keys.Any(block.Contains);
 
     /// <summary>Returns when a free block can be claimed, or null if it can be claimed now.</summary>
     public DateTimeOffset? CooldownUntil(Prefix block, ClaimBlock claim)
     {
-        if (!CoolingDown.TryGetValue(block, out var cooldown) || cooldown.Until(claim.Cooldown) <= claim.Stamp.At)
+        if (!CoolingDown.TryGetValue(block, out var cooldown) || cooldown.GetExpiry(claim.Cooldown) <= claim.Stamp.At)
             return null;
-        var excepted = !cooldown.ByForce && (claim.Wanted is not null || cooldown.Last == claim.Stamp.Host);
-        return excepted ? null : cooldown.Until(claim.Cooldown);
+        var isExempt = !cooldown.ByForce && (claim.RequestedAddress is not null || cooldown.Last == claim.Stamp.Host);
+        return isExempt ? null : cooldown.GetExpiry(claim.Cooldown);
     }
 
     internal NetworkState WithGranted(HostId host, long epoch) =>
@@ -150,13 +152,13 @@ public sealed record NetworkState(
             Blocks = Blocks.SetItem(block, owner),
             Owners = Owners.SetItem(block, owner),
             CoolingDown = CoolingDown.Remove(block),
-            Before =
+            PreviousOwners =
                 CoolingDown.TryGetValue(block, out var cooldown) && cooldown.Last != owner.Host
-                    ? Before.SetItem(block, cooldown.Last)
-                    : Before,
-            Newest = Spec?.SubnetOf(block.First) is { } subnet
-                ? Newest.SetItem((owner.Host, subnet.Prefix), block)
-                : Newest,
+                    ? PreviousOwners.SetItem(block, cooldown.Last)
+                    : PreviousOwners,
+            LatestGrants = Spec?.FindSubnet(block.First) is { } subnet
+                ? LatestGrants.SetItem((owner.Host, subnet.Prefix), block)
+                : LatestGrants,
         };
 
     internal NetworkState WithFreed(Prefix block, BlockCooldown cooldown) =>
@@ -171,7 +173,7 @@ public sealed record NetworkState(
         WithGranted(loan.To, loan.Epoch) with
         {
             Loans = Loans.SetItem(loan.Address, loan),
-            Owners = Owners.SetItem(loan.Prefix, Borrower(loan)),
+            Owners = Owners.SetItem(loan.Prefix, ToBlockOwner(loan)),
         };
 
     internal NetworkState WithReturned(Ip address) =>
@@ -192,14 +194,16 @@ public sealed record NetworkState(
             CoolingDown = CoolingDown.Clear(),
         };
 
-    private static BlockOwner Borrower(Loan loan) => new(loan.To, loan.Epoch, !loan.Agreed);
+    private static BlockOwner ToBlockOwner(Loan loan) => new(loan.To, loan.Epoch, !loan.Agreed);
 
-    private Claim? NewestOf(ClaimBlock claim) =>
-        Newest.TryGetValue((claim.Stamp.Host, claim.Subnet), out var block) ? OfAsker(block, claim) : null;
+    private Claim? FindLatestGrant(ClaimBlock claim) =>
+        LatestGrants.TryGetValue((claim.Stamp.Host, claim.Subnet), out var block)
+            ? FindCallerClaim(block, claim)
+            : null;
 
-    private Claim? OfAsker(Prefix block, ClaimBlock claim) =>
+    private Claim? FindCallerClaim(Prefix block, ClaimBlock claim) =>
         Blocks.TryGetValue(block, out var owner) && owner.Host == claim.Stamp.Host ? new(block, owner.Epoch) : null;
 
-    private Prefix? BlockAround(Ip address) =>
-        Spec?.SubnetOf(address) is { } subnet ? BlockPlan.BlockOf(address, subnet, Spec.Settings) : null;
+    private Prefix? FindContainingBlock(Ip address) =>
+        Spec?.FindSubnet(address) is { } subnet ? BlockPlan.GetBlock(address, subnet, Spec.Settings) : null;
 }

@@ -22,7 +22,7 @@ public sealed record RegisterHost(Stamp Stamp, string Name, long Incarnation = 0
 }
 
 /// <param name="Version">The catalogue version according to this journal.</param>
-public sealed record DoubtRegistry(Stamp Stamp, string Why, long Version) : RegistryCommand(Stamp);
+public sealed record BeginRegistryRecovery(Stamp Stamp, string Reason, long Version) : RegistryCommand(Stamp);
 
 /// <summary>Journals the registry's part of a recovery merge. Refused if the registry has changed since.</summary>
 /// <param name="Basis">The state that the events were computed from.</param>
@@ -38,8 +38,8 @@ public sealed record RecoverNetwork(Stamp Stamp, NetworkId Removed, NetworkId Ne
     : RegistryCommand(Stamp);
 
 /// <summary>Establishes the cluster ID and term at registry startup, based on those stored by its host.</summary>
-/// <param name="New">The id of a new cluster, if there is none yet.</param>
-public sealed record FoundCluster(Stamp Stamp, Guid Remembered, long Term, Guid New) : RegistryCommand(Stamp);
+/// <param name="NewId">The id of a new cluster, if there is none yet.</param>
+public sealed record InitializeCluster(Stamp Stamp, Guid StoredId, long Term, Guid NewId) : RegistryCommand(Stamp);
 
 public sealed record ForgetHost(Stamp Stamp, HostId Id) : RegistryCommand(Stamp);
 
@@ -50,11 +50,15 @@ public sealed record RevokeAccess(Stamp Stamp, string Holder) : RegistryCommand(
 public sealed record AllowAccess(Stamp Stamp, string Holder) : RegistryCommand(Stamp);
 
 /// <param name="Network">A new ID, chosen by the caller.</param>
-/// <param name="Avoid">
+/// <param name="ExcludedPrefixes">
 /// The calling host's routes, addresses and name servers, which a default subnet must not overlap.
 /// </param>
-public sealed record ReserveNetwork(Stamp Stamp, NetworkId Network, NetworkSpec Spec, ImmutableArray<Prefix> Avoid)
-    : RegistryCommand(Stamp)
+public sealed record ReserveNetwork(
+    Stamp Stamp,
+    NetworkId Network,
+    NetworkSpec Spec,
+    ImmutableArray<Prefix> ExcludedPrefixes
+) : RegistryCommand(Stamp)
 {
     /// <summary>The calling host's pools for default subnets.</summary>
     public DefaultPools Pools { get; init; } = DefaultPools.Standard;

@@ -24,18 +24,18 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                     && known.Incarnation >= c.Incarnation
                     && (c.Machine.Length == 0 || state.Machines.GetValueOrDefault(c.Stamp.Host) == c.Machine) =>
                 Accept(),
-            RegisterHost c => Accept(Registered(c, state)),
+            RegisterHost c => Accept(CreateRegisteredEvent(c, state)),
 
-            DoubtRegistry when state.IsDoubted => Accept(),
-            DoubtRegistry c => Accept(new RegistryDoubted(c.Stamp, c.Why, c.Version)),
+            BeginRegistryRecovery when state.IsDoubted => Accept(),
+            BeginRegistryRecovery c => Accept(new RegistryDoubted(c.Stamp, c.Reason, c.Version)),
             ApplyRegistryMerge c when ReferenceEquals(c.Basis, state) => Accept([.. c.Events]),
             ApplyRegistryMerge => Refuse(RefusalCodes.NotReady, "the registry changed during recovery."),
             RecoverNetwork c when state.Networks.ContainsKey(state.Tombstones.Resolve(c.Removed)) => Accept(),
             RecoverNetwork c => Recover(c, state),
 
-            FoundCluster c when state.IsOf(c.Remembered, c.Term) => Accept(),
-            FoundCluster c => Accept(
-                new ClusterFounded(c.Stamp, c.Remembered == default ? c.New : c.Remembered, c.Term + 1)
+            InitializeCluster c when state.IsCurrentFor(c.StoredId, c.Term) => Accept(),
+            InitializeCluster c => Accept(
+                new ClusterFounded(c.Stamp, c.StoredId == default ? c.NewId : c.StoredId, c.Term + 1)
             ),
 
             ForgetHost c when state.Hosts.ContainsKey(c.Id) => Accept(new HostForgotten(c.Stamp, c.Id)),
@@ -96,7 +96,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                 Revoked = state.Revoked.Remove(e.Holder),
             },
             NetworkNameReserved e => state.With(e.Network, e.Spec),
-            NetworkNameFreed e => Freed(state, e),
+            NetworkNameFreed e => ApplyNameFreed(state, e),
             TombstoneRecorded e => state.With(e.Tombstone),
             VersionsSkipped e => state with { RetiredEvents = state.RetiredEvents + e.Count },
             ConflictsChanged e => state with { Conflicts = e.Conflicts },
@@ -104,10 +104,10 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
         };
 
     /// <summary>A network without events was never created, so freeing its name is not a removal.</summary>
-    private static RegistryState Freed(RegistryState state, NetworkNameFreed e)
+    private static RegistryState ApplyNameFreed(RegistryState state, NetworkNameFreed e)
     {
         if (e.Events > 0 && state.Networks.TryGetValue(e.Network, out var spec))
-            state = state.With(RemovedNetwork.Of(e.Network, spec, e.Stamp.At));
+            state = state.With(RemovedNetwork.Create(e.Network, spec, e.Stamp.At));
         return state.Without(e.Network) with { RetiredEvents = state.RetiredEvents + e.Events };
     }
 
@@ -133,25 +133,25 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             : reserved;
     }
 
-    private static HostRegistered Registered(RegisterHost c, RegistryState state)
+    private static HostRegistered CreateRegisteredEvent(RegisterHost c, RegistryState state)
     {
         var host = c.Stamp.Host;
-        return new(c.Stamp, host, c.Name, Math.Max(c.Incarnation, state.IncarnationOf(host))) { Machine = c.Machine };
+        return new(c.Stamp, host, c.Name, Math.Max(c.Incarnation, state.GetIncarnation(host))) { Machine = c.Machine };
     }
 
     private static Decision<RegistryEvent> Reserve(ReserveNetwork command, RegistryState state)
     {
         var spec = command.Spec;
-        if (state.Named(spec.Name) is { } same)
+        if (state.FindByName(spec.Name) is { } existing)
         {
             return Refuse(
                 RefusalCodes.NetworkExists,
-                $"network with name {spec.Name} already exists (id {same.Short}). Use a different name, or remove that "
+                $"network with name {spec.Name} already exists (id {existing.Short}). Use a different name, or remove that "
                     + "network first."
             );
         }
 
-        if (OverlappingSubnet(spec, state) is { } overlap)
+        if (FindSubnetOverlap(spec, state) is { } overlap)
             return Refuse(RefusalCodes.SubnetTaken, overlap);
         if (
             state.Conflicts.FirstOrDefault(c =>
@@ -163,27 +163,29 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             return Refuse(RefusalCodes.SubnetTaken, conflict.ToRefusal().Text);
         }
 
-        if (state.AgainstParentOf(command.Network, spec) is { } other)
-            return Refuse(RefusalCodes.ParentInUse, ParentUses.Conflict(spec, spec.Parents.Name, other));
+        if (state.FindParentConflict(command.Network, spec) is { } other)
+            return Refuse(RefusalCodes.ParentInUse, ParentUsageIndex.FormatConflict(spec, spec.Parents.Name, other));
         if (!spec.WantsDefaultSubnet)
             return Accept(new NetworkNameReserved(command.Stamp, command.Network, spec));
 
         ImmutableArray<Prefix> taken =
         [
             .. spec.Subnets.Select(s => s.Prefix),
-            .. command.Avoid,
+            .. command.ExcludedPrefixes,
             .. state.Conflicts.SelectMany(c => c.Prefixes),
         ];
-        return command.Pools.FirstFree(IpFamily.V4, taken, pool => state.SubnetAt(pool) is not null) is { } pool
+        return
+            command.Pools.FindFirstFree(IpFamily.V4, taken, pool => state.FindOverlappingSubnet(pool) is not null)
+                is { } pool
             ? Accept(new NetworkNameReserved(command.Stamp, command.Network, spec.WithDefaultSubnet(pool)))
-            : Refuse(RefusalCodes.PoolsExhausted, command.Pools.Exhausted(IpFamily.V4));
+            : Refuse(RefusalCodes.PoolsExhausted, command.Pools.FormatExhaustedError(IpFamily.V4));
     }
 
-    private static string? OverlappingSubnet(NetworkSpec spec, RegistryState state)
+    private static string? FindSubnetOverlap(NetworkSpec spec, RegistryState state)
     {
         foreach (var subnet in spec.Subnets)
         {
-            if (state.SubnetAt(subnet.Prefix) is { } taken)
+            if (state.FindOverlappingSubnet(subnet.Prefix) is { } taken)
             {
                 return $"subnet {subnet.Prefix} overlaps {taken.Subnet} of network {taken.Network.Name}. Addresses "
                     + "must be unique in the cluster. Use a different subnet, or remove that network first. To use the "

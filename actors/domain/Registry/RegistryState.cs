@@ -31,7 +31,7 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
 
     private PrefixMap<NetworkId> Subnets { get; init; } = PrefixMap<NetworkId>.Empty;
 
-    private ParentUses Parents { get; init; } = ParentUses.None;
+    private ParentUsageIndex Parents { get; init; } = ParentUsageIndex.None;
 
     /// <summary>
     /// The machine identity of each host that reported one. See <see cref="HostRegistered.Machine"/>.
@@ -66,38 +66,38 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
         };
 
     /// <summary>Whether this state is at least as recent as a host's stored cluster ID and term.</summary>
-    public bool IsOf(Guid cluster, long term) =>
+    public bool IsCurrentFor(Guid cluster, long term) =>
         Cluster != default && (cluster == default || (cluster == Cluster && term <= Term));
 
     public bool IsDoubted => Adopted is not null;
 
     /// <summary>Returns a host's latest recorded incarnation, or 0 if there is none.</summary>
-    public long IncarnationOf(HostId host) => Hosts.GetValueOrDefault(host)?.Incarnation ?? 0;
+    public long GetIncarnation(HostId host) => Hosts.GetValueOrDefault(host)?.Incarnation ?? 0;
 
     /// <summary>
     /// Returns hosts with the same name and machine, which may be this host's identities from before it lost its data
     /// directory. Cloned VMs can also match, so the caller must verify that they are no longer running.
     /// </summary>
-    public IEnumerable<HostId> EarlierIdentities(HostId host) =>
+    public IEnumerable<HostId> GetEarlierIdentities(HostId host) =>
         Machines.TryGetValue(host, out var machine)
-            ? Namesakes(host).Where(h => Machines.GetValueOrDefault(h) == machine)
+            ? GetHostsWithSameName(host).Where(h => Machines.GetValueOrDefault(h) == machine)
             : [];
 
     /// <summary>
     /// Returns the hosts that may inherit a lost host's blocks: those with the same name and, if recorded, the same
     /// machine.
     /// </summary>
-    public IEnumerable<HostId> Heirs(HostId lost) =>
-        Machines.ContainsKey(lost) ? EarlierIdentities(lost) : Namesakes(lost);
+    public IEnumerable<HostId> GetSuccessors(HostId lost) =>
+        Machines.ContainsKey(lost) ? GetEarlierIdentities(lost) : GetHostsWithSameName(lost);
 
-    public NetworkId? Named(string name) => Names.TryGetValue(name, out var network) ? network : null;
+    public NetworkId? FindByName(string name) => Names.TryGetValue(name, out var network) ? network : null;
 
     /// <summary>Returns a subnet that overlaps the prefix and its network, or null if there is none.</summary>
-    public (Prefix Subnet, NetworkSpec Network)? SubnetAt(Prefix prefix)
+    public (Prefix Subnet, NetworkSpec Network)? FindOverlappingSubnet(Prefix prefix)
     {
-        if (Subnets.Around(prefix) is { } around)
-            return (around.Key, Networks[around.Value]);
-        foreach (var (subnet, network) in Subnets.Inside(prefix))
+        if (Subnets.FindLongestMatch(prefix) is { } enclosing)
+            return (enclosing.Key, Networks[enclosing.Value]);
+        foreach (var (subnet, network) in Subnets.GetContained(prefix))
             return (subnet, Networks[network]);
         return null;
     }
@@ -105,8 +105,8 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     /// <summary>
     /// Returns a network on the same host link with a different mode or flag, or null if there is none.
     /// </summary>
-    public NetworkSpec? AgainstParentOf(NetworkId network, NetworkSpec spec) =>
-        IsOnHostLink(spec) ? Parents.Against(spec.Parents.Name, network, spec) : null;
+    public NetworkSpec? FindParentConflict(NetworkId network, NetworkSpec spec) =>
+        IsOnHostLink(spec) ? Parents.FindConflict(spec.Parents.Name, network, spec) : null;
 
     internal RegistryState With(Tombstone tombstone)
     {
@@ -147,17 +147,17 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     {
         if (!Networks.TryGetValue(network, out var spec))
             return this;
-        var its = spec.Subnets.Select(s => s.Prefix).Where(p => Subnets.GetValueOrDefault(p) == network);
+        var ownedSubnets = spec.Subnets.Select(s => s.Prefix).Where(p => Subnets.GetValueOrDefault(p) == network);
         return this with
         {
             Networks = Networks.Remove(network),
             Names = Names.GetValueOrDefault(spec.Name) == network ? Names.Remove(spec.Name) : Names,
-            Subnets = its.Aggregate(Subnets, static (subnets, subnet) => subnets.Remove(subnet)),
+            Subnets = ownedSubnets.Aggregate(Subnets, static (subnets, subnet) => subnets.Remove(subnet)),
             Parents = IsOnHostLink(spec) ? Parents.Without(spec.Parents.Name, network, spec) : Parents,
         };
     }
 
-    private IEnumerable<HostId> Namesakes(HostId host) =>
+    private IEnumerable<HostId> GetHostsWithSameName(HostId host) =>
         Hosts.TryGetValue(host, out var self)
             ? Hosts.Where(h => h.Key != host && h.Value.Name == self.Name).Select(h => h.Key)
             : [];

@@ -19,7 +19,7 @@ public sealed record RemovedNetwork(NetworkId Network, string Name, DateTimeOffs
     /// <summary>The definition, from which any later registry can recover the network, or null if unknown.</summary>
     public NetworkSpec? Spec { get; init; }
 
-    public static RemovedNetwork Of(NetworkId network, NetworkSpec spec, DateTimeOffset at) =>
+    public static RemovedNetwork Create(NetworkId network, NetworkSpec spec, DateTimeOffset at) =>
         new(network, spec.Name, at) { Spec = spec };
 }
 
@@ -51,7 +51,8 @@ public sealed record Tombstones
     /// <summary>Removed networks that do not continue under another ID.</summary>
     public IEnumerable<RemovedNetwork> Recoverable => Networks.Values.Where(n => !Aliases.ContainsKey(n.Network));
 
-    public static Tombstones Of(IEnumerable<Tombstone> all) => all.Aggregate(Empty, (set, one) => set.With(one));
+    public static Tombstones Create(IEnumerable<Tombstone> all) =>
+        all.Aggregate(Empty, (set, tombstone) => set.With(tombstone));
 
     /// <summary>Follows aliases to the ID under which the registry stores the network.</summary>
     public NetworkId Resolve(NetworkId network)

@@ -19,7 +19,7 @@ namespace IpvlanActors.Domain.Routes;
 public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     where TKey : struct, IEquatable<TKey>
 {
-    private const int Bits = 5;
+    private const int BitsPerLevel = 5;
     private const int HashBits = 32;
 
     private readonly Node _root;
@@ -47,13 +47,13 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
 
     public IEnumerator<KeyValuePair<TKey, T>> GetEnumerator()
     {
-        var left = new Stack<Node>([_root]);
-        while (left.TryPop(out var node))
+        var pending = new Stack<Node>([_root]);
+        while (pending.TryPop(out var node))
         {
             foreach (var entry in node.Entries)
                 yield return entry;
             foreach (var child in node.Children)
-                left.Push(child);
+                pending.Push(child);
         }
     }
 
@@ -62,12 +62,12 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     private static bool Find(Node node, TKey key, [MaybeNullWhen(false)] out T value)
     {
         var hash = (uint)key.GetHashCode();
-        for (var shift = 0; ; shift += Bits)
+        for (var shift = 0; ; shift += BitsPerLevel)
         {
-            var at = node.IndexOf(key, hash, shift);
-            if (at >= 0)
+            var index = node.IndexOf(key, hash, shift);
+            if (index >= 0)
             {
-                value = node.Entries[at].Value;
+                value = node.Entries[index].Value;
                 return true;
             }
 
@@ -82,12 +82,12 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     }
 
     /// <summary>Batches changes, mutating the nodes that it created in place.</summary>
-    public sealed class Builder(HashMap<TKey, T> from)
+    public sealed class Builder(HashMap<TKey, T> source)
     {
         private object _owner = new();
-        private Node _root = from._root;
+        private Node _root = source._root;
 
-        public int Count { get; private set; } = from.Count;
+        public int Count { get; private set; } = source.Count;
 
         public T this[TKey key]
         {
@@ -99,7 +99,7 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         public bool Remove(TKey key)
         {
             var before = Count;
-            _root = Drop(_root, key, (uint)key.GetHashCode(), 0) ?? new(null);
+            _root = RemoveFrom(_root, key, (uint)key.GetHashCode(), 0) ?? new(null);
             return Count < before;
         }
 
@@ -112,56 +112,56 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
 
         private Node Put(Node node, KeyValuePair<TKey, T> entry, uint hash, int shift)
         {
-            var at = node.IndexOf(entry.Key, hash, shift);
-            var (mine, bit) = (node.Of(_owner), Node.BitOf(hash, shift));
-            if (at >= 0)
+            var index = node.IndexOf(entry.Key, hash, shift);
+            var (mutable, bit) = (node.ToMutable(_owner), Node.GetBit(hash, shift));
+            if (index >= 0)
             {
-                mine.Entries[at] = entry;
+                mutable.Entries[index] = entry;
             }
             else if (shift < HashBits && node.ChildAt(hash, shift) is { } child)
             {
-                mine.SetChild(bit, Put(child, entry, hash, shift + Bits));
+                mutable.SetChild(bit, Put(child, entry, hash, shift + BitsPerLevel));
             }
-            else if (shift < HashBits && (node.HasEntry & bit) != 0)
+            else if (shift < HashBits && (node.EntryBitmap & bit) != 0)
             {
                 // Slot collision: move both entries down a level.
-                var other = mine.TakeEntry(bit);
-                var both = new Node(_owner);
-                both.AddEntry(Node.BitOf((uint)other.Key.GetHashCode(), shift + Bits), other);
-                mine.SetChild(bit, Put(both, entry, hash, shift + Bits));
+                var other = mutable.TakeEntry(bit);
+                var merged = new Node(_owner);
+                merged.AddEntry(Node.GetBit((uint)other.Key.GetHashCode(), shift + BitsPerLevel), other);
+                mutable.SetChild(bit, Put(merged, entry, hash, shift + BitsPerLevel));
             }
             else
             {
-                mine.AddEntry(bit, entry);
+                mutable.AddEntry(bit, entry);
                 Count++;
             }
 
-            return mine;
+            return mutable;
         }
 
         /// <returns>The updated node, or null if it is empty.</returns>
-        private Node? Drop(Node node, TKey key, uint hash, int shift)
+        private Node? RemoveFrom(Node node, TKey key, uint hash, int shift)
         {
-            var at = node.IndexOf(key, hash, shift);
-            if (at >= 0)
+            var index = node.IndexOf(key, hash, shift);
+            if (index >= 0)
             {
                 Count--;
                 if (node.Entries.Length == 1 && node.Children.Length == 0)
                     return null;
-                var mine = node.Of(_owner);
-                mine.RemoveEntry(Node.BitOf(hash, shift), at);
-                return mine;
+                var mutable = node.ToMutable(_owner);
+                mutable.RemoveEntry(Node.GetBit(hash, shift), index);
+                return mutable;
             }
 
             if (shift >= HashBits || node.ChildAt(hash, shift) is not { } child)
                 return node;
-            var left = Drop(child, key, hash, shift + Bits);
-            if (ReferenceEquals(left, child))
+            var updatedChild = RemoveFrom(child, key, hash, shift + BitsPerLevel);
+            if (ReferenceEquals(updatedChild, child))
                 return node;
-            if (left is null && node.Entries.Length == 0 && node.Children.Length == 1)
+            if (updatedChild is null && node.Entries.Length == 0 && node.Children.Length == 1)
                 return null;
-            var changed = node.Of(_owner);
-            changed.SetChild(Node.BitOf(hash, shift), left);
+            var changed = node.ToMutable(_owner);
+            changed.SetChild(Node.GetBit(hash, shift), updatedChild);
             return changed;
         }
     }
@@ -169,89 +169,91 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     /// <summary>A trie node. Once all hash bits are used, it holds a plain list of colliding entries.</summary>
     private sealed class Node(object? owner)
     {
-        public uint HasEntry { get; private set; }
+        public uint EntryBitmap { get; private set; }
 
         public KeyValuePair<TKey, T>[] Entries { get; private set; } = [];
 
         public Node[] Children { get; private set; } = [];
 
-        private uint HasChild { get; set; }
+        private uint ChildBitmap { get; set; }
 
-        public static uint BitOf(uint hash, int shift) => shift < HashBits ? 1u << (int)((hash >> shift) & 31) : 0;
+        public static uint GetBit(uint hash, int shift) => shift < HashBits ? 1u << (int)((hash >> shift) & 31) : 0;
 
         public int IndexOf(TKey key, uint hash, int shift)
         {
-            var bit = BitOf(hash, shift);
+            var bit = GetBit(hash, shift);
             if (bit == 0)
                 return Array.FindIndex(Entries, e => e.Key.Equals(key));
-            return (HasEntry & bit) != 0 && Rank(HasEntry, bit) is var at && Entries[at].Key.Equals(key) ? at : -1;
+            return (EntryBitmap & bit) != 0 && Rank(EntryBitmap, bit) is var index && Entries[index].Key.Equals(key)
+                ? index
+                : -1;
         }
 
         public Node? ChildAt(uint hash, int shift) =>
-            BitOf(hash, shift) is var bit && (HasChild & bit) != 0 ? Children[Rank(HasChild, bit)] : null;
+            GetBit(hash, shift) is var bit && (ChildBitmap & bit) != 0 ? Children[Rank(ChildBitmap, bit)] : null;
 
         /// <summary>Returns this node if the caller owns it, or a mutable copy otherwise.</summary>
-        public Node Of(object changer) =>
-            ReferenceEquals(owner, changer)
+        public Node ToMutable(object newOwner) =>
+            ReferenceEquals(owner, newOwner)
                 ? this
-                : new(changer)
+                : new(newOwner)
                 {
-                    HasEntry = HasEntry,
-                    HasChild = HasChild,
+                    EntryBitmap = EntryBitmap,
+                    ChildBitmap = ChildBitmap,
                     Entries = [.. Entries],
                     Children = [.. Children],
                 };
 
         public void AddEntry(uint bit, KeyValuePair<TKey, T> entry)
         {
-            Entries = With(Entries, bit == 0 ? Entries.Length : Rank(HasEntry, bit), entry);
-            HasEntry |= bit;
+            Entries = InsertAt(Entries, bit == 0 ? Entries.Length : Rank(EntryBitmap, bit), entry);
+            EntryBitmap |= bit;
         }
 
         public KeyValuePair<TKey, T> TakeEntry(uint bit)
         {
-            var at = Rank(HasEntry, bit);
-            var entry = Entries[at];
-            RemoveEntry(bit, at);
+            var index = Rank(EntryBitmap, bit);
+            var entry = Entries[index];
+            RemoveEntry(bit, index);
             return entry;
         }
 
-        public void RemoveEntry(uint bit, int at)
+        public void RemoveEntry(uint bit, int index)
         {
-            Entries = Without(Entries, at);
-            HasEntry &= ~bit;
+            Entries = RemoveAt(Entries, index);
+            EntryBitmap &= ~bit;
         }
 
         public void SetChild(uint bit, Node? child)
         {
-            var at = Rank(HasChild, bit);
+            var index = Rank(ChildBitmap, bit);
             if (child is null)
-                Children = Without(Children, at);
-            else if ((HasChild & bit) == 0)
-                Children = With(Children, at, child);
+                Children = RemoveAt(Children, index);
+            else if ((ChildBitmap & bit) == 0)
+                Children = InsertAt(Children, index, child);
             else
-                Children[at] = child;
-            HasChild = child is null ? HasChild & ~bit : HasChild | bit;
+                Children[index] = child;
+            ChildBitmap = child is null ? ChildBitmap & ~bit : ChildBitmap | bit;
         }
 
         private static int Rank(uint bits, uint bit) => BitOperations.PopCount(bits & (bit - 1));
 
-        private static TItem[] With<TItem>(TItem[] items, int at, TItem item)
+        private static TItem[] InsertAt<TItem>(TItem[] items, int index, TItem item)
         {
             var next = new TItem[items.Length + 1];
-            Array.Copy(items, next, at);
-            next[at] = item;
-            Array.Copy(items, at, next, at + 1, items.Length - at);
+            Array.Copy(items, next, index);
+            next[index] = item;
+            Array.Copy(items, index, next, index + 1, items.Length - index);
             return next;
         }
 
-        private static TItem[] Without<TItem>(TItem[] items, int at)
+        private static TItem[] RemoveAt<TItem>(TItem[] items, int index)
         {
             if (items.Length == 1)
                 return [];
             var next = new TItem[items.Length - 1];
-            Array.Copy(items, next, at);
-            Array.Copy(items, at + 1, next, at, next.Length - at);
+            Array.Copy(items, next, index);
+            Array.Copy(items, index + 1, next, index, next.Length - index);
             return next;
         }
     }

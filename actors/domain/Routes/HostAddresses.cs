@@ -11,40 +11,40 @@ namespace IpvlanActors.Domain.Routes;
 public sealed class HostAddresses
 {
     /// <summary>The latest addresses. A null hop key denotes the host's cluster address.</summary>
-    private readonly Dictionary<(HostId Host, HopKey? Hop), Ip> _told = [];
+    private readonly Dictionary<(HostId Host, HopKey? Hop), Ip> _addresses = [];
 
     /// <summary>The owner of each address.</summary>
     public ImmutableDictionary<Ip, HostId> All { get; private set; } = [];
 
-    public void Hear(HostId host, IEnumerable<HopAd> told) =>
-        Hear(told.Select(ad => ((host, (HopKey?)ad.Key), ad.NextHop)));
+    public void Update(HostId host, IEnumerable<HopAdvertisement> advertised) =>
+        Update(advertised.Select(ad => ((host, (HopKey?)ad.Key), ad.NextHop)));
 
-    public void See(IEnumerable<(HostId Host, Ip Address)> members) =>
-        Hear(members.Select(m => ((m.Host, (HopKey?)null), m.Address)));
+    public void UpdateMembers(IEnumerable<(HostId Host, Ip Address)> members) =>
+        Update(members.Select(m => ((m.Host, (HopKey?)null), m.Address)));
 
-    public void Keep(Func<HostId, bool> isHost)
+    public void Retain(Func<HostId, bool> isRegistered)
     {
-        var gone = _told.Keys.Where(k => !isHost(k.Host)).ToList();
-        gone.ForEach(k => _told.Remove(k));
-        if (gone.Count > 0)
-            Collect();
+        var removed = _addresses.Keys.Where(k => !isRegistered(k.Host)).ToList();
+        removed.ForEach(k => _addresses.Remove(k));
+        if (removed.Count > 0)
+            RebuildIndex();
     }
 
-    private void Hear(IEnumerable<((HostId Host, HopKey? Hop) Key, Ip Address)> told)
+    private void Update(IEnumerable<((HostId Host, HopKey? Hop) Key, Ip Address)> advertised)
     {
-        var isNew = false;
-        foreach (var (key, address) in told)
+        var changed = false;
+        foreach (var (key, address) in advertised)
         {
-            isNew |= !_told.TryGetValue(key, out var old) || old != address;
-            _told[key] = address;
+            changed |= !_addresses.TryGetValue(key, out var old) || old != address;
+            _addresses[key] = address;
         }
 
-        if (isNew)
-            Collect();
+        if (changed)
+            RebuildIndex();
     }
 
-    private void Collect() =>
+    private void RebuildIndex() =>
         All = ImmutableDictionary.CreateRange(
-            _told.DistinctBy(t => t.Value).Select(t => KeyValuePair.Create(t.Value, t.Key.Host))
+            _addresses.DistinctBy(t => t.Value).Select(t => KeyValuePair.Create(t.Value, t.Key.Host))
         );
 }

@@ -10,6 +10,6 @@ public interface IEcho : IDisposable
 {
     /// <summary>Sends one probe without waiting. A send failure is treated as a lost probe.</summary>
     /// <param name="link">The index of the link that the address is on.</param>
-    /// <param name="number">An unpredictable nonce that the reply echoes.</param>
-    void Ask(Ip address, int link, ulong number);
+    /// <param name="nonce">An unpredictable nonce that the reply echoes.</param>
+    void SendProbe(Ip address, int link, ulong nonce);
 }

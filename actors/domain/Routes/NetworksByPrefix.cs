@@ -6,27 +6,27 @@ namespace IpvlanActors.Domain.Routes;
 /// <summary>An incrementally updated index that finds the catalogue network containing a prefix.</summary>
 internal sealed class NetworksByPrefix
 {
-    private SortedMap<NetworkId, CatalogueEntry> _followed = SortedMap<NetworkId, CatalogueEntry>.Empty;
+    private SortedMap<NetworkId, CatalogueEntry> _networks = SortedMap<NetworkId, CatalogueEntry>.Empty;
     private PrefixMap<NetworkId> _subnets = PrefixMap<NetworkId>.Empty;
 
-    public CatalogueEntry? Around(Prefix prefix, Catalogue catalogue)
+    public CatalogueEntry? FindContaining(Prefix prefix, Catalogue catalogue)
     {
-        Follow(catalogue.Networks);
-        return _subnets.Around(prefix) is { } subnet ? _followed[subnet.Value] : null;
+        Update(catalogue.Networks);
+        return _subnets.FindLongestMatch(prefix) is { } subnet ? _networks[subnet.Value] : null;
     }
 
-    private void Follow(SortedMap<NetworkId, CatalogueEntry> networks)
+    private void Update(SortedMap<NetworkId, CatalogueEntry> networks)
     {
-        var changed = networks.ChangedSince(_followed);
+        var changed = networks.ChangedSince(_networks);
         // Process removals first, because a subnet may have moved to another network.
         foreach (var id in changed.Where(id => !networks.ContainsKey(id)))
         {
-            foreach (var subnet in _followed[id].Spec.Subnets)
+            foreach (var subnet in _networks[id].Spec.Subnets)
                 _subnets = _subnets.Remove(subnet.Prefix);
         }
 
-        foreach (var id in changed.Where(id => networks.ContainsKey(id) && !_followed.ContainsKey(id)))
+        foreach (var id in changed.Where(id => networks.ContainsKey(id) && !_networks.ContainsKey(id)))
             _subnets = _subnets.SetItems(networks[id].Spec.Subnets.Select(s => KeyValuePair.Create(s.Prefix, id)));
-        _followed = networks;
+        _networks = networks;
     }
 }

@@ -19,7 +19,7 @@ public enum PeerState : byte
 public readonly record struct PeerHealth(PeerState State, DateTimeOffset Since)
 {
     /// <summary>How long a peer stays suspect before it is considered stale.</summary>
-    public static readonly TimeSpan SuspectFor = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan SuspectTimeout = TimeSpan.FromMinutes(1);
 
     /// <param name="reachable">Whether the peer is reachable, or null if it is not a member.</param>
     public PeerHealth Next(bool? reachable, DateTimeOffset now)
@@ -28,7 +28,7 @@ public readonly record struct PeerHealth(PeerState State, DateTimeOffset Since)
         {
             true => PeerState.Live,
             null => PeerState.Stale,
-            false when State == PeerState.Live || (State == PeerState.Suspect && now - Since < SuspectFor) =>
+            false when State == PeerState.Live || (State == PeerState.Suspect && now - Since < SuspectTimeout) =>
                 PeerState.Suspect,
             false => PeerState.Stale,
         };

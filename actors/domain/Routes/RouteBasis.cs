@@ -13,27 +13,27 @@ public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKern
     /// <summary>
     /// Whether the catalogue was cached by a previous run, so a block missing from it may still have an owner.
     /// </summary>
-    public bool IsKept { get; init; }
+    public bool IsCatalogueCached { get; init; }
 
     /// <summary>Whether both the catalogue and the kernel state are available, as validation requires.</summary>
-    public bool IsKnown => Catalogue.Version > 0 && Kernel != ObservedKernel.Empty;
+    public bool IsReady => Catalogue.Version > 0 && Kernel != ObservedKernel.Empty;
 
     /// <summary>
     /// Returns the local block whose traffic a route to the prefix would divert, or null. Lent addresses do not
     /// conflict, and borrowed ones win as the longer prefix. Does not scan all blocks.
     /// </summary>
-    public Prefix? TakenFrom(NetworkId network, Prefix prefix)
+    public Prefix? FindConflictingBlock(NetworkId network, Prefix prefix)
     {
-        if (!View.Networks.TryGetValue(network, out var here) || here.Blocks.IsEmpty)
+        if (!View.Networks.TryGetValue(network, out var local) || local.Blocks.IsEmpty)
             return null;
-        if (here.Blocks.Around(prefix) is { } around)
+        if (local.Blocks.FindLongestMatch(prefix) is { } enclosing)
         {
-            return around.Key != prefix && prefix.IsSingle && around.Value.Lent.ContainsKey(prefix.First)
+            return enclosing.Key != prefix && prefix.IsSingle && enclosing.Value.Lent.ContainsKey(prefix.First)
                 ? null
-                : around.Key;
+                : enclosing.Key;
         }
 
-        foreach (var (inside, _) in here.Blocks.Inside(prefix))
+        foreach (var (inside, _) in local.Blocks.GetContained(prefix))
         {
             if (!inside.IsSingle)
                 return inside;
@@ -43,56 +43,76 @@ public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKern
     }
 
     /// <summary>Returns the networks and blocks whose routes need revalidation, or null if all routes do.</summary>
-    public IReadOnlyCollection<RouteDoubt>? DoubtsSince(RouteBasis old)
+    public IReadOnlyCollection<RouteInvalidation>? GetInvalidationsSince(RouteBasis old)
     {
-        if (!old.IsKnown || !SameLinks(old.Kernel) || old.Catalogue.Tombstones.Aliases != Catalogue.Tombstones.Aliases)
+        if (
+            !old.IsReady
+            || !HasSameLinks(old.Kernel)
+            || old.Catalogue.Tombstones.Aliases != Catalogue.Tombstones.Aliases
+        )
             return null;
-        var doubts = new List<RouteDoubt>();
+        var invalidations = new List<RouteInvalidation>();
         foreach (var id in Catalogue.Networks.ChangedSince(old.Catalogue.Networks))
-            Compare(id, old.Catalogue.Networks.GetValueOrDefault(id), Catalogue.Networks.GetValueOrDefault(id), doubts);
+            Compare(
+                id,
+                old.Catalogue.Networks.GetValueOrDefault(id),
+                Catalogue.Networks.GetValueOrDefault(id),
+                invalidations
+            );
         foreach (var id in View.Networks.ChangedSince(old.View.Networks))
-            Compare(id, old, doubts);
-        return doubts;
+            Compare(id, old, invalidations);
+        return invalidations;
     }
 
-    private bool SameLinks(ObservedKernel other) =>
+    private bool HasSameLinks(ObservedKernel other) =>
         ReferenceEquals(Kernel, other)
         || (Kernel.Links.SequenceEqual(other.Links) && Kernel.Addresses.SequenceEqual(other.Addresses));
 
-    private static void Compare(NetworkId id, CatalogueEntry? old, CatalogueEntry? now, List<RouteDoubt> doubts)
+    private static void Compare(
+        NetworkId id,
+        CatalogueEntry? old,
+        CatalogueEntry? current,
+        List<RouteInvalidation> invalidations
+    )
     {
-        if (old is null || now is null)
+        if (old is null || current is null)
         {
-            doubts.Add(new(id, null));
+            invalidations.Add(new(id, null));
             return;
         }
 
-        doubts.AddRange(now.Blocks.ChangedSince(old.Blocks).Select(b => new RouteDoubt(id, b)));
+        invalidations.AddRange(current.Blocks.ChangedSince(old.Blocks).Select(b => new RouteInvalidation(id, b)));
     }
 
-    private void Compare(NetworkId id, RouteBasis from, List<RouteDoubt> doubts)
+    private void Compare(NetworkId id, RouteBasis previous, List<RouteInvalidation> invalidations)
     {
-        var (old, now) = (from.View.Networks.GetValueOrDefault(id), View.Networks.GetValueOrDefault(id));
-        if (ReferenceEquals(old, now))
+        var (old, current) = (previous.View.Networks.GetValueOrDefault(id), View.Networks.GetValueOrDefault(id));
+        if (ReferenceEquals(old, current))
             return;
-        if (old is null || now is null || old.Spec!.IsRouted != now.Spec!.IsRouted || old.Parent != now.Parent)
+        if (
+            old is null
+            || current is null
+            || old.Spec!.IsRouted != current.Spec!.IsRouted
+            || old.Parent != current.Parent
+        )
         {
-            doubts.Add(new(id, null));
+            invalidations.Add(new(id, null));
             return;
         }
 
         // Ignore allocations within a block. They are frequent and do not affect peer routes.
-        doubts.AddRange(
-            now.Blocks.ChangedSince(old.Blocks)
+        invalidations.AddRange(
+            current
+                .Blocks.ChangedSince(old.Blocks)
                 .Where(b =>
-                    !now.Blocks.TryGetValue(b, out var is_)
-                    || !old.Blocks.TryGetValue(b, out var was)
-                    || !ReferenceEquals(is_.Lent, was.Lent)
+                    !current.Blocks.TryGetValue(b, out var newBlock)
+                    || !old.Blocks.TryGetValue(b, out var oldBlock)
+                    || !ReferenceEquals(newBlock.Lent, oldBlock.Lent)
                 )
-                .Select(b => new RouteDoubt(id, b))
+                .Select(b => new RouteInvalidation(id, b))
         );
     }
 }
 
 /// <param name="Block">The block to revalidate along with its loans, or null for the whole network.</param>
-public readonly record struct RouteDoubt(NetworkId Network, Prefix? Block);
+public readonly record struct RouteInvalidation(NetworkId Network, Prefix? Block);

@@ -8,36 +8,41 @@ namespace IpvlanActors.Domain.Routes;
 /// <summary>Selects the next hops that this host advertises for routed networks in which it has endpoints.</summary>
 public static class RouteOrigin
 {
-    /// <param name="told">The current advertisements for this network.</param>
-    public static ImmutableArray<HopAd> Of(
+    /// <param name="advertised">The current advertisements for this network.</param>
+    public static ImmutableArray<HopAdvertisement> GetAdvertisements(
         NetworkId id,
         HostNetworkState network,
         ObservedKernel kernel,
-        ImmutableArray<HopAd> told,
+        ImmutableArray<HopAdvertisement> advertised,
         Fabric? fabric = null
     ) =>
-        !Tells(network)
+        !ShouldAdvertise(network)
             ? []
             :
             [
                 .. network
                     .Spec!.Subnets.Select(s => s.Prefix.Family)
                     .Distinct()
-                    .Select(family => (Family: family, Hop: NextHop(network, family, kernel, Told(told, family))))
+                    .Select(family =>
+                        (
+                            Family: family,
+                            Hop: SelectNextHop(network, family, kernel, FindAdvertisedHop(advertised, family))
+                        )
+                    )
                     .Where(h => h.Hop is not null)
-                    .Select(h => new HopAd(id, h.Family, h.Hop!.Value)
+                    .Select(h => new HopAdvertisement(id, h.Family, h.Hop!.Value)
                     {
-                        Tunnel = fabric?.EndFor(network.Spec!)?.Address,
+                        Tunnel = fabric?.GetVtep(network.Spec!)?.Address,
                     }),
             ];
 
-    private static Ip? Told(ImmutableArray<HopAd> told, IpFamily family) =>
-        told.Where(ad => ad.Family == family).Select(ad => (Ip?)ad.NextHop).FirstOrDefault();
+    private static Ip? FindAdvertisedHop(ImmutableArray<HopAdvertisement> advertised, IpFamily family) =>
+        advertised.Where(ad => ad.Family == family).Select(ad => (Ip?)ad.NextHop).FirstOrDefault();
 
     /// <summary>
     /// Whether to advertise the network: it is routed and has local endpoints or <c>originate=always</c>.
     /// </summary>
-    public static bool Tells(HostNetworkState network) =>
+    public static bool ShouldAdvertise(HostNetworkState network) =>
         network.Spec is { IsRouted: true } spec && (!network.Holders.IsEmpty || spec.Settings.OriginateAlways);
 
     /// <summary>
@@ -45,29 +50,38 @@ public static class RouteOrigin
     /// looks up IPv4 routes with the parent as the output device. If the parent has no address of the family, as with a
     /// newly created VLAN, its IPv6 link-local address serves both families (RFC 5549, <c>via inet6</c>).
     /// </summary>
-    /// <param name="told">
+    /// <param name="advertised">
     /// The previously advertised address. It is kept while it exists, because a newer one may be a floating address,
     /// such as keepalived's.
     /// </param>
-    public static Ip? NextHop(HostNetworkState network, IpFamily family, ObservedKernel kernel, Ip? told = null)
+    public static Ip? SelectNextHop(
+        HostNetworkState network,
+        IpFamily family,
+        ObservedKernel kernel,
+        Ip? advertised = null
+    )
     {
         if (network.Parent is not { } parent || kernel.Link(parent.Name) is not { Up: true } link)
             return null;
         // Skip tentative addresses, which may be duplicates.
-        var own = kernel.Addresses.Where(a => a.LinkIndex == link.Index && !a.Tentative).ToList();
-        var usual = own.Where(a => a.Address.Address.Family == family && !a.Address.Address.IsLinkLocal).ToList();
-        if (told is { } kept && usual.Exists(a => a.Address.Address == kept))
-            return kept;
+        var linkAddresses = kernel.Addresses.Where(a => a.LinkIndex == link.Index && !a.Tentative).ToList();
+        var candidates = linkAddresses
+            .Where(a => a.Address.Address.Family == family && !a.Address.Address.IsLinkLocal)
+            .ToList();
+        if (advertised is { } previous && candidates.Exists(a => a.Address.Address == previous))
+            return previous;
         if (family == IpFamily.V6)
-            usual.Reverse(); // The kernel lists IPv6 addresses newest first, but IPv4 oldest first.
-        return (usual.Find(IsLasting) ?? usual.FirstOrDefault() ?? own.Find(IsLinkLocal6))?.Address.Address;
+            candidates.Reverse(); // The kernel lists IPv6 addresses newest first, but IPv4 oldest first.
+        return (candidates.Find(IsStable) ?? candidates.FirstOrDefault() ?? linkAddresses.Find(IsLinkLocal6))
+            ?.Address
+            .Address;
     }
 
     /// <summary>
     /// Whether an address is likely to be stable. A /32 or /128 is usually shared, and temporary or deprecated
     /// addresses expire.
     /// </summary>
-    private static bool IsLasting(ObservedAddress address) =>
+    private static bool IsStable(ObservedAddress address) =>
         !address.Secondary && address.Address.PrefixLength < address.Address.Address.BitWidth;
 
     private static bool IsLinkLocal6(ObservedAddress address) =>

@@ -27,15 +27,15 @@ public sealed record RouteChanges(
 /// </remarks>
 public sealed class RouteTable(RouteBasis basis)
 {
-    private static readonly ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> Nothing =
+    private static readonly ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> NoVerdicts =
         ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>>.Empty;
 
     /// <summary>The advertisements received from each host.</summary>
-    private readonly Dictionary<HostId, Dictionary<HopKey, HopAd>> _hops = [];
+    private readonly Dictionary<HostId, Dictionary<HopKey, HopAdvertisement>> _hops = [];
 
     /// <summary>Cached validation results for the advertisements under the current basis.</summary>
-    private readonly Dictionary<(HostId, HopKey), HopVerdict> _judged = [];
-    private readonly Dictionary<Prefix, Route> _kept = [];
+    private readonly Dictionary<(HostId, HopKey), HopVerdict> _hopVerdicts = [];
+    private readonly Dictionary<Prefix, Route> _retained = [];
     private readonly Dictionary<Prefix, Route> _desired = [];
     private readonly NetworksByPrefix _byPrefix = new();
 
@@ -43,14 +43,14 @@ public sealed class RouteTable(RouteBasis basis)
     /// Hosts assumed to be on another segment because their link-local next hop does not respond. The address alone
     /// does not reveal the segment.
     /// </summary>
-    private readonly HashSet<(LinkName Link, Ip Tunnel)> _beyond = [];
-    private IReadOnlyList<Route>? _stillKept;
+    private readonly HashSet<(LinkName Link, Ip Tunnel)> _offSegment = [];
+    private IReadOnlyList<Route>? _retainedSnapshot;
 
     /// <summary>
     /// Whether existing kernel routes have been imported. Tracked separately, because the basis may already be known at
     /// construction.
     /// </summary>
-    private bool _hasKept;
+    private bool _hasImportedRoutes;
 
     /// <summary>The inputs used for the latest validation.</summary>
     public RouteBasis Basis { get; private set; } = basis;
@@ -59,58 +59,61 @@ public sealed class RouteTable(RouteBasis basis)
     public IReadOnlyDictionary<Prefix, Route> Desired => _desired;
 
     /// <summary>Routes found in the kernel at startup and retained until their owners send an update.</summary>
-    public IReadOnlyList<Route> StillKept => _stillKept ??= [.. _kept.Values];
+    public IReadOnlyList<Route> RetainedRoutes => _retainedSnapshot ??= [.. _retained.Values];
 
     /// <summary>The validation result for each peer-owned block of a routed network, by peer.</summary>
-    public ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> Verdicts { get; private set; } = Nothing;
+    public ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> Verdicts { get; private set; } = NoVerdicts;
 
     /// <summary>Replaces the basis and revalidates the affected routes.</summary>
     public RouteChanges Rebase(RouteBasis next)
     {
         var old = Basis;
         Basis = next;
-        if (!next.IsKnown)
+        if (!next.IsReady)
             return new([], [], []);
-        var doubts = _hasKept && old.IsKept == next.IsKept ? next.DoubtsSince(old) : null;
-        var step = new Step(doubts is null ? Nothing : Verdicts);
-        if (!_hasKept)
-            Keep(next.Kernel);
-        _hasKept = true;
-        if (doubts is null || doubts.Any(d => d.Block is null))
-            _judged.Clear();
-        if (doubts is null)
-            LookAtAll(step);
-        foreach (var (network, block) in doubts ?? [])
-            Look(network, block, old.Catalogue, step);
-        if (!ReferenceEquals(old.Catalogue, next.Catalogue) || doubts is null)
-            Doubt(_kept.Keys, step);
-        return Settle(step);
+        var invalidations =
+            _hasImportedRoutes && old.IsCatalogueCached == next.IsCatalogueCached
+                ? next.GetInvalidationsSince(old)
+                : null;
+        var update = new TableUpdate(invalidations is null ? NoVerdicts : Verdicts);
+        if (!_hasImportedRoutes)
+            ImportKernelRoutes(next.Kernel);
+        _hasImportedRoutes = true;
+        if (invalidations is null || invalidations.Any(d => d.Block is null))
+            _hopVerdicts.Clear();
+        if (invalidations is null)
+            RevalidateAll(update);
+        foreach (var (network, block) in invalidations ?? [])
+            Revalidate(network, block, old.Catalogue, update);
+        if (!ReferenceEquals(old.Catalogue, next.Catalogue) || invalidations is null)
+            Invalidate(_retained.Keys, update);
+        return Commit(update);
     }
 
     /// <summary>Applies a peer's advertisements and withdrawals.</summary>
-    /// <param name="whole">Whether this is a full update, which withdraws everything it omits.</param>
-    public RouteChanges Hear(
+    /// <param name="isFullUpdate">Whether this is a full update, which withdraws everything it omits.</param>
+    public RouteChanges ApplyPeerUpdate(
         HostId host,
-        bool whole,
-        IReadOnlyCollection<HopAd> told,
+        bool isFullUpdate,
+        IReadOnlyCollection<HopAdvertisement> advertised,
         IReadOnlyCollection<HopKey> withdrawn
     )
     {
         var isFirst = !_hops.TryGetValue(host, out var hops);
         hops ??= _hops[host] = [];
-        if (whole)
-            withdrawn = [.. hops.Keys.Except(told.Select(t => t.Key))];
+        if (isFullUpdate)
+            withdrawn = [.. hops.Keys.Except(advertised.Select(t => t.Key))];
         var changed = withdrawn.Where(hops.Remove).ToHashSet();
-        foreach (var ad in told.Where(t => !hops.TryGetValue(t.Key, out var old) || old != t))
+        foreach (var ad in advertised.Where(t => !hops.TryGetValue(t.Key, out var old) || old != t))
         {
             hops[ad.Key] = ad;
             changed.Add(ad.Key);
         }
 
-        var step = new Step(Verdicts);
-        var affected = changed.Select(k => k with { Network = Basis.Catalogue.KeyOf(k.Network) }).ToHashSet();
+        var update = new TableUpdate(Verdicts);
+        var affected = changed.Select(k => k with { Network = Basis.Catalogue.GetKey(k.Network) }).ToHashSet();
         foreach (var key in changed)
-            _judged.Remove((host, key));
+            _hopVerdicts.Remove((host, key));
         foreach (
             var (block, before) in changed.Count > 0 && Verdicts.TryGetValue(host, out var blocks)
                 ? blocks
@@ -118,116 +121,127 @@ public sealed class RouteTable(RouteBasis basis)
         )
         {
             if (affected.Contains(new(before.Network, block.Family)))
-                Put(host, before.Network, block, step);
+                UpdateBlock(host, before.Network, block, update);
         }
 
-        if (isFirst && Basis.IsKnown)
-            Doubt(_kept.Keys.Where(k => OwnerOf(k) == host), step);
-        return Settle(step);
+        if (isFirst && Basis.IsReady)
+            Invalidate(_retained.Keys.Where(k => FindOwner(k) == host), update);
+        return Commit(update);
     }
 
     /// <summary>
     /// Handles dead next hops. Switches to a tunnel if the host accepts one and nothing else indicates that it is on
     /// this segment.
     /// </summary>
-    public RouteChanges Lose(IReadOnlySet<Hop> dead)
+    public RouteChanges OnHopsDown(IReadOnlySet<Hop> dead)
     {
-        var step = new Step(Verdicts);
-        foreach (var hop in dead.Where(h => h is { IsBeyond: false, Address: { IsV6: true, IsLinkLocal: true } }))
+        var update = new TableUpdate(Verdicts);
+        foreach (var hop in dead.Where(h => h is { IsTunnelled: false, Address: { IsV6: true, IsLinkLocal: true } }))
         {
             foreach (var (host, hops) in _hops)
             {
                 if (hops.Values.FirstOrDefault(a => a.NextHop == hop.Address) is { Tunnel: { } tunnel })
-                    LookBeyond(host, (hop.Link, tunnel), step);
+                    SwitchToTunnel(host, (hop.Link, tunnel), update);
             }
         }
 
-        return Settle(step);
+        return Commit(update);
     }
 
-    private void LookBeyond(HostId host, (LinkName, Ip) tunnel, Step step)
+    private void SwitchToTunnel(HostId host, (LinkName, Ip) tunnel, TableUpdate update)
     {
-        if (!_beyond.Add(tunnel))
+        if (!_offSegment.Add(tunnel))
             return;
         foreach (var key in _hops[host].Keys)
-            _judged.Remove((host, key));
+            _hopVerdicts.Remove((host, key));
         foreach (var (block, before) in Verdicts.GetValueOrDefault(host, HashMap<Prefix, RouteVerdict>.Empty))
-            Put(host, before.Network, block, step);
+            UpdateBlock(host, before.Network, block, update);
     }
 
-    private void LookAtAll(Step step)
+    private void RevalidateAll(TableUpdate update)
     {
         foreach (var (network, entry) in Basis.Catalogue.Networks)
         {
             foreach (var (block, owner) in entry.Blocks)
             {
-                if (IsPeers(entry, owner))
-                    Put(owner.Host, network, block, step);
+                if (IsOwnedByPeer(entry, owner))
+                    UpdateBlock(owner.Host, network, block, update);
             }
         }
 
-        Doubt(_desired.Keys, step);
+        Invalidate(_desired.Keys, update);
     }
 
     /// <param name="block">The block to revalidate along with its loans, or null for the whole network.</param>
-    private void Look(NetworkId network, Prefix? block, Catalogue old, Step step)
+    private void Revalidate(NetworkId network, Prefix? block, Catalogue old, TableUpdate update)
     {
-        var (was, now) = (old.Networks.GetValueOrDefault(network), Basis.Catalogue.Networks.GetValueOrDefault(network));
-        IEnumerable<Prefix> blocks = block is { } one
-            ? [one, .. now?.Blocks.Inside(one).Select(b => b.Key) ?? []]
-            : [.. was?.Blocks.Keys ?? [], .. now?.Blocks.Keys.Where(b => was?.Blocks.ContainsKey(b) != true) ?? []];
-        foreach (var each in blocks)
+        var (oldEntry, newEntry) = (
+            old.Networks.GetValueOrDefault(network),
+            Basis.Catalogue.Networks.GetValueOrDefault(network)
+        );
+        IEnumerable<Prefix> blocks = block is { } changedBlock
+            ? [changedBlock, .. newEntry?.Blocks.GetContained(changedBlock).Select(b => b.Key) ?? []]
+            :
+            [
+                .. oldEntry?.Blocks.Keys ?? [],
+                .. newEntry?.Blocks.Keys.Where(b => oldEntry?.Blocks.ContainsKey(b) != true) ?? [],
+            ];
+        foreach (var prefix in blocks)
         {
             var owner =
-                now is not null && now.Blocks.TryGetValue(each, out var found) && IsPeers(now, found)
+                newEntry is not null
+                && newEntry.Blocks.TryGetValue(prefix, out var found)
+                && IsOwnedByPeer(newEntry, found)
                     ? found.Host
                     : (HostId?)null;
-            if (was is not null && was.Blocks.TryGetValue(each, out var before) && before.Host != owner)
-                step.Drop(before.Host, network, each);
+            if (oldEntry is not null && oldEntry.Blocks.TryGetValue(prefix, out var before) && before.Host != owner)
+                update.RemoveVerdict(before.Host, network, prefix);
             if (owner is { } host)
-                Put(host, network, each, step);
+                UpdateBlock(host, network, prefix, update);
             else
-                step.Lead(each, null);
+                update.SetRoute(prefix, null);
         }
     }
 
     /// <summary>
     /// Whether a peer owns the routed block. An address that is only offered still belongs to its lender.
     /// </summary>
-    private bool IsPeers(CatalogueEntry entry, BlockOwner owner) =>
+    private bool IsOwnedByPeer(CatalogueEntry entry, BlockOwner owner) =>
         entry.Spec.IsRouted && !owner.IsOffered && owner.Host != Basis.View.Host.Id;
 
-    private void Put(HostId owner, NetworkId network, Prefix block, Step step)
+    private void UpdateBlock(HostId owner, NetworkId network, Prefix block, TableUpdate update)
     {
-        var verdict = Judge(owner, network, block);
-        step.Put(owner, block, verdict);
-        step.Lead(block, verdict.Route);
-        if (verdict is not { Why: { } why, IsTold: true, IsRouters: false })
+        var verdict = Validate(owner, network, block);
+        update.SetVerdict(owner, block, verdict);
+        update.SetRoute(block, verdict.Route);
+        if (verdict is not { Rejection: { } rejection, IsAdvertised: true, IsViaRouter: false })
             return;
         var before =
-            Verdicts.TryGetValue(owner, out var verdicts) && verdicts.TryGetValue(block, out var old) ? old.Why : null;
-        if ((before?.Code, before?.NextHop) != (why.Code, why.NextHop))
-            step.Rejected.Add((owner, block, why));
+            Verdicts.TryGetValue(owner, out var verdicts) && verdicts.TryGetValue(block, out var old)
+                ? old.Rejection
+                : null;
+        if ((before?.Code, before?.NextHop) != (rejection.Code, rejection.NextHop))
+            update.Rejected.Add((owner, block, rejection));
     }
 
-    private RouteVerdict Judge(HostId owner, NetworkId network, Prefix block)
+    private RouteVerdict Validate(HostId owner, NetworkId network, Prefix block)
     {
-        if (HopOf(owner, new(network, block.Family)) is not { } advertised)
-            return new(network, null, RouteRejection.Untold);
+        if (FindHop(owner, new(network, block.Family)) is not { } advertised)
+            return new(network, null, RouteRejection.NotAdvertised);
         var ad = advertised with { Network = network };
-        if (!_judged.TryGetValue((owner, advertised.Key), out var judged))
-            judged = _judged[(owner, advertised.Key)] = RouteVerifier.Judge(ad, Basis, _beyond);
-        return RouteVerifier.Judge(block, ad, judged, Basis);
+        if (!_hopVerdicts.TryGetValue((owner, advertised.Key), out var hopVerdict))
+            hopVerdict = _hopVerdicts[(owner, advertised.Key)] = RouteVerifier.Validate(ad, Basis, _offSegment);
+        return RouteVerifier.Validate(block, ad, hopVerdict, Basis);
     }
 
     /// <summary>Finds a peer's next hop. A peer advertises a unified network under the ID that it uses.</summary>
-    private HopAd? HopOf(HostId owner, HopKey key)
+    private HopAdvertisement? FindHop(HostId owner, HopKey key)
     {
         if (!_hops.TryGetValue(owner, out var hops))
             return null;
         if (hops.TryGetValue(key, out var ad))
             return ad;
-        foreach (var id in Basis.Catalogue.IdsOf(key.Network))
+        foreach (var id in Basis.Catalogue.GetIds(key.Network))
         {
             if (hops.TryGetValue(key with { Network = id }, out ad))
                 return ad;
@@ -236,77 +250,80 @@ public sealed class RouteTable(RouteBasis basis)
         return null;
     }
 
-    private void Keep(ObservedKernel kernel)
+    private void ImportKernelRoutes(ObservedKernel kernel)
     {
         foreach (var route in kernel.Routes.Where(r => r.Metric == Ownership.PeerMetric))
         {
-            _kept.TryAdd(route.Destination, route);
+            _retained.TryAdd(route.Destination, route);
             if (route is { Tunnel: { } host, Device: { } link })
-                _beyond.Add((link, host));
+                _offSegment.Add((link, host));
         }
 
-        _stillKept = null;
+        _retainedSnapshot = null;
     }
 
-    private static void Doubt(IEnumerable<Prefix> prefixes, Step step)
+    private static void Invalidate(IEnumerable<Prefix> prefixes, TableUpdate update)
     {
         foreach (var prefix in prefixes)
-            step.Lead(prefix, null);
+            update.SetRoute(prefix, null);
     }
 
     /// <summary>
     /// Chooses between the computed route and one retained from startup, based on the current owner and whether it has
     /// sent an update. A cached catalogue never overrides a retained route, which may be newer.
     /// </summary>
-    private Route? Right(Prefix prefix, Route? found)
+    private Route? SelectRoute(Prefix prefix, Route? computed)
     {
-        if (_kept.Count == 0 || !_kept.TryGetValue(prefix, out var kept))
-            return found;
-        if (found is not null && Basis.IsKept)
-            return kept;
-        var owner = OwnerOf(prefix);
+        if (_retained.Count == 0 || !_retained.TryGetValue(prefix, out var retained))
+            return computed;
+        if (computed is not null && Basis.IsCatalogueCached)
+            return retained;
+        var owner = FindOwner(prefix);
         if (
-            found is null
-            && (owner is null ? Basis.IsKept : owner != Basis.View.Host.Id && !_hops.ContainsKey(owner.Value))
+            computed is null
+            && (
+                owner is null ? Basis.IsCatalogueCached : owner != Basis.View.Host.Id && !_hops.ContainsKey(owner.Value)
+            )
         )
         {
-            return kept;
+            return retained;
         }
 
-        _kept.Remove(prefix);
-        _stillKept = null;
-        return found;
+        _retained.Remove(prefix);
+        _retainedSnapshot = null;
+        return computed;
     }
 
-    private HostId? OwnerOf(Prefix prefix) => _byPrefix.Around(prefix, Basis.Catalogue)?.OwnerOf(prefix)?.Host;
+    private HostId? FindOwner(Prefix prefix) =>
+        _byPrefix.FindContaining(prefix, Basis.Catalogue)?.FindOwner(prefix)?.Host;
 
-    private RouteChanges Settle(Step step)
+    private RouteChanges Commit(TableUpdate update)
     {
         var (adds, removes) = (ImmutableArray.CreateBuilder<Route>(), ImmutableArray.CreateBuilder<Route>());
-        foreach (var (prefix, route) in step.Next)
+        foreach (var (prefix, route) in update.PendingRoutes)
         {
-            var (held, right) = (_desired.GetValueOrDefault(prefix), Right(prefix, route));
-            if (right == held)
+            var (current, selected) = (_desired.GetValueOrDefault(prefix), SelectRoute(prefix, route));
+            if (selected == current)
                 continue;
-            if (held is not null)
-                removes.Add(held);
-            if (right is not null)
-                adds.Add(_desired[prefix] = right);
+            if (current is not null)
+                removes.Add(current);
+            if (selected is not null)
+                adds.Add(_desired[prefix] = selected);
             else
                 _desired.Remove(prefix);
         }
 
-        Verdicts = step.End();
-        return new(adds.DrainToImmutable(), removes.DrainToImmutable(), step.Rejected.DrainToImmutable());
+        Verdicts = update.BuildVerdicts();
+        return new(adds.DrainToImmutable(), removes.DrainToImmutable(), update.Rejected.DrainToImmutable());
     }
 
     /// <summary>Accumulates one update to the table.</summary>
-    private sealed class Step(ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> verdicts)
+    private sealed class TableUpdate(ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> verdicts)
     {
         private readonly Dictionary<HostId, HashMap<Prefix, RouteVerdict>.Builder> _touched = [];
 
         /// <summary>The prefixes being revalidated and the route computed for each, if any.</summary>
-        public Dictionary<Prefix, Route?> Next { get; } = [];
+        public Dictionary<Prefix, Route?> PendingRoutes { get; } = [];
 
         public ImmutableArray<(HostId Owner, Prefix Block, RouteRejection Why)>.Builder Rejected { get; } =
             ImmutableArray.CreateBuilder<(HostId Owner, Prefix Block, RouteRejection Why)>();
@@ -315,30 +332,30 @@ public sealed class RouteTable(RouteBasis basis)
         /// Records a result. A route wins over null in either order, because a network may have replaced another with
         /// the same prefixes.
         /// </summary>
-        public void Lead(Prefix prefix, Route? route)
+        public void SetRoute(Prefix prefix, Route? route)
         {
             if (route is not null)
-                Next[prefix] = route;
+                PendingRoutes[prefix] = route;
             else
-                Next.TryAdd(prefix, null);
+                PendingRoutes.TryAdd(prefix, null);
         }
 
-        public void Put(HostId owner, Prefix block, RouteVerdict verdict) => Of(owner)[block] = verdict;
+        public void SetVerdict(HostId owner, Prefix block, RouteVerdict verdict) => GetBuilder(owner)[block] = verdict;
 
-        public void Drop(HostId owner, NetworkId network, Prefix block)
+        public void RemoveVerdict(HostId owner, NetworkId network, Prefix block)
         {
-            if (Of(owner).TryGetValue(block, out var verdict) && verdict.Network == network)
-                Of(owner).Remove(block);
+            if (GetBuilder(owner).TryGetValue(block, out var verdict) && verdict.Network == network)
+                GetBuilder(owner).Remove(block);
         }
 
-        public ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> End()
+        public ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> BuildVerdicts()
         {
             foreach (var (host, blocks) in _touched)
                 verdicts = blocks.Count > 0 ? verdicts.SetItem(host, blocks.ToImmutable()) : verdicts.Remove(host);
             return verdicts;
         }
 
-        private HashMap<Prefix, RouteVerdict>.Builder Of(HostId host) =>
+        private HashMap<Prefix, RouteVerdict>.Builder GetBuilder(HostId host) =>
             _touched.TryGetValue(host, out var blocks)
                 ? blocks
                 : _touched[host] = (

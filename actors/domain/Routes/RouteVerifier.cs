@@ -7,19 +7,19 @@ namespace IpvlanActors.Domain.Routes;
 
 /// <summary>The result of validating a route to a peer's block.</summary>
 /// <param name="Route">The route to install, or null if there is none.</param>
-/// <param name="Why">The reason there is no route, or null if it was accepted.</param>
-public readonly record struct RouteVerdict(NetworkId Network, Route? Route, RouteRejection? Why)
+/// <param name="Rejection">The reason there is no route, or null if it was accepted.</param>
+public readonly record struct RouteVerdict(NetworkId Network, Route? Route, RouteRejection? Rejection)
 {
     public bool IsAccepted => Route is not null;
 
     /// <summary>Whether the owner has advertised a next hop.</summary>
-    public bool IsTold => !ReferenceEquals(Why, RouteRejection.Untold);
+    public bool IsAdvertised => !ReferenceEquals(Rejection, RouteRejection.NotAdvertised);
 
     /// <summary>Whether the router handles the destination, so no route is needed.</summary>
-    public bool IsRouters => Why?.Code == RejectCodes.Routed;
+    public bool IsViaRouter => Rejection?.Code == RejectCodes.Routed;
 
     /// <summary>The next hop, or the remote endpoint of a tunnelled route.</summary>
-    public Ip? NextHop => Route?.Tunnel ?? Route?.NextHop ?? Why?.NextHop;
+    public Ip? NextHop => Route?.Tunnel ?? Route?.NextHop ?? Rejection?.NextHop;
 }
 
 /// <param name="Code">One of <see cref="RejectCodes"/>.</param>
@@ -28,7 +28,8 @@ public readonly record struct RouteVerdict(NetworkId Network, Route? Route, Rout
 public sealed record RouteRejection(string Code, string Reason, Ip? NextHop)
 {
     /// <summary>Not an error: the host has no endpoint on the network or has not sent an update yet.</summary>
-    public static RouteRejection Untold { get; } = new("untold", "the owner has not advertised a next hop", null);
+    public static RouteRejection NotAdvertised { get; } =
+        new("untold", "the owner has not advertised a next hop", null);
 }
 
 /// <summary>Codes by which rejected routes and route messages are counted.</summary>
@@ -46,7 +47,7 @@ public static class RejectCodes
     /// <summary>
     /// Whether the rejection gets a grace period, because this host may still be attaching the network.
     /// </summary>
-    public static bool MayCome(string code) => code is NotAttached;
+    public static bool HasGracePeriod(string code) => code is NotAttached;
 }
 
 /// <summary>The result of validating an advertised next hop, independent of any block.</summary>
@@ -54,7 +55,7 @@ public static class RejectCodes
 /// <param name="Connected">
 /// Locally connected prefixes that overlap the network. Blocks that overlap them are rejected.
 /// </param>
-public sealed record HopVerdict(LinkName? Device, ImmutableArray<Prefix> Connected, RouteRejection? Why)
+public sealed record HopVerdict(LinkName? Device, ImmutableArray<Prefix> Connected, RouteRejection? Rejection)
 {
     /// <summary>The remote tunnel endpoint, or null if the hop is on-link.</summary>
     public Ip? Tunnel { get; init; }
@@ -66,31 +67,31 @@ public sealed record HopVerdict(LinkName? Device, ImmutableArray<Prefix> Connect
 /// </summary>
 public static class RouteVerifier
 {
-    /// <param name="beyond">
+    /// <param name="offSegment">
     /// The link and tunnel endpoint of each host whose link-local next hop does not respond.
     /// </param>
-    public static HopVerdict Judge(HopAd ad, RouteBasis basis, IReadOnlySet<(LinkName, Ip)> beyond)
+    public static HopVerdict Validate(HopAdvertisement ad, RouteBasis basis, IReadOnlySet<(LinkName, Ip)> offSegment)
     {
         if (
             !basis.View.Networks.TryGetValue(ad.Network, out var network)
             || network is not { Spec: { IsRouted: true } spec, Parent: { } parent }
         )
         {
-            return Rejected(ad, RejectCodes.NotAttached, "the network is not attached on this host");
+            return Reject(ad, RejectCodes.NotAttached, "the network is not attached on this host");
         }
 
         if (basis.Kernel.Link(parent.Name) is not { Up: true } link)
-            return Rejected(ad, RejectCodes.NextHop, $"the parent link {parent.Name} is missing or down");
-        var how = basis.Fabric.Of(spec);
-        var tunnel = how == BetweenRacks.Tunnel && IsBeyond(ad, link, basis, beyond) ? ad.Tunnel : null;
+            return Reject(ad, RejectCodes.NextHop, $"the parent link {parent.Name} is missing or down");
+        var mode = basis.Fabric.GetMode(spec);
+        var tunnel = mode == BetweenRacks.Tunnel && NeedsTunnel(ad, link, basis, offSegment) ? ad.Tunnel : null;
         if (
             tunnel is null
-            && WhyNotOnLink(ad, link, basis.Kernel) is { IsElsewhere: var isElsewhere, Reason: var reason }
+            && CheckOnLink(ad, link, basis.Kernel) is { IsElsewhere: var isOffSegment, Reason: var reason }
         )
         {
-            return !isElsewhere ? Rejected(ad, RejectCodes.NextHop, reason)
-                : how == BetweenRacks.Routed ? Rejected(ad, RejectCodes.Routed, "traffic is sent via the router")
-                : Rejected(ad, RejectCodes.NextHop, $"{reason}, and {WhyNoTunnel(ad, how, basis.Fabric)}");
+            return !isOffSegment ? Reject(ad, RejectCodes.NextHop, reason)
+                : mode == BetweenRacks.Routed ? Reject(ad, RejectCodes.Routed, "traffic is sent via the router")
+                : Reject(ad, RejectCodes.NextHop, $"{reason}, and {DescribeMissingTunnel(ad, mode, basis.Fabric)}");
         }
 
         return new(
@@ -108,13 +109,13 @@ public static class RouteVerifier
     }
 
     /// <param name="hop">
-    /// The result of <see cref="Judge(HopAd, RouteBasis, IReadOnlySet{ValueTuple{LinkName, Ip}})"/> for
+    /// The result of <see cref="Validate(HopAdvertisement, RouteBasis, IReadOnlySet{ValueTuple{LinkName, Ip}})"/> for
     /// <paramref name="ad"/>.
     /// </param>
-    public static RouteVerdict Judge(Prefix block, HopAd ad, HopVerdict hop, RouteBasis basis)
+    public static RouteVerdict Validate(Prefix block, HopAdvertisement ad, HopVerdict hop, RouteBasis basis)
     {
         if (hop.Device is not { } device)
-            return new(ad.Network, null, hop.Why);
+            return new(ad.Network, null, hop.Rejection);
         foreach (var connected in hop.Connected)
         {
             if (connected.Overlaps(block))
@@ -127,57 +128,69 @@ public static class RouteVerifier
             }
         }
 
-        return basis.TakenFrom(ad.Network, block) is { } own
+        return basis.FindConflictingBlock(ad.Network, block) is { } localBlock
             ? new(
                 ad.Network,
                 null,
-                new(RejectCodes.OwnBlock, $"the block overlaps this host's block {own}", ad.NextHop)
+                new(RejectCodes.OwnBlock, $"the block overlaps this host's block {localBlock}", ad.NextHop)
             )
             : new(
                 ad.Network,
-                hop.Tunnel is { } host ? Route.ByTunnel(block, host, device) : Route.ToPeer(block, ad.NextHop, device),
+                hop.Tunnel is { } host ? Route.ViaTunnel(block, host, device) : Route.ToPeer(block, ad.NextHop, device),
                 null
             );
     }
 
-    private static HopVerdict Rejected(HopAd ad, string code, string reason) =>
+    private static HopVerdict Reject(HopAdvertisement ad, string code, string reason) =>
         new(null, [], new(code, reason, ad.NextHop));
 
     /// <summary>Whether the advertising host is on another segment and accepts tunnels.</summary>
-    private static bool IsBeyond(HopAd ad, ObservedLink link, RouteBasis basis, IReadOnlySet<(LinkName, Ip)> beyond)
+    private static bool NeedsTunnel(
+        HopAdvertisement ad,
+        ObservedLink link,
+        RouteBasis basis,
+        IReadOnlySet<(LinkName, Ip)> offSegment
+    )
     {
-        if (basis.Fabric.End is not { Address: var self } || ad.Tunnel is not { } host)
+        if (basis.Fabric.LocalVtep is not { Address: var self } || ad.Tunnel is not { } host)
             return false;
         if (host.Family != self.Family || host == self)
             return false;
-        var here = basis.Kernel.Addresses.Where(a => a.LinkIndex == link.Index).Select(a => a.Address).ToList();
+        var linkAddresses = basis
+            .Kernel.Addresses.Where(a => a.LinkIndex == link.Index)
+            .Select(a => a.Address)
+            .ToList();
         if (ad.NextHop is not { IsV6: true, IsLinkLocal: true })
         {
             // A parent without an address may have just lost it and still be on the peer's segment.
-            return here.Exists(a => a.Address.Family == ad.NextHop.Family && !a.Address.IsLinkLocal)
-                && !here.Exists(a => a.Prefix.Contains(ad.NextHop))
+            return linkAddresses.Exists(a => a.Address.Family == ad.NextHop.Family && !a.Address.IsLinkLocal)
+                && !linkAddresses.Exists(a => a.Prefix.Contains(ad.NextHop))
                 && !basis.Kernel.Addresses.Any(a => a.Address.Address == ad.NextHop);
         }
 
         // A link-local address does not identify a segment. Assume another segment if it does not respond or duplicates
         // a local address, unless the peer's tunnel endpoint is in a connected subnet.
         return !basis.Kernel.Addresses.Any(a => a.Address.Prefix.Contains(host))
-            && (beyond.Contains((link.Name, host)) || here.Exists(a => a.Address == ad.NextHop));
+            && (offSegment.Contains((link.Name, host)) || linkAddresses.Exists(a => a.Address == ad.NextHop));
     }
 
     /// <returns>
     /// Null if the hop is on-link. Otherwise the reason, with IsElsewhere set if the hop is merely on another segment.
     /// </returns>
-    private static (bool IsElsewhere, string Reason)? WhyNotOnLink(HopAd ad, ObservedLink link, ObservedKernel kernel)
+    private static (bool IsElsewhere, string Reason)? CheckOnLink(
+        HopAdvertisement ad,
+        ObservedLink link,
+        ObservedKernel kernel
+    )
     {
-        var scoped = ad.NextHop is { IsV6: true, IsLinkLocal: true };
-        if (ad.NextHop.Family != ad.Family && !scoped)
+        var isLinkLocal = ad.NextHop is { IsV6: true, IsLinkLocal: true };
+        if (ad.NextHop.Family != ad.Family && !isLinkLocal)
             return (false, $"the next hop {ad.NextHop} must be an {ad.Family.Name()} or link-local address");
         var onLink = false;
         foreach (var address in kernel.Addresses)
         {
-            var here = address.LinkIndex == link.Index;
-            if (address.Address.Address == ad.NextHop && (here || !scoped))
+            var isOnParent = address.LinkIndex == link.Index;
+            if (address.Address.Address == ad.NextHop && (isOnParent || !isLinkLocal))
             {
                 return (
                     false,
@@ -186,12 +199,12 @@ public static class RouteVerifier
                 );
             }
 
-            onLink |= here && address.Address.Prefix.Contains(ad.NextHop);
+            onLink |= isOnParent && address.Address.Prefix.Contains(ad.NextHop);
         }
 
         if (onLink)
             return null;
-        return scoped
+        return isLinkLocal
             ? (
                 false,
                 $"the next hop {ad.NextHop} is link-local, but {link.Name} has no link-local address on this host. "
@@ -200,10 +213,10 @@ public static class RouteVerifier
             : (true, $"the next hop {ad.NextHop} is not on-link on {link.Name}");
     }
 
-    private static string WhyNoTunnel(HopAd ad, BetweenRacks how, Fabric fabric) =>
-        (fabric.End, ad.Tunnel) switch
+    private static string DescribeMissingTunnel(HopAdvertisement ad, BetweenRacks mode, Fabric fabric) =>
+        (fabric.LocalVtep, ad.Tunnel) switch
         {
-            _ when how == BetweenRacks.Off => "routing between segments is disabled (-o between_racks=off or "
+            _ when mode == BetweenRacks.Off => "routing between segments is disabled (-o between_racks=off or "
                 + "ipvland.fabric.between-racks)",
             (null, _) => "tunnels are unavailable because ipvland.cluster.bind is a loopback address",
             (_, null) => "the remote host does not accept tunnels: it runs an older version or has them disabled "

@@ -20,7 +20,7 @@ namespace IpvlanActors.Runtime.Clients;
 internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : UntypedActor
 {
     /// <summary>Longer than the dispatcher's timeout, which produces a more specific error.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(110);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(110);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
@@ -29,11 +29,11 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         switch (message)
         {
             case Wire.Request request:
-                Receive(request);
+                OnRequest(request);
                 break;
-            case Unreadable unreadable:
-                _log.Warning("invalid request from {Client}: {Why}", Sender.Path, unreadable.Why);
-                Sender.Tell(ClientReplies.Refused(new(RefusalCodes.RequestInvalid, unreadable.Why)));
+            case UnreadableMessage unreadable:
+                _log.Warning("invalid request from {Client}: {Why}", Sender.Path, unreadable.Reason);
+                Sender.Tell(ClientReplies.Refused(new(RefusalCodes.RequestInvalid, unreadable.Reason)));
                 break;
             default:
                 Unhandled(message);
@@ -41,20 +41,20 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         }
     }
 
-    private void Receive(Wire.Request request)
+    private void OnRequest(Wire.Request request)
     {
-        request.Asker ??= Nameless();
-        var (host, refusal) = Whom(request);
+        request.Asker ??= IdentifyAnonymousClient();
+        var (host, refusal) = ResolveHost(request);
         if (refusal is not null)
             Sender.Tell(ClientReplies.Refused(refusal));
         else if (host == node.Host)
-            Answer(request).PipeTo(Sender, Self);
+            HandleLocally(request).PipeTo(Sender, Self);
         else
-            HandOn(request, host);
+            ForwardToHost(request, host);
     }
 
     /// <summary>Resolves the target host. The local name resolves even if it is not in the catalogue.</summary>
-    private (HostId Host, Refusal? Refusal) Whom(Wire.Request request)
+    private (HostId Host, Refusal? Refusal) ResolveHost(Wire.Request request)
     {
         if (request.Needs > ClientProtocol.NodeLevel)
         {
@@ -70,13 +70,13 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
 
         return request.Host.Length == 0 || request.Host == node.HostName || request.Host == node.Host.ToString()
             ? (node.Host, null)
-            : References.Host(request.Host, node.ReadModels);
+            : ReferenceResolver.ResolveHost(request.Host, node.ReadModels);
     }
 
     /// <summary>Forwards the request to another host, which replies directly to the caller.</summary>
-    private void HandOn(Wire.Request request, HostId host)
+    private void ForwardToHost(Wire.Request request, HostId host)
     {
-        if (MemberRoles.Speakers(Cluster.Get(Context.System).State).TryGetValue(host, out var member))
+        if (MemberRoles.GetPrimaryMembers(Cluster.Get(Context.System).State).TryGetValue(host, out var member))
         {
             request.Host = host.ToString();
             Context.ActorSelection(member.Address + ClientProtocol.Path).Tell(request, Sender);
@@ -94,11 +94,11 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         );
     }
 
-    private async Task<Wire.Reply> Answer(Wire.Request request)
+    private async Task<Wire.Reply> HandleLocally(Wire.Request request)
     {
         try
         {
-            var reply = await Find(request);
+            var reply = await Execute(request);
             return reply.CalculateSize() <= ClientProtocol.MaxBytes
                 ? reply
                 : ClientReplies.Refused(
@@ -111,30 +111,33 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         }
         catch (Exception e)
         {
-            var asked = $"{request.AskCase} on host {node.HostName}";
+            var operation = $"{request.AskCase} on host {node.HostName}";
             return ClientReplies.Refused(
-                Faults.Refuse(_log, e, asked, changes: ClientCommands.Of(request) is not null)
+                Faults.ToRefusal(_log, e, operation, isMutating: ClientCommands.FromProto(request) is not null)
             );
         }
     }
 
-    private async Task<Wire.Reply> Find(Wire.Request request)
+    private async Task<Wire.Reply> Execute(Wire.Request request)
     {
         if (request.AskCase == Wire.Request.AskOneofCase.Follow)
-            return await Follow(request.Follow);
-        return ClientCommands.Of(request) is { } command
-            ? ClientReplies.Of(await commands.Ask<object>(For(request, command), Patience), node.ReadModels)
-            : ClientLists.Answer(request, node);
+            return await RunWatch(request.Follow);
+        return ClientCommands.FromProto(request) is { } command
+            ? ClientReplies.ToProto(
+                await commands.Ask<object>(WithCallerContext(request, command), CommandTimeout),
+                node.ReadModels
+            )
+            : ClientQueryHandler.Handle(request, node);
     }
 
     /// <summary>Attaches the caller and trace context. An invalid traceparent is ignored.</summary>
-    private static Traced For(Wire.Request request, INodeCommand command) =>
+    private static CommandEnvelope WithCallerContext(Wire.Request request, INodeCommand command) =>
         new(
             command,
             ActivityContext.TryParse(request.Traceparent, null, isRemote: true, out var parent) ? parent : default
         )
         {
-            Asker = new(request.Asker.Name)
+            Principal = new(request.Asker.Name)
             {
                 // The client protocol has no administrative requests, so it never grants the admin role.
                 Role = request.Asker.MayChange ? CallerRole.Client : CallerRole.Reader,
@@ -146,26 +149,26 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
     /// Identifies a client without a certificate, which is trusted like a host, by its address. The receptionist names
     /// its proxy after the client's path. Clients with a certificate were already identified by the transport.
     /// </summary>
-    private Wire.Asker Nameless()
+    private Wire.Asker IdentifyAnonymousClient()
     {
         var path = ActorPath.TryParse(Uri.UnescapeDataString(Sender.Path.Name), out var client) ? client : Sender.Path;
         return new() { Name = $"service at {path.Address.HostPort()}", MayChange = true };
     }
 
     /// <summary>Runs a watch request. An oversized reply is retried from the same marks with half the limit.</summary>
-    private async Task<Wire.Reply> Follow(Wire.Follow follow)
+    private async Task<Wire.Reply> RunWatch(Wire.Follow follow)
     {
-        var command = ClientCommands.Of(follow);
+        var command = ClientCommands.FromProto(follow);
         while (true)
         {
-            var answer = await commands.Ask<object>(command, command.Wait + TimeSpan.FromSeconds(10));
-            var reply = answer is Watching.WatchReply news
-                ? ClientReplies.Of(news, node)
-                : ClientReplies.Of(answer, node.ReadModels);
+            var result = await commands.Ask<object>(command, command.Wait + TimeSpan.FromSeconds(10));
+            var reply = result is Watching.WatchReply watchReply
+                ? ClientReplies.ToProto(watchReply, node)
+                : ClientReplies.ToProto(result, node.ReadModels);
             if (reply.CalculateSize() <= ClientProtocol.MaxBytes)
                 return reply;
             if (command.Limit == 1)
-                return ClientReplies.Shortened(reply);
+                return ClientReplies.StripEventJson(reply);
             command = command with { Limit = command.Limit / 2, Wait = TimeSpan.Zero };
         }
     }

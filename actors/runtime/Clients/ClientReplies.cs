@@ -12,79 +12,79 @@ internal static class ClientReplies
     /// <summary>
     /// The maximum total length of a node's problem texts, which could otherwise exceed the message size.
     /// </summary>
-    private const int MaxProblems = 32_000;
+    private const int MaxProblemsLength = 32_000;
 
     /// <summary>Maps Busy to NotReady, the only code on which older clients retry.</summary>
-    private static string CodeOf(Refusal reason) =>
+    private static string ToClientCode(Refusal reason) =>
         reason.Code == RefusalCodes.Busy ? RefusalCodes.NotReady : reason.Code;
 
-    public static Wire.Reply Refused(Refusal reason) => Of(new Refused(reason));
+    public static Wire.Reply Refused(Refusal reason) => ToProto(new Refused(reason));
 
-    public static Wire.Reply Of(object answer, ReadModels models) =>
-        answer switch
+    public static Wire.Reply ToProto(object result, ReadModels models) =>
+        result switch
         {
-            Refused refused => Of(refused),
+            Refused refused => ToProto(refused),
             NetworkReply reply => new()
             {
                 Named = new() { Id = reply.Network.Value, Name = reply.Name },
             },
-            EndpointReply reply => new() { Endpoint = Of(reply.Endpoint, models) },
-            _ => throw new InvalidOperationException($"unexpected reply type {answer.GetType().Name}"),
+            EndpointReply reply => new() { Endpoint = ToProto(reply.Endpoint, models) },
+            _ => throw new InvalidOperationException($"unexpected reply type {result.GetType().Name}"),
         };
 
-    public static Wire.Reply Of(WatchReply reply, NodeContext node)
+    public static Wire.Reply ToProto(WatchReply reply, NodeContext node)
     {
-        var news = new Wire.News
+        var update = new Wire.News
         {
             Host = node.HostName,
             HostId = node.Host.ToString(),
-            Events = { reply.Events.Select(Of) },
-            State = { reply.State.Select(c => Of(c.Kind, c.Key, c.Value, node.ReadModels)) },
+            Events = { reply.Events.Select(ToProto) },
+            State = { reply.State.Select(c => ToProto(c.Kind, c.Key, c.Value, node.ReadModels)) },
             EventsReset = reply.EventsReset,
             StateReset = reply.StateReset,
             More = reply.More,
         };
         if (reply.EventsMark is not null)
-            news.EventsMark = reply.EventsMark;
+            update.EventsMark = reply.EventsMark;
         if (reply.StateMark is not null)
-            news.StateMark = reply.StateMark;
-        return new() { News = news };
+            update.StateMark = reply.StateMark;
+        return new() { News = update };
     }
 
     /// <summary>
     /// Drops the JSON of an event that is too large for a message, so that the watcher can get past it.
     /// </summary>
-    public static Wire.Reply Shortened(Wire.Reply reply)
+    public static Wire.Reply StripEventJson(Wire.Reply reply)
     {
-        foreach (var told in reply.News?.Events ?? [])
-            told.Json = "";
+        foreach (var entry in reply.News?.Events ?? [])
+            entry.Json = "";
         return reply;
     }
 
-    /// <param name="shown">The item, or null if it was removed.</param>
-    public static Wire.Item Of(ShownKind kind, string key, Shown? shown, ReadModels models)
+    /// <param name="view">The item, or null if it was removed.</param>
+    public static Wire.Item ToProto(StateItemKind kind, string key, StateItem? view, ReadModels models)
     {
         var item = new Wire.Item { Kind = (uint)kind, Key = key };
-        switch (shown)
+        switch (view)
         {
-            case NodeShown n:
-                item.Node = Of(n);
+            case NodeStateItem n:
+                item.Node = ToProto(n);
                 break;
-            case HostShown h:
-                item.Host = Of(h);
+            case HostStateItem h:
+                item.Host = ToProto(h);
                 break;
-            case NetworkShown n:
-                item.Network = Of(n);
+            case NetworkStateItem n:
+                item.Network = ToProto(n);
                 break;
-            case BlockShown b:
-                item.Block = Of(b);
+            case BlockStateItem b:
+                item.Block = ToProto(b);
                 break;
-            case EndpointShown e:
-                item.Endpoint = Of(e.State, models);
-                (item.Endpoint.State, item.Endpoint.Reason) = (e.Word, e.Reason);
+            case EndpointStateItem e:
+                item.Endpoint = ToProto(e.State, models);
+                (item.Endpoint.State, item.Endpoint.Reason) = (e.DisplayState, e.Reason);
                 break;
-            case RouteShown r:
-                item.Route = Of(r);
+            case RouteStateItem r:
+                item.Route = ToProto(r);
                 break;
             default:
                 break;
@@ -93,13 +93,13 @@ internal static class ClientReplies
         return item;
     }
 
-    public static Wire.Node Of(NodeShown n)
+    public static Wire.Node ToProto(NodeStateItem n)
     {
         var (problems, size) = (new List<string>(), 0);
         foreach (var problem in n.Problems)
         {
             size += problem.Length;
-            if (size > MaxProblems)
+            if (size > MaxProblemsLength)
                 break;
             problems.Add(problem);
         }
@@ -114,7 +114,7 @@ internal static class ClientReplies
         };
     }
 
-    public static Wire.Network Of(NetworkShown n) =>
+    public static Wire.Network ToProto(NetworkStateItem n) =>
         new()
         {
             Id = n.Id.Value,
@@ -127,23 +127,23 @@ internal static class ClientReplies
             Reason = n.Reason,
         };
 
-    public static Wire.Endpoint Of(EndpointState e, ReadModels models) =>
+    public static Wire.Endpoint ToProto(EndpointState e, ReadModels models) =>
         new()
         {
             Id = e.Endpoint.Value,
             Name = e.Name,
             NetworkId = e.Network.Value,
-            Network = Showing.NetworkName(e.Network, models),
+            Network = StateItems.GetNetworkName(e.Network, models),
             Addresses = { e.Addresses.Select(a => a.ToString()) },
             Interface = e.Interface.Value ?? "",
             Netns = e.Sandbox?.Path ?? "",
-            State = Showing.Word(e.Stage),
+            State = StateItems.FormatEnum(e.Stage),
             Reason = e.Reason,
             CreatedMs = e.Created.ToUnixTimeMilliseconds(),
-            Routes = { Showing.RoutesOf(e, models).Select(r => r.ToString()) },
+            Routes = { StateItems.GetRoutes(e, models).Select(r => r.ToString()) },
         };
 
-    public static Wire.Subnet Of(SubnetSpec s) =>
+    public static Wire.Subnet ToProto(SubnetSpec s) =>
         new()
         {
             Prefix = s.Prefix.ToString(),
@@ -153,39 +153,38 @@ internal static class ClientReplies
             DefaultPool = s.IsDefault,
         };
 
-    public static IEnumerable<Wire.Pair> Pairs(IEnumerable<KeyValuePair<string, string>> pairs) =>
+    public static IEnumerable<Wire.Pair> ToPairs(IEnumerable<KeyValuePair<string, string>> pairs) =>
         pairs.Select(p => new Wire.Pair { Key = p.Key, Value = p.Value });
 
     /// <summary>Strips the protocol and actor system name, leaving the address format of a contact point.</summary>
-    public static string WithoutSystem(string address) =>
-        address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
+    public static string ToHostPort(string address) => address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
 
-    private static Wire.Reply Of(Refused refused) =>
+    private static Wire.Reply ToProto(Refused refused) =>
         new()
         {
             Refused = new()
             {
-                Reasons = { refused.Reasons.Select(r => new Wire.Reason { Code = CodeOf(r), Text = r.Text }) },
+                Reasons = { refused.Reasons.Select(r => new Wire.Reason { Code = ToClientCode(r), Text = r.Text }) },
             },
         };
 
-    private static Wire.Host Of(HostShown h) =>
+    private static Wire.Host ToProto(HostStateItem h) =>
         new()
         {
             Name = h.Name,
             Id = h.Id?.ToString() ?? "",
-            Address = WithoutSystem(h.Address),
+            Address = ToHostPort(h.Address),
             Status = h.Status,
             Reachable = h.Reachable,
             Registry = h.Registry,
             Blocks = h.Blocks,
             Routes = h.Routes,
-            CopyOf = WithoutSystem(h.CopyOf),
+            CopyOf = ToHostPort(h.CopyOf),
             State = h.State,
-            Why = h.Why,
+            Why = h.Reason,
         };
 
-    private static Wire.Block Of(BlockShown b)
+    private static Wire.Block ToProto(BlockStateItem b)
     {
         var block = new Wire.Block
         {
@@ -201,7 +200,7 @@ internal static class ClientReplies
         return block;
     }
 
-    private static Wire.Route Of(RouteShown r) =>
+    private static Wire.Route ToProto(RouteStateItem r) =>
         new()
         {
             Prefix = r.Prefix.ToString(),
@@ -216,7 +215,7 @@ internal static class ClientReplies
             Reason = r.Reason,
         };
 
-    private static Wire.Event Of(JournalChange c) =>
+    private static Wire.Event ToProto(JournalChange c) =>
         new()
         {
             Cursor = c.Cursor,
@@ -229,6 +228,6 @@ internal static class ClientReplies
             Json = c.Json,
             NetworkId = c.Network?.Value ?? "",
             EndpointId = c.Endpoint?.Value ?? "",
-            AskedBy = c.Asker,
+            AskedBy = c.Caller,
         };
 }

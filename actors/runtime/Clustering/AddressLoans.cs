@@ -10,25 +10,25 @@ namespace IpvlanActors.Runtime.Clustering;
 /// </summary>
 internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IHostDirectory hosts)
 {
-    public void Borrow(ClaimBlock claim, IActorRef asker) =>
+    public void Borrow(ClaimBlock claim, IActorRef replyTo) =>
         network.Decide(new OfferAddress(claim.Stamp, claim), refusal =>
         {
             if (refusal is not null)
             {
-                asker.Tell(new RegistryRefused(refusal));
+                replyTo.Tell(new RegistryRefused(refusal));
                 return;
             }
 
             node.CrashPoint("loan.offered");
-            network.TellRegistry(); // publish first: the owner uses the catalogue to detect the loan's end
-            var loan = network.State.Loans[claim.Wanted!.Value];
-            network.Then(AskOwner(loan), answer => Lend(claim, loan, answer, asker));
+            network.NotifyRegistry(); // publish first: the owner uses the catalogue to detect the loan's end
+            var loan = network.State.Loans[claim.RequestedAddress!.Value];
+            network.ContinueWith(RequestLoan(loan), reply => OnLoanReply(claim, loan, reply, replyTo));
         });
 
-    private async Task<AddressLoan> AskOwner(Loan loan)
+    private async Task<AddressLoan> RequestLoan(Loan loan)
     {
         if (hosts.Find(loan.From) is not { } owner)
-            return Unreachable(loan);
+            return OwnerUnreachable(loan);
         try
         {
             var request = new LendRequest(network.Id, loan.Address, loan.To, loan.Epoch);
@@ -36,18 +36,18 @@ internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IH
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {
-            return Unreachable(loan);
+            return OwnerUnreachable(loan);
         }
     }
 
-    private void Lend(ClaimBlock claim, Loan loan, AddressLoan answer, IActorRef asker)
+    private void OnLoanReply(ClaimBlock claim, Loan loan, AddressLoan reply, IActorRef replyTo)
     {
-        if (answer.Refusal is { } refusal)
+        if (reply.Refusal is { } refusal)
         {
             network.Decide(new ReturnAddress(node.Now(), loan.Address, loan.Epoch), _ =>
             {
-                network.TellRegistry();
-                asker.Tell(new RegistryRefused(refusal));
+                network.NotifyRegistry();
+                replyTo.Tell(new RegistryRefused(refusal));
             });
             return;
         }
@@ -56,11 +56,11 @@ internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IH
         network.Decide(new LendAddress(new(node.Now().At, claim.Stamp.Host), loan.Address, loan.Epoch), refused =>
         {
             node.CrashPoint("loan.lent");
-            network.Answer(claim, refused, asker);
+            network.ReplyToClaim(claim, refused, replyTo);
         });
     }
 
-    private AddressLoan Unreachable(Loan loan) =>
+    private AddressLoan OwnerUnreachable(Loan loan) =>
         new(
             network.Id,
             loan.Address,

@@ -18,12 +18,12 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
 {
     private readonly Lock _lock = new();
     private Catalogue? _delivered;
-    private Catalogue? _held;
+    private Catalogue? _pending;
 
     /// <summary>The first catalogue version that includes this host's report, until it has been delivered.</summary>
-    private long? _merged;
+    private long? _mergedVersion;
 
-    private (Catalogue, HostView, ILookup<NetworkId, Ip>)? _checked;
+    private (Catalogue, HostView, ILookup<NetworkId, Ip>)? _lastCheckInputs;
     private HashSet<NetworkId> _unexplained = [];
 
     /// <returns>Whether the registry now needs this host's report.</returns>
@@ -31,10 +31,10 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
     {
         lock (_lock)
         {
-            var (wasHolding, conflicts) = (_held is not null, _delivered?.Conflicts ?? []);
+            var (wasPending, conflicts) = (_pending is not null, _delivered?.Conflicts ?? []);
 
             // A registry of version 0.9 or older does not name its cluster in the catalogue.
-            _held =
+            _pending =
                 catalogue.Cluster != default
                     ? catalogue
                     : catalogue with
@@ -42,8 +42,8 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
                         Cluster = node.View.Current.Host.Cluster?.Id ?? default,
                     };
             TryDeliver();
-            return _held is not null
-                ? !wasHolding
+            return _pending is not null
+                ? !wasPending
                 : catalogue.Conflicts.Any(c => c.Hosts.Contains(node.Host) && !conflicts.Contains(c));
         }
     }
@@ -52,7 +52,7 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
     public bool NeedsMerge()
     {
         lock (_lock)
-            return _held is not null || HasUnexplainedState();
+            return _pending is not null || HasUnexplainedState();
     }
 
     public void OnRegistered(RegisterHostRequest request, HostKnown reply)
@@ -60,8 +60,8 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
         lock (_lock)
         {
             var isForeign = request.Cluster != default && request.Cluster != reply.Cluster;
-            if ((request.NeedsMerge || isForeign) && !(_held is null && _delivered?.Version >= reply.Version))
-                _merged = reply.Version;
+            if ((request.NeedsMerge || isForeign) && !(_pending is null && _delivered?.Version >= reply.Version))
+                _mergedVersion = reply.Version;
             TryDeliver();
         }
     }
@@ -69,22 +69,22 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
     private void TryDeliver()
     {
         var (view, kernel) = (node.View.Current, node.ReadModels.Kernel.Current);
-        if (_held is null || (!kernel.IsSurveyed && !_held.Tombstones.Aliases.IsEmpty))
+        if (_pending is null || (!kernel.IsScanComplete && !_pending.Tombstones.Aliases.IsEmpty))
             return;
         var current = _delivered ?? node.ReadModels.Catalogue.Current;
-        if (_held.IsOlderThan(current))
+        if (_pending.IsOlderThan(current))
         {
-            _held = null;
+            _pending = null;
             return;
         }
 
-        var next = CatalogueCheck.Localize(_held, view, kernel.Strays.ByNetwork);
-        if (next.Version >= _merged)
-            _merged = null;
+        var next = CatalogueCheck.Localize(_pending, view, kernel.Orphans.ByNetwork);
+        if (next.Version >= _mergedVersion)
+            _mergedVersion = null;
         else if (!CatalogueCheck.CanReplace(current, next, view))
             return;
 
-        (_delivered, _held) = (next, null);
+        (_delivered, _pending) = (next, null);
         var update = new CatalogueUpdate(next);
         host.Networks.Tell(update);
         host.Routes.Tell(update);
@@ -95,10 +95,14 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
     {
         if (_delivered is null)
             return false;
-        var (view, strays, before) = (node.View.Current, node.ReadModels.Kernel.Current.Strays.ByNetwork, _unexplained);
-        if (_checked != (_delivered, view, strays))
-            _unexplained = [.. CatalogueCheck.Unexplained(_delivered, view, strays)];
-        _checked = (_delivered, view, strays);
-        return _unexplained.Overlaps(before);
+        var (view, orphans, previous) = (
+            node.View.Current,
+            node.ReadModels.Kernel.Current.Orphans.ByNetwork,
+            _unexplained
+        );
+        if (_lastCheckInputs != (_delivered, view, orphans))
+            _unexplained = [.. CatalogueCheck.FindInconsistentNetworks(_delivered, view, orphans)];
+        _lastCheckInputs = (_delivered, view, orphans);
+        return _unexplained.Overlaps(previous);
     }
 }

@@ -7,9 +7,9 @@ using Akka.Event;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <param name="Cluster">Null if the connection could not be opened.</param>
-internal sealed record ClusterOpened(ClusterSystem? Cluster, string Why) : INoSerializationVerificationNeeded;
+internal sealed record ClusterOpened(ClusterSystem? Cluster, string Error) : INoSerializationVerificationNeeded;
 
-internal sealed record ClusterEnded(ClusterSystem Cluster) : INoSerializationVerificationNeeded;
+internal sealed record ClusterTerminated(ClusterSystem Cluster) : INoSerializationVerificationNeeded;
 
 /// <summary>Triggers reopening the connection.</summary>
 internal sealed class Reconnect : INoSerializationVerificationNeeded
@@ -28,34 +28,34 @@ internal sealed class ClusterConnection(
     ILoggingAdapter log
 )
 {
-    private static readonly TimeSpan FirstBackOff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
 
     /// <summary>Must exceed Akka's retry-gate-closed-for.</summary>
-    private static readonly TimeSpan AfterAbort = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan LastBackOff = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan BackoffAfterAbort = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// Minimum time between aborts. Under overload all peers seem silent, and reconnecting adds load.
     /// </summary>
-    private static readonly TimeSpan Calm = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan MinAbortInterval = TimeSpan.FromSeconds(20);
 
     private Task<ClusterSystem>? _opening;
 
     /// <summary>The reason for the close in progress, or null.</summary>
-    private string? _closing;
-    private TimeSpan _backOff = FirstBackOff;
-    private long? _aborted;
+    private string? _closeReason;
+    private TimeSpan _backoff = MinBackoff;
+    private long? _lastAbortAt;
 
     /// <summary>The current actor system, or null while disconnected.</summary>
     public ClusterSystem? Cluster { get; private set; }
 
     public bool IsOpening => _opening is not null;
 
-    public bool IsOpen => Cluster is not null && _closing is null && !HasLeft;
+    public bool IsOpen => Cluster is not null && _closeReason is null && !HasLeft;
 
     /// <summary>The connection has not been aborted recently.</summary>
-    public bool IsCalm => _aborted is not { } at || Stopwatch.GetElapsedTime(at) >= Calm;
+    public bool CanAbort => _lastAbortAt is not { } at || Stopwatch.GetElapsedTime(at) >= MinAbortInterval;
 
     /// <summary>This host has left the cluster and does not rejoin until it is restarted.</summary>
     public bool HasLeft { get; private set; }
@@ -66,7 +66,7 @@ internal sealed class ClusterConnection(
     /// </summary>
     public void Open(Func<ClusterSystem> start)
     {
-        _closing = null;
+        _closeReason = null;
         status.EndSearch();
         _opening = Task.Factory.StartNew(
             start,
@@ -81,35 +81,35 @@ internal sealed class ClusterConnection(
         );
     }
 
-    public void Use(ClusterOpened opened)
+    public void OnOpened(ClusterOpened opened)
     {
         _opening = null;
         if (opened.Cluster is not { } cluster)
         {
-            OpenLater($"failed to open the cluster connection: {opened.Why}");
+            ScheduleReconnect($"failed to open the cluster connection: {opened.Error}");
             return;
         }
 
         Cluster = cluster;
-        cluster.System.WhenTerminated.PipeTo(supervisor, success: () => new ClusterEnded(cluster));
-        log.Info("listening for cluster connections on {Address}", ExtensionOf(cluster).SelfAddress);
+        cluster.System.WhenTerminated.PipeTo(supervisor, success: () => new ClusterTerminated(cluster));
+        log.Info("listening for cluster connections on {Address}", GetExtension(cluster).SelfAddress);
     }
 
     /// <summary>Closes the connection and retries later, since either side may have been fixed by then.</summary>
-    /// <param name="isWelcome">Resets the backoff, because peers may admit this host immediately.</param>
-    public void Close(string why, bool isWelcome = false)
+    /// <param name="resetBackoff">Resets the backoff, because peers may admit this host immediately.</param>
+    public void Close(string reason, bool resetBackoff = false)
     {
-        if (isWelcome)
-            IsWell();
-        status.Trouble = _closing = why;
+        if (resetBackoff)
+            ResetBackoff();
+        status.Problem = _closeReason = reason;
         Cluster!.System.Terminate();
     }
 
     /// <summary>Reconnects to present a new certificate. A pending retry runs immediately.</summary>
-    public void Renew()
+    public void OnCredentialsRenewed()
     {
         if (IsOpen)
-            Close("this host's certificate or CA has changed. Rejoining the cluster.", isWelcome: true);
+            Close("this host's certificate or CA has changed. Rejoining the cluster.", resetBackoff: true);
         else if (timers.IsTimerActive(Reconnect.Instance))
             timers.StartSingleTimer(Reconnect.Instance, Reconnect.Instance, TimeSpan.Zero);
     }
@@ -118,16 +118,16 @@ internal sealed class ClusterConnection(
     /// Closes without a graceful leave, which peers would not receive. Reconnects once their remoting has released the
     /// old connection.
     /// </summary>
-    public void Abort(string why)
+    public void Abort(string reason)
     {
-        _backOff = AfterAbort;
-        _aborted = Stopwatch.GetTimestamp();
-        status.Trouble = _closing = why;
+        _backoff = BackoffAfterAbort;
+        _lastAbortAt = Stopwatch.GetTimestamp();
+        status.Problem = _closeReason = reason;
         ((ExtendedActorSystem)Cluster!.System).Abort();
     }
 
     /// <summary>Resets the backoff.</summary>
-    public void IsWell() => _backOff = FirstBackOff;
+    public void ResetBackoff() => _backoff = MinBackoff;
 
     /// <summary>Leaves gracefully. Terminates after a timeout if no peer confirms the removal.</summary>
     public void Leave()
@@ -136,42 +136,44 @@ internal sealed class ClusterConnection(
         timers.Cancel(Reconnect.Instance);
         if (Cluster is not { } cluster)
             return;
-        var extension = ExtensionOf(cluster);
+        var extension = GetExtension(cluster);
         extension.RegisterOnMemberRemoved(() => cluster.System.Terminate());
         extension.Leave(extension.SelfAddress);
         Task.Delay(LeaveTimeout).ContinueWith(_ => cluster.System.Terminate(), TaskScheduler.Default);
     }
 
-    public void HasEnded()
+    public void OnTerminated()
     {
         Cluster = null;
         if (!HasLeft)
         {
-            OpenLater(_closing ?? "the cluster connection closed unexpectedly. See the ipvland log for the cause.");
+            ScheduleReconnect(
+                _closeReason ?? "the cluster connection closed unexpectedly. See the ipvland log for the cause."
+            );
             return;
         }
 
-        status.Trouble = "this host has left the cluster. Restart ipvland to rejoin.";
-        log.Warning("{Trouble}", status.Trouble);
+        status.Problem = "this host has left the cluster. Restart ipvland to rejoin.";
+        log.Warning("{Trouble}", status.Problem);
     }
 
-    public void End()
+    public void Shutdown()
     {
         Cluster?.System.Terminate();
         _opening?.ContinueWith(
-            static late => late.Result.System.Terminate(),
+            static opening => opening.Result.System.Terminate(),
             CancellationToken.None,
             TaskContinuationOptions.OnlyOnRanToCompletion,
             TaskScheduler.Default
         );
     }
 
-    private void OpenLater(string trouble)
+    private void ScheduleReconnect(string problem)
     {
-        log.Warning("{Trouble} Reconnecting in {BackOff}", trouble, _backOff);
-        status.Trouble = trouble;
-        timers.StartSingleTimer(Reconnect.Instance, Reconnect.Instance, _backOff);
-        _backOff = _backOff * 2 < LastBackOff ? _backOff * 2 : LastBackOff;
+        log.Warning("{Trouble} Reconnecting in {BackOff}", problem, _backoff);
+        status.Problem = problem;
+        timers.StartSingleTimer(Reconnect.Instance, Reconnect.Instance, _backoff);
+        _backoff = _backoff * 2 < MaxBackoff ? _backoff * 2 : MaxBackoff;
     }
 
     /// <summary>Includes the socket error, which Akka omits from the message of a bind failure.</summary>
@@ -191,5 +193,5 @@ internal sealed class ClusterConnection(
             + "ipvland.cluster.port is not in use.";
     }
 
-    private static Cluster ExtensionOf(ClusterSystem cluster) => Akka.Cluster.Cluster.Get(cluster.System);
+    private static Cluster GetExtension(ClusterSystem cluster) => Akka.Cluster.Cluster.Get(cluster.System);
 }

@@ -7,8 +7,9 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>A registry request from the host system. The reply goes to <paramref name="Asker"/>.</summary>
-internal sealed record ToRegistry(IRegistryRequest Request, IActorRef Asker) : INoSerializationVerificationNeeded;
+/// <summary>A registry request from the host system. The reply goes to <paramref name="ReplyTo"/>.</summary>
+internal sealed record RegistryRequestEnvelope(IRegistryRequest Request, IActorRef ReplyTo)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Represents this host in the cluster. Relays requests to and from the registry, and monitors membership.
@@ -27,15 +28,15 @@ internal sealed class ClusterNodeActor(
     public const string Name = "node";
 
     /// <summary>The timeout for registry requests.</summary>
-    internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    internal static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan RegisterPatience = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan RegisterEvery = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RegistrationTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RegisterRetryInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>Registration repeats, because a registry restored from a backup must rediscover every host.</summary>
-    private static readonly TimeSpan RegisterAgainEvery = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RegisterRefreshInterval = TimeSpan.FromSeconds(5);
 
-    private static readonly RegistryRefused NoMember = new(
+    private static readonly RegistryRefused NotJoined = new(
         new(
             RefusalCodes.RegistryUnreachable,
             "cannot contact the registry because this host has not joined the cluster yet. Check "
@@ -45,23 +46,23 @@ internal sealed class ClusterNodeActor(
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly RegistryQuestions _registry = new(registry);
-    private readonly HostQuestions _host = new(node, host.Networks);
-    private readonly List<ToRegistry> _waiting = [];
-    private readonly OwnReport _report = new(node);
+    private readonly RetryingRegistryClient _registry = new(registry);
+    private readonly HostRequestHandler _host = new(node, host.Networks);
+    private readonly List<RegistryRequestEnvelope> _buffered = [];
+    private readonly HostReportProvider _report = new(node);
 
     /// <summary>The registration that is waiting for a reply, or null.</summary>
     private RegisterHostRequest? _registration;
 
     private bool _registerAgain;
-    private long _registering;
+    private long _registrationSentAt;
     private bool _leaving;
     private bool _admitted;
 
     /// <summary>
     /// Requests wait until registration completes or times out, because the registry refuses unknown hosts.
     /// </summary>
-    private bool _keepsWaiting = true;
+    private bool _isBuffering = true;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -74,14 +75,14 @@ internal sealed class ClusterNodeActor(
             typeof(ClusterEvent.IReachabilityEvent)
         );
         Context.System.EventStream.Subscribe(Self, typeof(ThisActorSystemQuarantinedEvent));
-        Timers.StartSingleTimer("nobody", Nobody.Instance, Patience);
+        Timers.StartSingleTimer("nobody", AdmissionTimedOut.Instance, RequestTimeout);
     }
 
     protected override void PostStop()
     {
         _cluster.Unsubscribe(Self);
-        foreach (var waiting in _waiting)
-            waiting.Asker.Tell(NoMember);
+        foreach (var waiting in _buffered)
+            waiting.ReplyTo.Tell(NotJoined);
     }
 
     protected override void OnReceive(object message)
@@ -89,28 +90,28 @@ internal sealed class ClusterNodeActor(
         switch (message)
         {
             case Admitted when !_admitted:
-                (_admitted, _keepsWaiting) = (true, true);
-                RegisterIn(TimeSpan.Zero);
+                (_admitted, _isBuffering) = (true, true);
+                ScheduleRegistration(TimeSpan.Zero);
                 break;
             case Admitted:
                 break;
-            case Nobody when !_admitted:
-                WaitNoMore();
+            case AdmissionTimedOut when !_admitted:
+                FlushBuffered();
                 break;
-            case Nobody:
+            case AdmissionTimedOut:
                 break;
-            case ToRegistry request when _keepsWaiting:
-                _waiting.Add(request);
+            case RegistryRequestEnvelope request when _isBuffering:
+                _buffered.Add(request);
                 break;
             // The proxy would buffer the request and send it to the first registry it finds.
-            case ToRegistry request when !_admitted:
-                request.Asker.Tell(NoMember);
+            case RegistryRequestEnvelope request when !_admitted:
+                request.ReplyTo.Tell(NotJoined);
                 break;
-            case ToRegistry request:
+            case RegistryRequestEnvelope request:
                 _leaving |= request.Request is LeaveClusterRequest;
                 if (request.Request is ForgetHostRequest forget)
                     DownWithoutRegistry(forget.Host);
-                _registry.Ask(request.Request, Patience).PipeTo(request.Asker);
+                _registry.Ask(request.Request, RequestTimeout).PipeTo(request.ReplyTo);
                 break;
             case Register when _leaving || !_admitted:
                 break;
@@ -118,37 +119,41 @@ internal sealed class ClusterNodeActor(
                 _registerAgain = true;
                 break;
             case Register:
-                _registering = node.Clock.GetTimestamp();
-                _registration = _report.Registration(gate.NeedsMerge());
-                _registry.Ask(_registration, RegisterPatience).PipeTo(Self);
+                _registrationSentAt = node.Clock.GetTimestamp();
+                _registration = _report.BuildRegistration(gate.NeedsMerge());
+                _registry.Ask(_registration, RegistrationTimeout).PipeTo(Self);
                 break;
             case HostKnown known:
-                WaitNoMore();
-                Compare(known.At);
+                FlushBuffered();
+                UpdateClockOffset(known.At);
                 host.Host.Tell(known);
                 if (_registration is not null)
                     gate.OnRegistered(_registration, known);
-                RegisterIn(known.Later > 0 || node.View.Current.Host.MustConfirm ? RegisterEvery : RegisterAgainEvery);
+                ScheduleRegistration(
+                    known.LaterIncarnation > 0 || node.View.Current.Host.MustConfirm
+                        ? RegisterRetryInterval
+                        : RegisterRefreshInterval
+                );
                 break;
             case RegistryRefused refused:
-                WaitNoMore();
+                FlushBuffered();
                 host.Host.Tell(refused);
-                RegisterIn(RegisterEvery);
+                ScheduleRegistration(RegisterRetryInterval);
                 break;
             case SurrenderRequest surrender:
-                _host.Ask(surrender).PipeTo(Sender);
+                _host.Handle(surrender).PipeTo(Sender);
                 break;
             case HostReportRequest request:
-                Report(request);
+                SendReport(request);
                 break;
             case LendRequest lend:
-                _host.Ask(lend).PipeTo(Sender);
+                _host.Handle(lend).PipeTo(Sender);
                 break;
-            case ThisActorSystemQuarantinedEvent by:
-                supervisor.Tell(new CastOut(by.RemoteAddress));
+            case ThisActorSystemQuarantinedEvent quarantined:
+                supervisor.Tell(new QuarantinedByPeer(quarantined.RemoteAddress));
                 break;
             case ClusterEvent.IClusterDomainEvent:
-                _log.Info("{Member}", Words(message));
+                _log.Info("{Member}", DescribeEvent(message));
                 supervisor.Tell(message);
                 break;
             default:
@@ -157,7 +162,7 @@ internal sealed class ClusterNodeActor(
         }
     }
 
-    private static string Words(object change) =>
+    private static string DescribeEvent(object change) =>
         change switch
         {
             ClusterEvent.MemberStatusChange c => $"member {c.Member.Address.HostPort()} is {c.Member.Status}",
@@ -166,29 +171,29 @@ internal sealed class ClusterNodeActor(
             _ => $"membership event: {change.GetType().Name}",
         };
 
-    private void WaitNoMore()
+    private void FlushBuffered()
     {
-        _keepsWaiting = false;
-        _waiting.ForEach(w => Self.Tell(w));
-        _waiting.Clear();
+        _isBuffering = false;
+        _buffered.ForEach(w => Self.Tell(w));
+        _buffered.Clear();
     }
 
-    private void Compare(DateTimeOffset? told)
+    private void UpdateClockOffset(DateTimeOffset? registryTime)
     {
-        if (told is { } at)
+        if (registryTime is { } at)
         {
             node.ReadModels.Clock.Current = new(
-                ClockOffset.Of(at, node.Clock.GetUtcNow(), node.Clock.GetElapsedTime(_registering))
+                ClockOffset.Estimate(at, node.Clock.GetUtcNow(), node.Clock.GetElapsedTime(_registrationSentAt))
             );
         }
     }
 
     /// <summary>Waits for the first scan of the kernel, without which running containers could be missing.</summary>
-    private void Report(HostReportRequest request)
+    private void SendReport(HostReportRequest request)
     {
         var scanned = node.ReadModels.Kernel.NextChange;
-        if (node.ReadModels.Kernel.Current.IsSurveyed)
-            Sender.Tell(_report.Part(request));
+        if (node.ReadModels.Kernel.Current.IsScanComplete)
+            Sender.Tell(_report.GetPart(request));
         else
             scanned.PipeTo(Self, Sender, success: () => request);
     }
@@ -198,7 +203,10 @@ internal sealed class ClusterNodeActor(
     /// </summary>
     private void DownWithoutRegistry(HostId lost)
     {
-        if (MemberRoles.RegistryOf(_cluster.State) is null && new ClusterDirectory(Context.System).DownLost(lost))
+        if (
+            MemberRoles.FindRegistry(_cluster.State) is null
+            && new ClusterDirectory(Context.System).DownUnreachable(lost)
+        )
         {
             _log.Warning(
                 "marked host {Host} as down for 'ipvlanctl cluster forget'. Its address blocks cannot be released "
@@ -209,15 +217,15 @@ internal sealed class ClusterNodeActor(
     }
 
     /// <summary>Schedules the next registration. Only one is in flight at a time.</summary>
-    private void RegisterIn(TimeSpan delay)
+    private void ScheduleRegistration(TimeSpan delay)
     {
         Timers.StartSingleTimer("register", Register.Instance, _registerAgain ? TimeSpan.Zero : delay);
         (_registration, _registerAgain) = (null, false);
     }
 
-    private sealed class Nobody : INoSerializationVerificationNeeded
+    private sealed class AdmissionTimedOut : INoSerializationVerificationNeeded
     {
-        public static readonly Nobody Instance = new();
+        public static readonly AdmissionTimedOut Instance = new();
     }
 
     internal sealed class Register : INoSerializationVerificationNeeded

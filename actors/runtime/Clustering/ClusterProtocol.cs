@@ -21,14 +21,14 @@ public interface IRegistryRequest : IClusterMessage
 /// Registers a host. Repeated in case the registry loses state. The reply is <see cref="HostKnown"/>.
 /// </summary>
 /// <param name="Incarnation">The host's start count.</param>
-/// <param name="Seen">The highest catalogue version that the host has seen, or 0.</param>
+/// <param name="SeenVersion">The highest catalogue version that the host has seen, or 0.</param>
 /// <param name="MustConfirm">The host's journal was copied, moved or restored, and is not confirmed yet.</param>
 /// <param name="InstanceId">Unique per start. Distinguishes journal copies with the same incarnation.</param>
 public sealed record RegisterHostRequest(
     Stamp Stamp,
     string Name,
     long Incarnation = 0,
-    long Seen = 0,
+    long SeenVersion = 0,
     bool MustConfirm = false,
     Guid InstanceId = default
 ) : IRegistryRequest
@@ -36,7 +36,7 @@ public sealed record RegisterHostRequest(
     /// <inheritdoc cref="HostRegistered.Machine"/>
     public string Machine { get; init; } = "";
 
-    /// <summary>The cluster that <see cref="Seen"/> belongs to, or default if it is unknown.</summary>
+    /// <summary>The cluster that <see cref="SeenVersion"/> belongs to, or default if it is unknown.</summary>
     public Guid Cluster { get; init; }
 
     /// <summary>The host has state that the catalogue lacks. The registry merges its report first.</summary>
@@ -64,9 +64,14 @@ public sealed record CreateNetworkRequest(
 public sealed record RemoveNetworkRequest(Stamp Stamp, NetworkId Network) : IRegistryRequest;
 
 /// <summary>Requests an address block. The reply is <see cref="BlockGranted"/>.</summary>
-/// <param name="Seen">The highest epoch that the host ever held in this network.</param>
-public sealed record ClaimBlockRequest(Stamp Stamp, NetworkId Network, Prefix Subnet, Ip? Wanted, long Seen = 0)
-    : IRegistryRequest;
+/// <param name="SeenEpoch">The highest epoch that the host ever held in this network.</param>
+public sealed record ClaimBlockRequest(
+    Stamp Stamp,
+    NetworkId Network,
+    Prefix Subnet,
+    Ip? RequestedAddress,
+    long SeenEpoch = 0
+) : IRegistryRequest;
 
 /// <summary>
 /// Releases blocks that the host has durably stopped allocating from. The reply is <see cref="BlocksReleased"/>.
@@ -75,7 +80,7 @@ public sealed record ReleaseBlocksRequest(Stamp Stamp, NetworkId Network, Immuta
     : IRegistryRequest
 {
     /// <summary>Limits a message to about 30 KB. Much larger ones delay heartbeats or are silently dropped.</summary>
-    public const int MostClaims = 1_000;
+    public const int MaxClaims = 1_000;
 }
 
 /// <summary>Declares a host permanently lost. The reply is <see cref="HostGone"/>.</summary>
@@ -94,9 +99,9 @@ public sealed record ChangeAccessRequest(Stamp Stamp, string Holder, bool IsRevo
 public sealed record AccessChanged(long Version) : IClusterMessage;
 
 /// <param name="Version">The catalogue version at the time of the reply.</param>
-/// <param name="Later">An equal or higher incarnation recorded for another instance of this host, or 0.</param>
+/// <param name="LaterIncarnation">An equal or higher incarnation recorded for another instance of this host, or 0.</param>
 /// <param name="At">The registry's clock time, or null if not reported. Informational only.</param>
-public sealed record HostKnown(HostId Host, long Version = 0, long Later = 0, DateTimeOffset? At = null)
+public sealed record HostKnown(HostId Host, long Version = 0, long LaterIncarnation = 0, DateTimeOffset? At = null)
     : IClusterMessage
 {
     /// <summary>The cluster ID, or default if the registry's version assigns none.</summary>
@@ -129,7 +134,7 @@ public sealed record BlockGranted(NetworkId Network, Prefix Block, long Epoch) :
     /// The previous owner, which may still use addresses in the block. Null if there was none, or an older registry
     /// omits it.
     /// </summary>
-    public HostId? Before { get; init; }
+    public HostId? PreviousOwner { get; init; }
 }
 
 public sealed record BlocksReleased(NetworkId Network) : IClusterMessage;

@@ -27,13 +27,13 @@ public sealed class ClusterSerializer(ExtendedActorSystem system) : SerializerWi
             akka.actor {
               serialization-settings.allow-unregistered-types = false
               serializers {
-                json = "{{NameOf(typeof(RefusingSerializer))}}"
-                ipvlan-mesh = "{{NameOf(typeof(ClusterSerializer))}}"
+                json = "{{GetTypeName(typeof(RefusingSerializer))}}"
+                ipvlan-mesh = "{{GetTypeName(typeof(ClusterSerializer))}}"
               }
               serialization-bindings {
-                "{{NameOf(typeof(IClusterMessage))}}" = ipvlan-mesh
-                "{{NameOf(typeof(GossipedDigest))}}" = ipvlan-mesh
-                "{{NameOf(typeof(GossipedDigestKey))}}" = ipvlan-mesh
+                "{{GetTypeName(typeof(IClusterMessage))}}" = ipvlan-mesh
+                "{{GetTypeName(typeof(GossipedDigest))}}" = ipvlan-mesh
+                "{{GetTypeName(typeof(GossipedDigestKey))}}" = ipvlan-mesh
               }
             }
             """
@@ -41,24 +41,24 @@ public sealed class ClusterSerializer(ExtendedActorSystem system) : SerializerWi
 
     public override int Identifier => 7202;
 
-    public override string Manifest(object o) => FormOf(o).Manifest;
+    public override string Manifest(object o) => GetCodec(o).Manifest;
 
     public override byte[] ToBinary(object obj)
     {
-        var form = FormOf(obj);
+        var codec = GetCodec(obj);
         try
         {
-            return obj is FeedTold told ? told.Encoded ??= Encode(form, obj) : Encode(form, obj);
+            return obj is FeedUpdate update ? update.Encoded ??= Encode(codec, obj) : Encode(codec, obj);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            throw new SerializationException($"failed to serialize {form.Type.Name}: {e.Message.TrimEnd('.')}.", e);
+            throw new SerializationException($"failed to serialize {codec.Type.Name}: {e.Message.TrimEnd('.')}.", e);
         }
     }
 
     public override object FromBinary(byte[] bytes, string manifest)
     {
-        if (!WireForm.ByManifest.TryGetValue(manifest ?? "", out var form))
+        if (!ClusterMessageCodec.ByManifest.TryGetValue(manifest ?? "", out var codec))
         {
             throw new SerializationException(
                 $"unknown message manifest '{manifest}'. The sender may be running a newer version."
@@ -67,30 +67,31 @@ public sealed class ClusterSerializer(ExtendedActorSystem system) : SerializerWi
 
         try
         {
-            return form.Read(Fitting(bytes));
+            return codec.Read(EnsureWithinLimit(bytes));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             throw new SerializationException(
-                $"failed to deserialize {form.Type.Name} ({bytes?.Length ?? 0} bytes): {e.Message.TrimEnd('.')}.",
+                $"failed to deserialize {codec.Type.Name} ({bytes?.Length ?? 0} bytes): {e.Message.TrimEnd('.')}.",
                 e
             );
         }
     }
 
-    private static byte[] Encode(WireForm form, object message) => Fitting(form.Write(message).ToByteArray());
+    private static byte[] Encode(ClusterMessageCodec codec, object message) =>
+        EnsureWithinLimit(codec.Write(message).ToByteArray());
 
-    private static WireForm FormOf(object message) =>
-        WireForm.ByType.TryGetValue(message.GetType(), out var form)
-            ? form
+    private static ClusterMessageCodec GetCodec(object message) =>
+        ClusterMessageCodec.ByType.TryGetValue(message.GetType(), out var codec)
+            ? codec
             : throw new SerializationException(
-                $"no wire format is registered for {message.GetType()}. Add one to {nameof(WireForm)}."
+                $"no wire format is registered for {message.GetType()}. Add one to {nameof(ClusterMessageCodec)}."
             );
 
-    private static byte[] Fitting(byte[] bytes) =>
+    private static byte[] EnsureWithinLimit(byte[] bytes) =>
         bytes.Length <= MaxBytes
             ? bytes
             : throw new SerializationException($"message is too large ({bytes.Length} bytes, limit {MaxBytes})");
 
-    private static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
+    private static string GetTypeName(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
 }

@@ -12,57 +12,58 @@ namespace IpvlanActors.Runtime.Clustering;
 /// </summary>
 internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
 {
-    private const string Unmerged = "this host has detected another cluster. Run 'ipvlanctl status' for details.";
+    private const string OtherClusterMessage =
+        "this host has detected another cluster. Run 'ipvlanctl status' for details.";
 
-    private string? _search;
+    private string? _searchStatus;
 
-    public bool IsSearching => _search is not null;
+    public bool IsSearching => _searchStatus is not null;
 
     /// <summary>Why this host is not in a cluster, or null if no problem is known.</summary>
-    public string? Trouble
+    public string? Problem
     {
-        get => node.ReadModels.Cluster.Current.Trouble;
-        set => node.ReadModels.Cluster.Current = ClusterReadModel.Empty with { Trouble = value };
+        get => node.ReadModels.Cluster.Current.Problem;
+        set => node.ReadModels.Cluster.Current = ClusterReadModel.Empty with { Problem = value };
     }
 
-    public void Searches(string trouble)
+    public void SetSearchStatus(string problem)
     {
-        if (_search is null)
-            log.Info("{Search}", trouble);
-        _search = trouble;
+        if (_searchStatus is null)
+            log.Info("{Search}", problem);
+        _searchStatus = problem;
     }
 
-    public void EndSearch() => _search = null;
+    public void EndSearch() => _searchStatus = null;
 
     /// <returns>Whether this host is a full member.</returns>
-    public bool Show(Cluster cluster)
+    public bool PublishMembers(Cluster cluster)
     {
         var state = cluster.State;
-        var speakers = MemberRoles.Speakers(state);
-        var certificates = PeerCertificates.Of(cluster.System);
+        var primaryMembers = MemberRoles.GetPrimaryMembers(state);
+        var certificates = PeerCertificates.Find(cluster.System);
         var members = state
             .Members.Select(m => new ClusterMember(
-                MemberRoles.HostOf(m),
+                MemberRoles.GetHostId(m),
                 m.Address.HostPort(),
                 m.Status.ToString(),
                 !state.Unreachable.Contains(m),
                 m.HasRole(MemberRoles.Registry),
                 m.UniqueAddress == cluster.SelfUniqueAddress,
-                MemberRoles.ElderOf(m, speakers)?.Address.HostPort()
+                MemberRoles.FindOlderDuplicate(m, primaryMembers)?.Address.HostPort()
             )
             {
                 HasNoRole =
                     (
                         m.UniqueAddress == cluster.SelfUniqueAddress
-                            ? certificates?.Own
-                            : certificates?.HostAt(m.Address)
+                            ? certificates?.Local
+                            : certificates?.FindHost(m.Address)
                     )?.Role == CertificateRole.None,
             })
             .ToImmutableArray();
         node.ReadModels.Cluster.Current = new(
             members,
-            MemberRoles.RegistryOf(state)?.Address.HostPort(),
-            _search ?? (node.ReadModels.ClusterConflicts.Current.IsEmpty ? null : Unmerged)
+            MemberRoles.FindRegistry(state)?.Address.HostPort(),
+            _searchStatus ?? (node.ReadModels.ClusterConflicts.Current.IsEmpty ? null : OtherClusterMessage)
         );
         return members.Any(m => m is { IsSelf: true, Status: "Up" });
     }

@@ -25,18 +25,21 @@ public sealed class ClusterSupervisor(
 {
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly ClusterStatus _status = new(node, Context.GetLogger());
-    private readonly SeedKnock _seeds = new(config.GetTimeSpan("ipvland.membership.join-patience"), Context.Self);
+    private readonly JoinTimeoutMonitor _joinMonitor = new(
+        config.GetTimeSpan("ipvland.membership.join-patience"),
+        Context.Self
+    );
     private ClusterConnection _connection = null!;
-    private DatabaseIdentity? _database;
+    private DatabaseIdResolver? _database;
     private ClusterListeners _listeners = null!;
-    private ClusterStart _start = null!;
-    private SilentReconnects _silent = null!;
-    private RegistryRequests _requests = null!;
+    private ClusterConnectionStarter _starter = null!;
+    private UnresponsivePeerPolicy _reconnectPolicy = null!;
+    private RegistryRequestQueue _requests = null!;
     private RegistryPlacement _placement = null!;
-    private PromotionRequests _promotions = null!;
+    private PromotionCoordinator _promotions = null!;
     private MergeJournal _mergeJournal = null!;
-    private OtherClusters? _others;
-    private OwnRoutes? _own;
+    private ClusterMergeCoordinator? _otherClusters;
+    private OwnRoutes? _localRoutes;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -45,24 +48,24 @@ public sealed class ClusterSupervisor(
     protected override void PreStart()
     {
         _connection = new(Self, Timers, _status, _log);
-        _silent = new(_connection);
+        _reconnectPolicy = new(_connection);
         _requests = new(_connection, _status);
-        node.ReadModels.HasSeeds = !MembershipSettings.Of(config).IsSingle;
+        node.ReadModels.HasSeeds = !MembershipSettings.From(config).IsSingle;
         Context.System.EventStream.Subscribe(Self, typeof(CredentialsRenewed));
         // Poll, because Akka's cluster state can lag behind its membership events.
-        Timers.StartPeriodicTimer(Look.Instance, Look.Instance, TimeSpan.FromSeconds(1));
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.FromSeconds(1));
     }
 
-    protected override void PostStop() => _connection.End();
+    protected override void PostStop() => _connection.Shutdown();
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
             case ClusterOpened opened:
-                Use(opened);
+                OnOpened(opened);
                 break;
-            case Look when _connection.IsOpening:
+            case Tick when _connection.IsOpening:
                 break;
             case not null when _connection.IsOpening:
                 Stash.Stash();
@@ -72,53 +75,53 @@ public sealed class ClusterSupervisor(
                 Start(listeners);
                 break;
             case Reconnect:
-                _start.Begin();
+                _starter.Start();
                 break;
             case CredentialsRenewed:
-                _connection.Renew();
+                _connection.OnCredentialsRenewed();
                 break;
-            case DatabaseIdentity.Again:
-                _database!.Ask(isStart: false);
+            case DatabaseIdResolver.Retry:
+                _database!.Query(isStart: false);
                 break;
             case DatabaseIdentified found:
-                _start.Use(found);
+                _starter.OnDatabaseIdentified(found);
                 break;
-            case ClusterEnded ended when ended.Cluster == _connection.Cluster:
-                _connection.HasEnded();
+            case ClusterTerminated ended when ended.Cluster == _connection.Cluster:
+                _connection.OnTerminated();
                 break;
 
-            case Searching
+            case SearchStatusChanged
             or JoinInstead
             or RegistryReplaced
             or RegistryReclaimed
             or OtherCluster
-            or Removed
-            or SilentMember
-            or SilentHost:
+            or RemovedFromCluster
+            or MemberUnresponsive
+            or HostUnresponsive:
                 if (_connection.IsOpen && Sender.Equals(_connection.Cluster!.Membership)) // ignore old connections
-                    Follow(message);
+                    OnMembershipNotification(message);
                 break;
-            case Knocked { Seed: { } seed } knocked when _connection.IsOpen && IsStillOutside(knocked):
+            case SeedsProbed { Seed: { } seed } probed when _connection.IsOpen && IsStillJoining(probed):
                 _connection.Abort(
-                    $"joining the cluster timed out after {_seeds.Patience.TotalSeconds:0} s, although seed "
+                    $"joining the cluster timed out after {_joinMonitor.JoinTimeout.TotalSeconds:0} s, although seed "
                         + $"{seed.HostPort()} accepts TCP connections. Run 'ipvlanctl doctor' to check the "
                         + "certificates and seeds."
                 );
                 break;
-            case CastOut cast when _connection.IsOpen && Sender.Equals(_connection.Cluster!.Node):
+            case QuarantinedByPeer quarantined when _connection.IsOpen && Sender.Equals(_connection.Cluster!.Node):
                 _connection.Close(
-                    $"{cast.By.HostPort()} considered this host permanently down and removed it from the cluster. "
+                    $"{quarantined.By.HostPort()} considered this host permanently down and removed it from the cluster. "
                         + "Rejoining."
                 );
                 break;
-            case Knocked or CastOut or ClusterEnded:
+            case SeedsProbed or QuarantinedByPeer or ClusterTerminated:
                 break;
-            case ClusterEvent.IClusterDomainEvent or Look:
+            case ClusterEvent.IClusterDomainEvent or Tick:
                 _requests.Flush();
                 if (_connection.IsOpen)
-                    ShowMembers(_connection.Cluster!);
-                _others?.Update();
-                _others?.Announce();
+                    RefreshMembers(_connection.Cluster!);
+                _otherClusters?.Update();
+                _otherClusters?.Announce();
                 break;
 
             case FormMembership when _connection.Cluster is { } cluster:
@@ -131,10 +134,10 @@ public sealed class ClusterSupervisor(
                 _promotions.Start(promotion, Sender);
                 break;
             case PromotionPersisted persisted:
-                _promotions.Finish(persisted, Sender);
+                _promotions.OnPersisted(persisted, Sender);
                 break;
             case IMergeMessage merge:
-                _others!.Handle(merge, Sender);
+                _otherClusters!.Handle(merge, Sender);
                 break;
             case EndMembership:
                 _connection.Leave();
@@ -142,16 +145,16 @@ public sealed class ClusterSupervisor(
 
             case ForgetHostRequest forget when _connection.IsOpen && _status.IsSearching:
                 _listeners.Host.Tell(new MemberGone(forget.Host));
-                Sender.Tell(Disconnected.ForgetLater);
+                Sender.Tell(DisconnectedReplies.ForgetIncomplete);
                 break;
-            case RemoveNetworkRequest remove when _others is { IsWaitingAlone: true }:
+            case RemoveNetworkRequest remove when _otherClusters is { IsWaitingAlone: true }:
                 _mergeJournal.Remove(remove).PipeTo(Sender);
                 break;
             case IRegistryRequest request:
                 _requests.Send(request, Sender);
                 break;
             case OwnRoutes own:
-                _own = own;
+                _localRoutes = own;
                 _connection.Cluster?.Feeds.Tell(own);
                 break;
             default:
@@ -166,50 +169,58 @@ public sealed class ClusterSupervisor(
         _database = database is null ? null : new(database, node, _status, Self, Timers);
         _placement = new(node, _connection, listeners.Host, MembershipSettings.HasSharedRegistry(config));
         _promotions = new(node, _connection, _placement, listeners.Host, Self);
-        _start = new(node, config, setup, _database, _connection, _placement, listeners, Self, _log);
+        _starter = new(node, config, setup, _database, _connection, _placement, listeners, Self, _log);
         _mergeJournal = new(node, listeners);
-        _others = new(node, _connection, _start, _mergeJournal, MembershipSettings.AutoMerges(config), Self, _log);
-        _start.Begin();
+        _otherClusters = new(
+            node,
+            _connection,
+            _starter,
+            _mergeJournal,
+            MembershipSettings.IsAutoMergeEnabled(config),
+            Self,
+            _log
+        );
+        _starter.Start();
     }
 
-    private void Use(ClusterOpened opened)
+    private void OnOpened(ClusterOpened opened)
     {
-        _connection.Use(opened);
-        _seeds.Reset();
-        if (_own is not null)
-            opened.Cluster?.Feeds.Tell(_own);
+        _connection.OnOpened(opened);
+        _joinMonitor.Reset();
+        if (_localRoutes is not null)
+            opened.Cluster?.Feeds.Tell(_localRoutes);
         Stash.UnstashAll();
     }
 
     /// <summary>Handles membership notifications from the connection's actors.</summary>
-    private void Follow(object found)
+    private void OnMembershipNotification(object notification)
     {
-        switch (found)
+        switch (notification)
         {
-            case Searching search:
-                _status.Searches(search.Trouble);
+            case SearchStatusChanged search:
+                _status.SetSearchStatus(search.Problem);
                 if (search.IsWaiting)
-                    _seeds.Reset();
+                    _joinMonitor.Reset();
                 break;
             case OtherCluster other:
-                _others!.Meet(other);
+                _otherClusters!.OnClusterDetected(other);
                 break;
             case JoinInstead other:
-                _start.JoinInstead(other);
+                _starter.JoinInstead(other);
                 break;
             case RegistryReplaced replaced:
-                _placement.GiveUp(replaced);
+                _placement.OnRegistryReplaced(replaced);
                 break;
             case RegistryReclaimed:
                 _placement.Reclaim();
                 break;
-            case SilentMember silent:
-                _silent.Handle(silent);
+            case MemberUnresponsive silent:
+                _reconnectPolicy.Handle(silent);
                 break;
-            case SilentHost silent:
-                _silent.Handle(silent, Sender);
+            case HostUnresponsive silent:
+                _reconnectPolicy.Handle(silent, Sender);
                 break;
-            case Removed:
+            case RemovedFromCluster:
                 _connection.Abort(
                     "this host was removed from the cluster because the other members could not reach it. Rejoining."
                 );
@@ -217,7 +228,7 @@ public sealed class ClusterSupervisor(
         }
     }
 
-    private void ShowMembers(ClusterSystem system)
+    private void RefreshMembers(ClusterSystem system)
     {
         var cluster = Cluster.Get(system.System);
         var members = cluster.State.Members;
@@ -228,34 +239,34 @@ public sealed class ClusterSupervisor(
             return;
         if (self is null)
         {
-            _seeds.KnockIfLate(system);
+            _joinMonitor.ProbeIfTimedOut(system);
         }
-        else if (MemberCompatibility.Why(self, members) is { } why)
+        else if (MemberCompatibility.FindMismatch(self, members) is { } reason)
         {
-            _connection.Close(why);
+            _connection.Close(reason);
             return;
         }
         else
         {
-            _seeds.Reset();
-            _silent.EndSearch();
+            _joinMonitor.Reset();
+            _reconnectPolicy.EndSearch();
             _status.EndSearch();
             system.Admit();
         }
 
-        if (_status.Show(cluster))
-            _connection.IsWell();
-        _listeners.Host.Tell(MembersShown.Instance);
-        _listeners.Routes.Tell(MembersShown.Instance);
+        if (_status.PublishMembers(cluster))
+            _connection.ResetBackoff();
+        _listeners.Host.Tell(MembersUpdated.Instance);
+        _listeners.Routes.Tell(MembersUpdated.Instance);
     }
 
-    private bool IsStillOutside(Knocked knocked) =>
-        knocked.System == _connection.Cluster
-        && Cluster.Get(knocked.System.System) is var cluster
+    private bool IsStillJoining(SeedsProbed probed) =>
+        probed.System == _connection.Cluster
+        && Cluster.Get(probed.System.System) is var cluster
         && cluster.State.Members.All(m => m.UniqueAddress != cluster.SelfUniqueAddress);
 
-    private sealed class Look : INoSerializationVerificationNeeded
+    private sealed class Tick : INoSerializationVerificationNeeded
     {
-        public static readonly Look Instance = new();
+        public static readonly Tick Instance = new();
     }
 }

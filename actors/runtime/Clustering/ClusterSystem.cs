@@ -32,7 +32,7 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
     )
     {
         var system = ActorSystem.Create(Name, setup.And(BootstrapSetup.Create().WithConfig(config)));
-        if (PeerCertificates.Of(system) is { } peers)
+        if (PeerCertificates.Find(system) is { } peers)
         {
             peers.IsRevoked = p => node.ReadModels.IsRevoked(p.Name, p.Fingerprint);
             peers.HasRevocationList = () => node.ReadModels.RevocationList.IsKnown;
@@ -40,7 +40,7 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
         }
 
         var proxy = system.ActorOf(
-            Props.Create<RegistryProxyActor>(node.Clock, ClusterNodeActor.Patience),
+            Props.Create<RegistryProxyActor>(node.Clock, ClusterNodeActor.RequestTimeout),
             "registry-proxy"
         );
         var gate = new CatalogueGate(node, host);
@@ -81,7 +81,7 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
 
     private static void StartRegistry(ActorSystem system, NodeContext node, IActorRef feeds)
     {
-        system.ActorOf(Props.Create<UndeliveredActor>(true), "undelivered");
+        system.ActorOf(Props.Create<DeadLetterReplyActor>(true), "undelivered");
         var registry = RegistryActor.Supervised(node, new ClusterDirectory(system), feeds);
         var settings = ClusterSingletonManagerSettings.Create(system).WithRole(MemberRoles.Registry);
         system.ActorOf(

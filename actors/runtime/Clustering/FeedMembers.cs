@@ -21,25 +21,25 @@ internal sealed class FeedMembers(Cluster cluster)
 
     public bool IsSelf(Member member) => member.UniqueAddress == cluster.SelfUniqueAddress;
 
-    public bool Has(HostId host) => cluster.State.Members.Any(m => MemberRoles.HostOf(m) == host);
+    public bool Contains(HostId host) => cluster.State.Members.Any(m => MemberRoles.GetHostId(m) == host);
 
     /// <summary>
     /// Checks whether the address writes the feed. If members share a host ID, the oldest reachable one does
-    /// (<see cref="MemberRoles.Speakers"/>).
+    /// (<see cref="MemberRoles.GetPrimaryMembers"/>).
     /// </summary>
-    public bool IsWriter(FeedId feed, Address address) => WriterOf(feed)?.Address == address;
+    public bool IsWriter(FeedId feed, Address address) => FindWriter(feed)?.Address == address;
 
     /// <summary>Picks the writer for two of every three attempts if it is reachable, otherwise peers in turn.</summary>
-    public Member? WhomToAsk(FeedId feed, int times)
+    public Member? SelectSource(FeedId feed, int attempt)
     {
-        var others = Reachable().ToList();
-        if (others.Count == 0)
+        var peers = GetReachablePeers().ToList();
+        if (peers.Count == 0)
             return null;
-        var writer = WriterOf(feed) is { } w ? others.Find(m => m.UniqueAddress == w.UniqueAddress) : null;
-        return writer is not null && times % 3 != 2 ? writer : others[times % others.Count];
+        var writer = FindWriter(feed) is { } w ? peers.Find(m => m.UniqueAddress == w.UniqueAddress) : null;
+        return writer is not null && attempt % 3 != 2 ? writer : peers[attempt % peers.Count];
     }
 
-    public IEnumerable<Member> Reachable()
+    public IEnumerable<Member> GetReachablePeers()
     {
         var state = cluster.State;
         return state.Members.Where(m =>
@@ -50,23 +50,25 @@ internal sealed class FeedMembers(Cluster cluster)
         );
     }
 
-    private Member? WriterOf(FeedId feed)
+    private Member? FindWriter(FeedId feed)
     {
         var state = cluster.State;
         Member? writer = null;
         foreach (var member in state.Members)
         {
-            var writes = feed.Host is { } host
-                ? MemberRoles.HostOf(member) == host
+            var isWriter = feed.Host is { } host
+                ? MemberRoles.GetHostId(member) == host
                 : member.HasRole(MemberRoles.Registry)
                     && member.Status is MemberStatus.Up or MemberStatus.Leaving or MemberStatus.Exiting;
-            if (writes && (writer is null || Precedes(member, writer, state.Unreachable)))
+            if (isWriter && (writer is null || Precedes(member, writer, state.Unreachable)))
                 writer = member;
         }
 
         return writer;
     }
 
-    private static bool Precedes(Member one, Member other, ImmutableHashSet<Member> unreachable) =>
-        unreachable.Contains(one) == unreachable.Contains(other) ? one.IsOlderThan(other) : unreachable.Contains(other);
+    private static bool Precedes(Member candidate, Member other, ImmutableHashSet<Member> unreachable) =>
+        unreachable.Contains(candidate) == unreachable.Contains(other)
+            ? candidate.IsOlderThan(other)
+            : unreachable.Contains(other);
 }

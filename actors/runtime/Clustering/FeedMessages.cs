@@ -4,18 +4,18 @@ using IpvlanActors.Domain.Feeds;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>One part of a delta, sent by the feed's writer or a relay.</summary>
-public sealed record FeedTold(FeedPart Part) : IClusterMessage
+public sealed record FeedUpdate(FeedPart Part) : IClusterMessage
 {
     /// <summary>Caches the serialized message, so that it is encoded once for all recipients.</summary>
     internal byte[]? Encoded { get; set; }
 
-    public bool Equals(FeedTold? other) => other is not null && Part.Equals(other.Part);
+    public bool Equals(FeedUpdate? other) => other is not null && Part.Equals(other.Part);
 
     public override int GetHashCode() => Part.GetHashCode();
 }
 
-/// <summary>Requests changes newer than <paramref name="Have"/>, which arrive as <see cref="FeedTold"/>.</summary>
-/// <param name="Seen">See <see cref="FeedReader.Seen"/>. Null if the caller runs an older version.</param>
+/// <summary>Requests changes newer than <paramref name="Have"/>, which arrive as <see cref="FeedUpdate"/>.</summary>
+/// <param name="Seen">See <see cref="FeedReader.LastWriterMark"/>. Null if the caller runs an older version.</param>
 public sealed record FeedRequest(FeedId Feed, FeedMark Have, FeedMark? Seen) : IClusterMessage;
 
 /// <summary>

@@ -8,44 +8,44 @@ namespace IpvlanActors.Runtime.Clustering;
 /// </summary>
 internal sealed class FeedOutbox(IActorContext context, string name)
 {
-    public static readonly TimeSpan Every = TimeSpan.FromMilliseconds(20);
+    public static readonly TimeSpan BurstInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Messages per burst, each at most 32 KB.</summary>
-    private const int Burst = 32;
+    private const int MaxBurst = 32;
 
-    private readonly Dictionary<Address, Line> _lines = [];
+    private readonly Dictionary<Address, PeerQueue> _queues = [];
 
     /// <summary>The outbox needs another timer tick.</summary>
-    public bool IsOpen => _lines.Count > 0;
+    public bool NeedsTick => _queues.Count > 0;
 
     public void Send(Address to, object message)
     {
-        if (!_lines.TryGetValue(to, out var line))
-            _lines[to] = line = new(context.ActorSelection(to + "/user/" + name));
-        line.Waiting.Enqueue(message);
-        line.Send(context.Self);
+        if (!_queues.TryGetValue(to, out var queue))
+            _queues[to] = queue = new(context.ActorSelection(to + "/user/" + name));
+        queue.Pending.Enqueue(message);
+        queue.Send(context.Self);
     }
 
-    public void GoOn()
+    public void SendNextBurst()
     {
-        foreach (var (to, line) in _lines.ToList())
+        foreach (var (to, queue) in _queues.ToList())
         {
-            if (line.Waiting.Count == 0)
-                _lines.Remove(to);
-            line.Left = Burst;
-            line.Send(context.Self);
+            if (queue.Pending.Count == 0)
+                _queues.Remove(to);
+            queue.Budget = MaxBurst;
+            queue.Send(context.Self);
         }
     }
 
-    private sealed class Line(ActorSelection to)
+    private sealed class PeerQueue(ActorSelection to)
     {
-        public Queue<object> Waiting { get; } = [];
+        public Queue<object> Pending { get; } = [];
 
-        public int Left { get; set; } = Burst;
+        public int Budget { get; set; } = MaxBurst;
 
         public void Send(IActorRef self)
         {
-            for (; Left > 0 && Waiting.TryDequeue(out var message); Left--)
+            for (; Budget > 0 && Pending.TryDequeue(out var message); Budget--)
                 to.Tell(message, self);
         }
     }

@@ -15,8 +15,8 @@ namespace IpvlanActors.Runtime.Clustering;
 internal sealed record PublishCatalogue(Catalogue Catalogue) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Publishes this host's next hops and, if the registry runs here, the catalogue (<see cref="OwnFeeds"/>), and
-/// replicates other hosts' feeds (<see cref="FeedCopies"/>). Changes go directly to all peers. Digests are gossiped, so
+/// Publishes this host's next hops and, if the registry runs here, the catalogue (<see cref="FeedPublisher"/>), and
+/// replicates other hosts' feeds (<see cref="FeedReplicas"/>). Changes go directly to all peers. Digests are gossiped, so
 /// that late joiners and partitioned hosts detect and request missed changes.
 /// </summary>
 /// <param name="host">The actors in the host system that receive peer updates.</param>
@@ -30,21 +30,21 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
 
     /// <summary>At two hops per network, this exceeds any real feed but still bounds memory use on peers.</summary>
     private const int MaxHops = 20_000;
-    private const int MaxCatalogue = 1_000_000;
+    private const int MaxCatalogueItems = 1_000_000;
 
     /// <summary>Coalesces digests for changes in quick succession. The changes themselves are not delayed.</summary>
-    private static readonly TimeSpan DigestAfter = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DigestDelay = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly FeedMembers _members = new(Cluster.Get(Context.System));
     private readonly FeedOutbox _outbox = new(Context, Name);
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private OwnFeeds _own = null!;
-    private FeedCopies _copies = null!;
+    private FeedPublisher _publisher = null!;
+    private FeedReplicas _replicas = null!;
     private Catalogue _catalogue = Catalogue.Empty;
 
     /// <summary>The catalogue hosts whose feeds are followed, or null if the set must be recomputed.</summary>
-    private SortedMap<HostId, KnownHost>? _followed;
+    private SortedMap<HostId, KnownHost>? _subscribedHosts;
     private bool _admitted;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -54,11 +54,11 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
     protected override void PreStart()
     {
         var replicator = DistributedData.Get(Context.System).Replicator;
-        _own = new(self, _members, _outbox, replicator);
-        _copies = new(Self, _members, _outbox, replicator, feed => _own.Find(feed) is not null);
+        _publisher = new(self, _members, _outbox, replicator);
+        _replicas = new(Self, _members, _outbox, replicator, feed => _publisher.Find(feed) is not null);
         _members.Subscribe(Self);
-        _copies.Follow(FeedId.Catalogue, MaxCatalogue);
-        Timers.StartPeriodicTimer(Look.Instance, Look.Instance, LookEvery);
+        _replicas.Subscribe(FeedId.Catalogue, MaxCatalogueItems);
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, PollInterval);
     }
 
     protected override void PostStop() => _members.Unsubscribe(Self);
@@ -75,40 +75,40 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
                 Stash.Stash();
                 break;
             case OwnRoutes own:
-                _own.Publish(own);
+                _publisher.Publish(own);
                 break;
             case PublishCatalogue publish:
-                if (_own.Publish(_catalogue, publish.Catalogue))
-                    TellHost(publish.Catalogue);
+                if (_publisher.Publish(_catalogue, publish.Catalogue))
+                    DeliverCatalogue(publish.Catalogue);
                 break;
-            case FeedTold told:
-                Receive(told.Part, Sender.Path.Address);
+            case FeedUpdate update:
+                OnFeedPart(update.Part, Sender.Path.Address);
                 break;
             case FeedRequest request:
-                _own.Answer(request, Sender.Path.Address, _copies.Held(request.Feed));
+                _publisher.OnRequest(request, Sender.Path.Address, _replicas.GetReplica(request.Feed));
                 break;
             case Changed { Key: GossipedDigestKey key } changed:
-                _copies.Learn(key.Feed, changed.Get(key).Digest);
+                _replicas.OnDigest(key.Feed, changed.Get(key).Digest);
                 break;
             case GossipDigests:
-                _own.GossipDigests();
+                _publisher.GossipDigests();
                 break;
-            case Look:
-                _copies.LookAgain();
+            case Tick:
+                _replicas.Poll();
                 break;
             case SendMore:
-                _outbox.GoOn();
+                _outbox.SendNextBurst();
                 break;
             case ClusterEvent.MemberRemoved removed:
-                _copies.MemberRemoved(removed.Member.Address);
-                _own.MemberRemoved(removed.Member.Address);
-                _followed = null;
+                _replicas.OnMemberRemoved(removed.Member.Address);
+                _publisher.OnMemberRemoved(removed.Member.Address);
+                _subscribedHosts = null;
                 break;
-            case ClusterEvent.MemberStatusChange met:
-                Met(met.Member);
+            case ClusterEvent.MemberStatusChange statusChange:
+                OnMemberSeen(statusChange.Member);
                 break;
             case ClusterEvent.ReachableMember reachable:
-                Met(reachable.Member);
+                OnMemberSeen(reachable.Member);
                 break;
             case IUpdateResponse or ClusterEvent.IClusterDomainEvent or Changed:
                 break;
@@ -117,66 +117,66 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
                 break;
         }
 
-        if (_outbox.IsOpen)
-            Remind(SendMore.Instance, FeedOutbox.Every);
-        if (_own.HasNews)
-            Remind(GossipDigests.Instance, DigestAfter);
+        if (_outbox.NeedsTick)
+            EnsureTimer(SendMore.Instance, FeedOutbox.BurstInterval);
+        if (_publisher.HasPendingDigests)
+            EnsureTimer(GossipDigests.Instance, DigestDelay);
     }
 
-    private void Remind(object of, TimeSpan after)
+    private void EnsureTimer(object message, TimeSpan delay)
     {
-        if (!Timers.IsTimerActive(of))
-            Timers.StartSingleTimer(of, of, after);
+        if (!Timers.IsTimerActive(message))
+            Timers.StartSingleTimer(message, message, delay);
     }
 
-    private void Met(Member member)
+    private void OnMemberSeen(Member member)
     {
-        if (MemberRoles.HostOf(member) is { } peer)
-            Follow(peer);
+        if (MemberRoles.GetHostId(member) is { } peer)
+            SubscribeToPeer(peer);
         if (!_members.IsSelf(member))
-            _own.AnnounceTo(member.Address);
+            _publisher.AnnounceTo(member.Address);
     }
 
-    private void Follow(HostId peer)
+    private void SubscribeToPeer(HostId peer)
     {
         if (peer != self)
-            _copies.Follow(FeedId.Routes(peer), MaxHops);
+            _replicas.Subscribe(FeedId.Routes(peer), MaxHops);
     }
 
-    private void Receive(FeedPart part, Address from)
+    private void OnFeedPart(FeedPart part, Address from)
     {
-        if (_own.Find(part.Feed) is { } own)
+        if (_publisher.Find(part.Feed) is { } own)
         {
-            if (!IsOfNewRegistry(part, own, from))
+            if (!IsFromNewRegistry(part, own, from))
                 return;
-            _copies.Replace(part.Feed, own with { Recent = [] });
-            _own.Remove(part.Feed);
+            _replicas.Replace(part.Feed, own with { Recent = [] });
+            _publisher.Remove(part.Feed);
         }
 
-        if (_copies.Receive(part, from) is not var (outcome, news))
+        if (_replicas.Receive(part, from) is not var (outcome, update))
             return;
         if (outcome == FeedOutcome.Taken)
-            Take(part.Feed, news);
+            DeliverUpdate(part.Feed, update);
         else if (outcome is FeedOutcome.Broken or FeedOutcome.TooLarge or FeedOutcome.Unproven)
             host.Routes.Tell(new FeedRefused(part.Feed, part.Digest.Mark, outcome, from.ToString()));
-        _copies.AskIfIncomplete(part.Feed);
+        _replicas.RequestMissing(part.Feed);
     }
 
     /// <summary>Detects a newer catalogue from a registry that has moved to another host.</summary>
-    private bool IsOfNewRegistry(FeedPart part, Feed own, Address from) =>
+    private bool IsFromNewRegistry(FeedPart part, Feed own, Address from) =>
         part.Feed == FeedId.Catalogue && part.Digest.Mark.CompareTo(own.Mark) > 0 && _members.IsWriter(part.Feed, from);
 
-    private void Take(FeedId feed, FeedNews news)
+    private void DeliverUpdate(FeedId feed, AppliedFeedUpdate update)
     {
         if (feed.Host is { } peer)
         {
-            host.Routes.Tell(HopsHeard.Read(peer, news.IsFirst, news.Changes));
+            host.Routes.Tell(PeerHopsUpdate.Parse(peer, update.IsFirst, update.Changes));
             return;
         }
 
         try
         {
-            TellHost(CatalogueItems.Apply(_catalogue, news.Held.Mark.Version, news.Changes));
+            DeliverCatalogue(CatalogueItems.Apply(_catalogue, update.Current.Mark.Version, update.Changes));
         }
         catch (SerializationException e)
         {
@@ -184,29 +184,29 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
                 e,
                 "failed to parse catalogue {Version} from the registry, so the previous one remains in use. If the "
                     + "registry's host runs a newer version, upgrade ipvland on this host.",
-                news.Held.Mark
+                update.Current.Mark
             );
-            _copies.Replace(feed, Feed.Nothing);
+            _replicas.Replace(feed, Feed.Empty);
             _catalogue = Catalogue.Empty;
         }
     }
 
-    private void TellHost(Catalogue catalogue)
+    private void DeliverCatalogue(Catalogue catalogue)
     {
         _catalogue = catalogue;
         onCatalogue(catalogue);
-        FollowHosts(catalogue.Hosts);
+        UpdateSubscriptions(catalogue.Hosts);
     }
 
     /// <summary>Follows only the feeds of members and of hosts in the catalogue.</summary>
-    private void FollowHosts(SortedMap<HostId, KnownHost> hosts)
+    private void UpdateSubscriptions(SortedMap<HostId, KnownHost> hosts)
     {
-        if (ReferenceEquals(_followed, hosts))
+        if (ReferenceEquals(_subscribedHosts, hosts))
             return;
-        _followed = hosts;
+        _subscribedHosts = hosts;
         foreach (var peer in hosts.Keys)
-            Follow(peer);
-        _copies.FollowOnly(h => hosts.ContainsKey(h) || _members.Has(h));
+            SubscribeToPeer(peer);
+        _replicas.RetainHosts(h => hosts.ContainsKey(h) || _members.Contains(h));
     }
 
     private sealed class GossipDigests : INoSerializationVerificationNeeded
@@ -219,8 +219,8 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
         public static readonly SendMore Instance = new();
     }
 
-    private sealed class Look : INoSerializationVerificationNeeded
+    private sealed class Tick : INoSerializationVerificationNeeded
     {
-        public static readonly Look Instance = new();
+        public static readonly Tick Instance = new();
     }
 }

@@ -19,47 +19,49 @@ internal sealed class HostRegistration(
 {
     private readonly Dictionary<HostId, (Guid InstanceId, long Incarnation)> _instances = [];
 
-    public void Register(RegisterHostRequest request, IActorRef asker)
+    public void Register(RegisterHostRequest request, IActorRef replyTo)
     {
         var host = request.Stamp.Host;
-        if (hosts.CertificateOf(asker.Path.Address) is { } certificate && !certificate.IsOfHost(request.Name))
+        if (hosts.GetCertificate(replyTo.Path.Address) is { } certificate && !certificate.IsOfHost(request.Name))
         {
             recovery.Rejected.Add(host);
-            asker.Tell(new RegistryRefused(Misnamed(request, asker.Path.Address, certificate)));
+            replyTo.Tell(new RegistryRefused(NameMismatch(request, replyTo.Path.Address, certificate)));
             return;
         }
 
-        if (hosts.OtherOf(host, asker.Path.Address, request.MustConfirm) is { } other)
+        if (hosts.FindDuplicate(host, replyTo.Path.Address, request.MustConfirm) is { } other)
         {
-            asker.Tell(new RegistryRefused(Copied(request, other)));
+            replyTo.Tell(new RegistryRefused(DuplicateHostId(request, other)));
             return;
         }
 
-        var recorded = registry.Decided.IncarnationOf(host);
+        var recorded = registry.PendingState.GetIncarnation(host);
         var instance = (request.InstanceId, request.Incarnation);
-        var isBehind =
+        var isStale =
             recorded > request.Incarnation
             || (recorded == request.Incarnation && _instances.GetValueOrDefault(host) != instance);
-        if (!isBehind)
+        if (!isStale)
             _instances[host] = instance;
-        var (later, isKnown) = (isBehind ? recorded : 0, registry.Decided.Hosts.ContainsKey(host));
+        var (laterIncarnation, isKnown) = (isStale ? recorded : 0, registry.PendingState.Hosts.ContainsKey(host));
         if (isKnown && !recovery.IsAwaiting(host)) // otherwise only its report shows which cluster its version is from
             recovery.CheckVersion(request);
         var hasHistory =
-            (!isKnown && request.Seen > 0)
-            || (request.Cluster != default && request.Cluster != registry.Decided.Cluster);
+            (!isKnown && request.SeenVersion > 0)
+            || (request.Cluster != default && request.Cluster != registry.PendingState.Cluster);
         registry.Decide(
             new RegisterHost(request.Stamp, request.Name, request.Incarnation) { Machine = request.Machine },
-            Written.Then(asker, () => Registered(host, later, request.NeedsMerge || hasHistory, asker))
+            PersistCallback.OnSuccess(replyTo, () =>
+                OnRegistered(host, laterIncarnation, request.NeedsMerge || hasHistory, replyTo)
+            )
         );
     }
 
     /// <summary>Refuses unregistered hosts, because their grants could never be reclaimed by host name.</summary>
-    public Refusal? RefuseStranger(HostId host)
+    public Refusal? CheckRegistered(HostId host)
     {
-        if (registry.Decided.Hosts.ContainsKey(host))
+        if (registry.PendingState.Hosts.ContainsKey(host))
             return null;
-        return registry.Decided.Forgotten.Contains(host)
+        return registry.PendingState.Forgotten.Contains(host)
             ? new(
                 RefusalCodes.Fenced,
                 $"host {host} was removed from the cluster and has not registered again. It registers automatically "
@@ -71,33 +73,34 @@ internal sealed class HostRegistration(
             );
     }
 
-    /// <param name="later">A recorded incarnation that the host's journal has not reached, or 0.</param>
-    private void Registered(HostId host, long later, bool needsMerge, IActorRef asker)
+    /// <param name="laterIncarnation">A recorded incarnation that the host's journal has not reached, or 0.</param>
+    private void OnRegistered(HostId host, long laterIncarnation, bool needsMerge, IActorRef replyTo)
     {
-        var isHeir = later == 0 && registry.State.EarlierIdentities(host).Any(h => hosts.Find(h) is null);
-        if (!registry.Decided.IsDoubted && (needsMerge || isHeir || recovery.IsAwaiting(host)))
-            recovery.MergeReportOf(host, () => Answer(host, later, asker));
+        var isSuccessor =
+            laterIncarnation == 0 && registry.State.GetEarlierIdentities(host).Any(h => hosts.Find(h) is null);
+        if (!registry.PendingState.IsDoubted && (needsMerge || isSuccessor || recovery.IsAwaiting(host)))
+            recovery.MergeHostReport(host, () => SendReply(host, laterIncarnation, replyTo));
         else
-            Answer(host, later, asker);
+            SendReply(host, laterIncarnation, replyTo);
     }
 
-    private void Answer(HostId host, long later, IActorRef asker)
+    private void SendReply(HostId host, long laterIncarnation, IActorRef replyTo)
     {
-        if (registry.Decided.IsDoubted)
+        if (registry.PendingState.IsDoubted)
         {
-            asker.Tell(recovery.Refuse());
+            replyTo.Tell(recovery.Refuse());
         }
         else
         {
-            if (later == 0)
-                hosts.DownLost(host, asker.Path.Address);
+            if (laterIncarnation == 0)
+                hosts.DownUnreachable(host, replyTo.Path.Address);
             registry.Publish();
-            asker.Tell(
-                new HostKnown(host, registry.Version, later, node.Clock.GetUtcNow())
+            replyTo.Tell(
+                new HostKnown(host, registry.Version, laterIncarnation, node.Clock.GetUtcNow())
                 {
                     Cluster = registry.State.Cluster,
                     Term = registry.State.Term,
-                    RegistryMachine = RegistryClaim.MachineOf(node),
+                    RegistryMachine = RegistryRolePolicy.GetMachineId(node),
                 }
             );
         }
@@ -105,15 +108,15 @@ internal sealed class HostRegistration(
         recovery.Poll(host);
     }
 
-    private static Refusal Misnamed(RegisterHostRequest request, Address at, PeerCertificate certificate) =>
+    private static Refusal NameMismatch(RegisterHostRequest request, Address address, PeerCertificate certificate) =>
         new(
             RefusalCodes.Fenced,
-            $"address allocation is disabled on the host at {at.HostPort()}: its name is {request.Name}, but its "
+            $"address allocation is disabled on the host at {address.HostPort()}: its name is {request.Name}, but its "
                 + $"certificate was issued to {certificate.Name}. Create a certificate for {request.Name} with "
                 + $"'ipvland certs' and install it, or set ipvland.host.name = {certificate.Name} on that host."
         );
 
-    private static Refusal Copied(RegisterHostRequest request, Address other) =>
+    private static Refusal DuplicateHostId(RegisterHostRequest request, Address other) =>
         new(
             RefusalCodes.Fenced,
             $"address allocation is disabled on {request.Name}: its data directory was copied from the host at "

@@ -14,12 +14,12 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
 {
     private static readonly TimeSpan NetworkTimeout = TimeSpan.FromSeconds(20);
 
-    public void Forget(ForgetHostRequest request, IActorRef asker)
+    public void Forget(ForgetHostRequest request, IActorRef replyTo)
     {
         var host = request.Host;
-        if (!registry.Decided.Hosts.ContainsKey(host) && !registry.Decided.Forgotten.Contains(host))
+        if (!registry.PendingState.Hosts.ContainsKey(host) && !registry.PendingState.Forgotten.Contains(host))
         {
-            asker.Tell(
+            replyTo.Tell(
                 Refuse(
                     RefusalCodes.HostUnknown,
                     $"host {host} not found in the registry. Run 'ipvlanctl cluster status' to list the hosts."
@@ -28,15 +28,15 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
         }
         else if (hosts.Find(host) is null)
         {
-            ForgetLost(request.Stamp, host, asker);
+            ForgetLost(request.Stamp, host, replyTo);
         }
-        else if (hosts.DownLost(host)) // the host moved to another address and keeps its blocks
+        else if (hosts.DownUnreachable(host)) // the host moved to another address and keeps its blocks
         {
-            asker.Tell(new HostGone(host));
+            replyTo.Tell(new HostGone(host));
         }
         else
         {
-            asker.Tell(
+            replyTo.Tell(
                 Refuse(
                     RefusalCodes.HostAlive,
                     $"cannot forget host {host} because it is a reachable cluster member. Run "
@@ -46,8 +46,8 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
         }
     }
 
-    public void GiveUp(Stamp stamp, HostId host, IActorRef asker) =>
-        registry.Decide(new ForgetHost(stamp, host), Written.Then(asker, () =>
+    public void Remove(Stamp stamp, HostId host, IActorRef replyTo) =>
+        registry.Decide(new ForgetHost(stamp, host), PersistCallback.OnSuccess(replyTo, () =>
             {
                 node.CrashPoint("host-forget.journaled");
                 registry.Log.Warning(
@@ -56,40 +56,43 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
                     stamp.Host
                 );
                 if (stamp.Host != host)
-                    hosts.DownLost(host);
+                    hosts.DownUnreachable(host);
                 registry.Publish();
-                recovery.Reevaluate(() => TakeAll(stamp, host).PipeTo(asker, registry.Self));
+                recovery.Reevaluate(() => ReclaimBlocks(stamp, host).PipeTo(replyTo, registry.Self));
             }));
 
     /// <summary>Resumes interrupted removals.</summary>
-    public void Finish()
+    public void ResumePending()
     {
         foreach (var host in registry.State.Forgotten)
         {
             foreach (var network in registry.Networks.OwnedBy(host))
-                registry.Network(network).Tell(new TakeFrom(node.Now(), host));
+                registry.GetNetworkActor(network).Tell(new ReclaimHostBlocks(node.Now(), host));
         }
     }
 
     /// <summary>
     /// Forgets a lost host. If only its data directory was lost, its containers still run under a new host ID.
     /// </summary>
-    private void ForgetLost(Stamp stamp, HostId host, IActorRef asker)
+    private void ForgetLost(Stamp stamp, HostId host, IActorRef replyTo)
     {
-        if (registry.Decided.Heirs(host).Where(h => hosts.Find(h) is not null).ToList() is not [var heir])
+        if (
+            registry.PendingState.GetSuccessors(host).Where(h => hosts.Find(h) is not null).ToList()
+            is not [var successor]
+        )
         {
-            GiveUp(stamp, host, asker);
+            Remove(stamp, host, replyTo);
             return;
         }
 
         recovery.DeclareLost(host);
-        recovery.MergeReportOf(heir, () =>
-            asker.Tell(registry.State.Hosts.ContainsKey(host) ? recovery.Refuse() : new HostGone(host))
+        recovery.MergeHostReport(successor, () =>
+            replyTo.Tell(registry.State.Hosts.ContainsKey(host) ? recovery.Refuse() : new HostGone(host))
         );
     }
 
-    private async Task<IClusterMessage> TakeAll(Stamp stamp, HostId host) =>
-        await AskAll(registry.Networks.Ids, new TakeFrom(stamp, host))
+    private async Task<IClusterMessage> ReclaimBlocks(Stamp stamp, HostId host) =>
+        await AskAll(registry.Networks.Ids, new ReclaimHostBlocks(stamp, host))
             ? new HostGone(host)
             : Refuse(
                 RefusalCodes.NotReady,
@@ -102,9 +105,11 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
     {
         try
         {
-            var asked = networks.Select(n => registry.Network(n).Ask<object>(message, NetworkTimeout)).ToList();
-            var answers = await Task.WhenAll(asked);
-            return answers.All(a => a is Done);
+            var requests = networks
+                .Select(n => registry.GetNetworkActor(n).Ask<object>(message, NetworkTimeout))
+                .ToList();
+            var replies = await Task.WhenAll(requests);
+            return replies.All(a => a is Done);
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {

@@ -19,14 +19,14 @@ internal interface IClusterNetwork
     void Decide(NetworkCommand command, Action<Refusal?> then);
 
     /// <summary>Runs a continuation inside the actor when the task completes, without blocking.</summary>
-    void Then<T>(Task<T> task, Action<T> next);
+    void ContinueWith<T>(Task<T> task, Action<T> next);
 
     /// <summary>Replies to a block or address claim.</summary>
-    void Answer(ClaimBlock claim, Refusal? refusal, IActorRef asker);
+    void ReplyToClaim(ClaimBlock claim, Refusal? refusal, IActorRef replyTo);
 
     /// <summary>Reports the network's state to the registry, which publishes it to all hosts.</summary>
-    void TellRegistry();
+    void NotifyRegistry();
 
     /// <summary>Frees the removed network's name and replies to the caller.</summary>
-    void End(IActorRef asker);
+    void CompleteRemoval(IActorRef replyTo);
 }

@@ -13,19 +13,19 @@ public interface IHostDirectory
     /// <summary>The hosts that are reachable members, whether or not they have registered.</summary>
     IEnumerable<HostId> Members => [];
 
-    /// <param name="asker">The address that claims the host ID.</param>
+    /// <param name="claimant">The address that claims the host ID.</param>
     /// <param name="mustConfirm">The claimant's journal was copied, moved or restored.</param>
     /// <returns>The address of a member with a stronger claim to the ID, or null.</returns>
-    Address? OtherOf(HostId host, Address asker, bool mustConfirm);
+    Address? FindDuplicate(HostId host, Address claimant, bool mustConfirm);
 
     /// <returns>The peer's certificate, or null without TLS or before the handshake.</returns>
-    PeerCertificate? CertificateOf(Address address) => null;
+    PeerCertificate? GetCertificate(Address address) => null;
 
     /// <summary>
     /// Downs the unreachable members of a host that is dead or has moved. Until they are down, no member can leave or
     /// finish joining.
     /// </summary>
-    /// <param name="but">The host's current address, which is excluded.</param>
+    /// <param name="except">The host's current address, which is excluded.</param>
     /// <returns>Whether there was such a member.</returns>
-    bool DownLost(HostId host, Address? but = null);
+    bool DownUnreachable(HostId host, Address? except = null);
 }

@@ -17,7 +17,7 @@ internal interface IRegistry
     RegistryState State { get; }
 
     /// <summary>The state including pending writes. Commands are validated against it.</summary>
-    RegistryState Decided { get; }
+    RegistryState PendingState { get; }
 
     /// <summary>The current catalogue version.</summary>
     long Version { get; }
@@ -32,7 +32,7 @@ internal interface IRegistry
     ILoggingAdapter Log { get; }
 
     /// <summary>Returns a network's actor, starting it if necessary.</summary>
-    IActorRef Network(NetworkId network);
+    IActorRef GetNetworkActor(NetworkId network);
 
     /// <summary>
     /// Decides a command. <paramref name="then"/> runs once the events are on disk, with null or the refusal.

@@ -22,7 +22,7 @@ public static class MemberRoles
     internal const string StorePrefix = "store-";
 
     /// <summary>Marks a registry host whose version hands the registry over to a promoted member.</summary>
-    internal const string HandsOver = "hands-over";
+    internal const string SupportsHandover = "hands-over";
 
     private const string PromotedPrefix = "promoted-";
 
@@ -32,7 +32,7 @@ public static class MemberRoles
     /// </summary>
     // 2: routes and catalogue as feeds; 3: multi-part host reports; 4: claims omit the host's holdings; 5: hosts
     // advertise only next hops
-    private const int Protocol = 5;
+    private const int ProtocolVersion = 5;
 
     /// <summary>The role of members that are not hosts.</summary>
     internal const string Service = ClientProtocol.ServiceRole;
@@ -42,9 +42,9 @@ public static class MemberRoles
     public static string Host(HostId host) => HostPrefix + host;
 
     /// <summary>Builds the role that must match on all members: protocol version and registry storage type.</summary>
-    public static string Speaks(string registry) => ProtocolPrefix + ProtocolOf(registry);
+    public static string ProtocolRole(string registry) => ProtocolPrefix + FormatProtocol(registry);
 
-    public static HostId? HostOf(Member member)
+    public static HostId? GetHostId(Member member)
     {
         foreach (var role in member.Roles)
         {
@@ -64,38 +64,38 @@ public static class MemberRoles
     /// Returns the member that represents each host. If several share an ID (a copied data directory, or a stale member
     /// at a previous address), all hosts pick the oldest reachable one.
     /// </summary>
-    public static IReadOnlyDictionary<HostId, Member> Speakers(ClusterEvent.CurrentClusterState state)
+    public static IReadOnlyDictionary<HostId, Member> GetPrimaryMembers(ClusterEvent.CurrentClusterState state)
     {
-        var speakers = new Dictionary<HostId, Member>();
+        var primaryMembers = new Dictionary<HostId, Member>();
         foreach (var member in state.Members)
         {
             if (
-                HostOf(member) is { } host
+                GetHostId(member) is { } host
                 && !state.Unreachable.Contains(member)
-                && (!speakers.TryGetValue(host, out var other) || member.IsOlderThan(other))
+                && (!primaryMembers.TryGetValue(host, out var other) || member.IsOlderThan(other))
             )
             {
-                speakers[host] = member;
+                primaryMembers[host] = member;
             }
         }
 
-        return speakers;
+        return primaryMembers;
     }
 
     /// <summary>Returns the older member that represents the same host, or null.</summary>
-    public static Member? ElderOf(Member member, IReadOnlyDictionary<HostId, Member> speakers) =>
-        HostOf(member) is { } host
-        && speakers.TryGetValue(host, out var speaker)
-        && speaker.UniqueAddress != member.UniqueAddress
-        && speaker.IsOlderThan(member)
-            ? speaker
+    public static Member? FindOlderDuplicate(Member member, IReadOnlyDictionary<HostId, Member> primaryMembers) =>
+        GetHostId(member) is { } host
+        && primaryMembers.TryGetValue(host, out var primary)
+        && primary.UniqueAddress != member.UniqueAddress
+        && primary.IsOlderThan(member)
+            ? primary
             : null;
 
     /// <summary>
     /// Returns the registry's member, or null if it is absent or unreachable. This is the oldest candidate that has not
     /// left, not Akka's role leader, which has the lowest address.
     /// </summary>
-    public static Member? RegistryOf(ClusterEvent.CurrentClusterState state)
+    public static Member? FindRegistry(ClusterEvent.CurrentClusterState state)
     {
         Member? oldest = null;
         foreach (var member in state.Members)
@@ -114,7 +114,7 @@ public static class MemberRoles
     }
 
     /// <summary>Adds the role that identifies a registry candidate's database, if it is known.</summary>
-    internal static Config WithStore(Config config, string store)
+    internal static Config WithDatabaseRole(Config config, string store)
     {
         if (store.Length == 0)
             return config;
@@ -128,28 +128,28 @@ public static class MemberRoles
         role.StartsWith(ProtocolPrefix, StringComparison.Ordinal)
         || role.StartsWith(StorePrefix, StringComparison.Ordinal);
 
-    internal static string Promoted(Promotion promotion) =>
+    internal static string PromotionRole(Promotion promotion) =>
         PromotedPrefix + promotion.Term.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Returns the promotion that a member advertises, or null if it has none.</summary>
-    internal static Promotion? PromotionOf(Member member) =>
+    internal static Promotion? GetPromotion(Member member) =>
         member.Roles.FirstOrDefault(r => r.StartsWith(PromotedPrefix, StringComparison.Ordinal)) is { } role
         && long.TryParse(role.AsSpan(PromotedPrefix.Length), CultureInfo.InvariantCulture, out var term)
-        && HostOf(member) is { } host
+        && GetHostId(member) is { } host
             ? new(host, term)
             : null;
 
-    internal static string ProtocolOf(string registry) => $"{Protocol}-{registry}";
+    internal static string FormatProtocol(string registry) => $"{ProtocolVersion}-{registry}";
 }
 
 /// <summary>Finds hosts among the reachable members.</summary>
 internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
 {
-    public IEnumerable<HostId> Members => MemberRoles.Speakers(Cluster.Get(system).State).Keys;
+    public IEnumerable<HostId> Members => MemberRoles.GetPrimaryMembers(Cluster.Get(system).State).Keys;
 
     public ICanTell? Find(HostId host)
     {
-        var member = MemberRoles.Speakers(Cluster.Get(system).State).GetValueOrDefault(host);
+        var member = MemberRoles.GetPrimaryMembers(Cluster.Get(system).State).GetValueOrDefault(host);
         return member is null ? null : system.ActorSelection(member.Address + "/user/" + ClusterNodeActor.Name);
     }
 
@@ -157,31 +157,31 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
     /// An unconfirmed host yields to any member with its ID, which may be partitioned and still allocating addresses.
     /// Other hosts yield only to an older, reachable member.
     /// </summary>
-    public Address? OtherOf(HostId host, Address asker, bool mustConfirm)
+    public Address? FindDuplicate(HostId host, Address claimant, bool mustConfirm)
     {
-        var (state, at) = (Cluster.Get(system).State, Global(asker));
-        var self = state.Members.FirstOrDefault(m => m.Address == at);
+        var (state, address) = (Cluster.Get(system).State, ToGlobal(claimant));
+        var self = state.Members.FirstOrDefault(m => m.Address == address);
         return mustConfirm
-                ? state.Members.FirstOrDefault(m => MemberRoles.HostOf(m) == host && m.Address != at)?.Address
+                ? state.Members.FirstOrDefault(m => MemberRoles.GetHostId(m) == host && m.Address != address)?.Address
             : self is null ? null
-            : MemberRoles.ElderOf(self, MemberRoles.Speakers(state))?.Address;
+            : MemberRoles.FindOlderDuplicate(self, MemberRoles.GetPrimaryMembers(state))?.Address;
     }
 
-    public PeerCertificate? CertificateOf(Address address) =>
-        address.HasGlobalScope ? PeerCertificates.Of(system)?.HostAt(address) : null;
+    public PeerCertificate? GetCertificate(Address address) =>
+        address.HasGlobalScope ? PeerCertificates.Find(system)?.FindHost(address) : null;
 
-    public bool DownLost(HostId host, Address? but = null)
+    public bool DownUnreachable(HostId host, Address? except = null)
     {
         var cluster = Cluster.Get(system);
-        var now = but is null ? null : Global(but);
+        var excluded = except is null ? null : ToGlobal(except);
         var lost = cluster
             .State.Unreachable.Where(m =>
-                MemberRoles.HostOf(m) == host && m.Address != now && m.Status != MemberStatus.Down
+                MemberRoles.GetHostId(m) == host && m.Address != excluded && m.Status != MemberStatus.Down
             )
             .ToList();
         lost.ForEach(m => cluster.Down(m.Address));
         return lost.Count > 0;
     }
 
-    private Address Global(Address address) => address.HasGlobalScope ? address : Cluster.Get(system).SelfAddress;
+    private Address ToGlobal(Address address) => address.HasGlobalScope ? address : Cluster.Get(system).SelfAddress;
 }

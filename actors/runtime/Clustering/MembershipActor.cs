@@ -19,26 +19,26 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
 {
     public const string Name = "membership";
 
-    private static readonly TimeSpan Every = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How long to try joining a member of an older version, which cannot be ranked.</summary>
-    private static readonly TimeSpan FirstPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LegacyJoinTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Akka retries a join only for a limited time.</summary>
-    private static readonly TimeSpan JoinAgainAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan JoinRetryInterval = TimeSpan.FromSeconds(5);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
-    private readonly MembershipSettings _settings = MembershipSettings.Of(Context.System.Settings.Config);
+    private readonly MembershipSettings _settings = MembershipSettings.From(Context.System.Settings.Config);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly long _start = node.Clock.GetTimestamp();
 
-    private readonly SilentHosts _silentHosts = new(Context.Self);
-    private MembershipReports _reports = null!;
-    private OtherMemberships _apart = null!;
-    private OlderMembers _older = null!;
-    private LostMembers _lost = null!;
-    private SilentMembers _silent = null!;
-    private RegistryClaim _registry = null!;
+    private readonly UnresponsiveHostProbe _hostProbe = new(Context.Self);
+    private MembershipReportBuilder _reports = null!;
+    private PartitionResolver _partitions = null!;
+    private LegacyMemberProbe _legacy = null!;
+    private UnreachableMemberEvictor _evictor = null!;
+    private UnresponsiveMemberProbe _memberProbe = null!;
+    private RegistryRolePolicy _registry = null!;
     private ClusterSearch _search = new(TimeSpan.Zero);
     private (string Address, TimeSpan At)? _joining;
     private bool _wasMember;
@@ -52,65 +52,69 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     protected override void PreStart()
     {
         _reports = new(node, _cluster, _settings);
-        _apart = new(_cluster, supervisor);
-        _older = new(_cluster, Context);
-        _lost = new(_cluster, _settings.HasResolver, _log);
-        _silent = new(_cluster, Context, supervisor);
+        _partitions = new(_cluster, supervisor);
+        _legacy = new(_cluster, Context);
+        _evictor = new(_cluster, _settings.HasResolver, _log);
+        _memberProbe = new(_cluster, Context, supervisor);
         _registry = new(node, _settings, supervisor, host);
-        Self.Tell(Look.Instance);
-        Timers.StartPeriodicTimer(Look.Instance, Look.Instance, Every);
+        Self.Tell(Tick.Instance);
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TickInterval);
     }
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case Look when _cluster.IsTerminated || (_wasMember && !IsMember):
-                supervisor.Tell(Removed.Instance);
+            case Tick when _cluster.IsTerminated || (_wasMember && !IsMember):
+                supervisor.Tell(RemovedFromCluster.Instance);
                 break;
-            case Look when IsMember:
-                Watch();
+            case Tick when IsMember:
+                MonitorMembers();
                 break;
-            case Look when _settings.First is { } first && Now < FirstPatience:
+            case Tick when _settings.PreferredSeed is { } first && Now < LegacyJoinTimeout:
                 Join(first);
                 break;
-            case Look:
+            case Tick:
                 Search();
                 break;
             case FormMembership when IsMember:
                 Sender.Tell(false);
                 break;
             case FormMembership:
-                Form("requested by an operator");
+                FormCluster("requested by an operator");
                 Sender.Tell(true);
                 break;
             case Announce announce:
-                Ask(announce.Addresses.Except([""]).Select(a => MembershipSettings.AddressOf(a, _cluster.SelfAddress)));
+                QueryHosts(
+                    announce
+                        .Addresses.Except([""])
+                        .Select(a => MembershipSettings.ToAkkaAddress(a, _cluster.SelfAddress))
+                );
                 break;
             case HostProbed probed:
-                _silentHosts.Hear(probed, Now);
+                _hostProbe.OnProbeResult(probed, Now);
                 break;
-            case SilentHost silent:
-                _silentHosts.GiveUp(silent.Host.ToString());
+            case HostUnresponsive silent:
+                _hostProbe.AssumeDown(silent.Host.ToString());
                 break;
-            case ActorIdentity identity when _silent.Hear(identity, Now):
+            case ActorIdentity identity when _memberProbe.TryHandleReply(identity, Now):
                 break;
-            case ActorIdentity identity when _older.Hear(identity, IsMember, Now) is { IsOurs: true } older:
-                Follow(older.Join, older.JoinInstead);
+            case ActorIdentity identity when _legacy.OnReply(identity, IsMember, Now) is { IsOurs: true } legacy:
+                OnLegacyHost(legacy.Join, legacy.JoinInstead);
                 break;
             case ActorIdentity { MessageId: string address, Subject: { } other }:
-                _older.IsNewer(address);
-                other.Tell(new MembershipQuestion(Report(Address.Parse(address)), Now));
+                _legacy.MarkUpgraded(address);
+                other.Tell(new MembershipQuestion(BuildReport(Address.Parse(address)), Now));
                 break;
             case ActorIdentity { MessageId: string address }:
-                _older.Ask(address);
+                _legacy.Probe(address);
                 break;
-            case MembershipQuestion question:
-                Hear(question.Report, asked: null);
-                Sender.Tell(new MembershipAnswer(Report(Sender.Path.Address, question.Report.InstanceId), question.At));
+            case MembershipQuestion query:
+                OnReport(query.Report, sentAt: null);
+                Sender.Tell(new MembershipAnswer(BuildReport(Sender.Path.Address, query.Report.InstanceId), query.At));
                 break;
-            case MembershipAnswer answer:
-                Hear(answer.Report, answer.At);
+            case MembershipAnswer reply:
+                OnReport(reply.Report, reply.At);
                 break;
             default:
                 Unhandled(message);
@@ -118,79 +122,89 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         }
     }
 
-    private MembershipReport Report(Address? to, int? instance = null) =>
-        _reports.Report(_search.PromisedAt(Now), to, instance);
+    private MembershipReport BuildReport(Address? to, int? instance = null) =>
+        _reports.Build(_search.GetVote(Now), to, instance);
 
-    private void Hear(MembershipReport report, TimeSpan? asked)
+    private void OnReport(MembershipReport report, TimeSpan? sentAt)
     {
-        var (address, own) = (Sender.Path.Address, Report(null));
-        if (report.IsMember && !ClusterSearch.Fits(own, report) && !(IsMember && ClusterSearch.Fits(report, own)))
-            Meet(address.ToString(), report.Cluster, report.ListsYou || _reports.Others().Contains(address.ToString()));
+        var (address, own) = (Sender.Path.Address, BuildReport(null));
+        if (report.IsMember && !ClusterSearch.CanJoin(own, report) && !(IsMember && ClusterSearch.CanJoin(report, own)))
+            ReportOtherCluster(
+                address.ToString(),
+                report.Cluster,
+                report.RecipientIsKnown || _reports.GetPeerAddresses().Contains(address.ToString())
+            );
         if (IsMember)
         {
             // A reinstalled founder whose only seed is itself learns of its cluster from incoming queries.
-            if (asked is null && own.IsBare && report is { IsMember: true, Known.Length: > 1 } && !_settings.IsSingle)
-                Ask([address.ToString()]);
-            _apart.Compare(address, own, report, isAnswer: asked is not null, Now);
+            if (
+                sentAt is null
+                && own.IsPristine
+                && report is { IsMember: true, KnownHosts.Length: > 1 }
+                && !_settings.IsSingle
+            )
+                QueryHosts([address.ToString()]);
+            _partitions.Compare(address, own, report, isReply: sentAt is not null, Now);
             return;
         }
 
-        _search = _search.Hear(address.ToString(), report, asked, Now);
-        _search = _search.Promise(Facts(), Now);
+        _search = _search.RecordReport(address.ToString(), report, sentAt, Now);
+        _search = _search.CastVote(GetSearchFacts(), Now);
     }
 
-    private void Meet(string address, Guid cluster, bool isListed) =>
+    private void ReportOtherCluster(string address, Guid cluster, bool isListed) =>
         supervisor.Tell(new OtherCluster(KnownMembers.HostPort(address), cluster, isListed));
 
-    private SearchFacts Facts() =>
-        _reports.Facts(_search.PromisedAt(Now)) with
+    private SearchFacts GetSearchFacts() =>
+        _reports.BuildSearchFacts(_search.GetVote(Now)) with
         {
-            TakesConnections = _silentHosts.TakesConnections,
-            Refusing = _silentHosts.Refusing,
+            AcceptingSince = _hostProbe.AcceptingSince,
+            RefusingPeers = _hostProbe.Refusing,
         };
 
     private void Search()
     {
-        var (facts, now) = (Facts(), Now);
-        _search = _search.Promise(facts, now);
+        var (facts, now) = (GetSearchFacts(), Now);
+        _search = _search.CastVote(facts, now);
         var step = _search.Next(facts, now);
-        if (step.Forms)
+        if (step.ShouldForm)
         {
-            Form(
-                facts.Others.IsEmpty
+            FormCluster(
+                facts.Peers.IsEmpty
                     ? "this is the only host"
-                    : $"elected by the reachable hosts ({facts.Own.Known.Length} hosts known)"
+                    : $"elected by the reachable hosts ({facts.Own.KnownHosts.Length} hosts known)"
             );
         }
         else if (step.Join is { } address)
         {
-            Join(address, _search.Answers[address].Report);
+            Join(address, _search.Reports[address].Report);
         }
-        else if (step.Silent is { } silent)
+        else if (step.UnresponsivePeer is { } silent)
         {
-            supervisor.Tell(new SilentHost(Address.Parse(silent)));
+            supervisor.Tell(new HostUnresponsive(Address.Parse(silent)));
         }
 
-        foreach (var older in facts.Others.Where(_older.IsOlder))
-            _silentHosts.GiveUp(older);
-        _silentHosts.Probe(facts.Others.Where(o => !_search.HasAnswered(o, now)), now);
-        Ask(facts.Others);
-        var doubted = step.Join is null ? null : _registry.Doubted;
+        foreach (var legacy in facts.Peers.Where(_legacy.IsLegacy))
+            _hostProbe.AssumeDown(legacy);
+        _hostProbe.Probe(facts.Peers.Where(o => !_search.HasReplied(o, now)), now);
+        QueryHosts(facts.Peers);
+        var unconfirmed = step.Join is null ? null : _registry.UnconfirmedHost;
         var isFounding = facts is { IsNew: true, MayForm: true }; // reconnecting would restart the founding delay
-        var isWaiting = doubted is not null || (step.Join is null && (isFounding || _search.IsAnswered(now)));
-        var text = doubted is { } registry
-            ? SearchText.OfRegistry(registry, node)
-            : SearchText.Of(facts, _search, now, node, WhyRefused);
-        supervisor.Tell(new Searching(text, isWaiting));
+        var isWaiting = unconfirmed is not null || (step.Join is null && (isFounding || _search.HasAnyReply(now)));
+        var text = unconfirmed is { } registry
+            ? SearchStatusFormatter.FormatRegistryWait(registry, node)
+            : SearchStatusFormatter.Format(facts, _search, now, node, GetRejectionReason);
+        supervisor.Tell(new SearchStatusChanged(text, isWaiting));
     }
 
-    private static string? WhyRefused(string host) => PeerCertificates.Of(Context.System)?.WhyRefused(host);
+    private static string? GetRejectionReason(string host) =>
+        PeerCertificates.Find(Context.System)?.GetRejectionReason(host);
 
-    private void Form(string why)
+    private void FormCluster(string reason)
     {
         if (IsJoining(_cluster.SelfAddress.ToString()))
             return;
-        _log.Info("forming the cluster on this host: {Why}", why);
+        _log.Info("forming the cluster on this host: {Why}", reason);
         _cluster.JoinSeedNodes([_cluster.SelfAddress]);
     }
 
@@ -198,9 +212,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     {
         var mayJoin = _registry.MayJoin(member, _search, Now);
         if (mayJoin == false)
-            supervisor.Tell(new RegistryReplaced(address, _registry.Successor(member)));
+            supervisor.Tell(new RegistryReplaced(address, _registry.GetSuccessor(member)));
         else if (mayJoin == true && Join(address) && member.Cluster != default)
-            host.Tell(new ClusterMet(member.Cluster, member.Term, member.RegistryMachine));
+            host.Tell(new ClusterDiscovered(member.Cluster, member.Term, member.RegistryMachine));
     }
 
     /// <returns>False if this join was already in progress.</returns>
@@ -214,42 +228,46 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
 
     private bool IsJoining(string address)
     {
-        if (_joining is { } now && now.Address == address && Now - now.At < JoinAgainAfter)
+        if (_joining is { } attempt && attempt.Address == address && Now - attempt.At < JoinRetryInterval)
             return true;
         _joining = (address, Now);
         return false;
     }
 
     /// <summary>Handles the discovery of a host that runs an older version.</summary>
-    private void Follow(string? join, string? joinInstead)
+    private void OnLegacyHost(string? join, string? joinInstead)
     {
-        if ((join ?? joinInstead) is { } older && Report(null) is { IsAlone: true, IsBare: false })
-            Meet(older, default, isListed: true);
+        if ((join ?? joinInstead) is { } legacy && BuildReport(null) is { IsAlone: true, IsPristine: false })
+            ReportOtherCluster(legacy, default, isListed: true);
         else if (join is not null)
             Join(join);
-        else if (joinInstead is not null && IsMember && _apart.IsSettled(joinInstead, Now, OtherMemberships.Settle * 2))
-            supervisor.Tell(new JoinInstead(Address.Parse(joinInstead), IsOlder: true));
+        else if (
+            joinInstead is not null
+            && IsMember
+            && _partitions.IsSettled(joinInstead, Now, PartitionResolver.SettleTime * 2)
+        )
+            supervisor.Tell(new JoinInstead(Address.Parse(joinInstead), IsLegacy: true));
     }
 
-    private void Watch()
+    private void MonitorMembers()
     {
         _wasMember = true;
         var state = _cluster.State;
-        var reached = state.Members.Except(state.Unreachable).Select(m => m.Address.ToString()).ToHashSet();
-        _apart.Forget(reached, Now);
-        Ask(_reports.Others().Where(o => !reached.Contains(o)));
-        _lost.MakeWay(Now);
-        _silent.Look(Now);
+        var reachable = state.Members.Except(state.Unreachable).Select(m => m.Address.ToString()).ToHashSet();
+        _partitions.RemoveRejoined(reachable, Now);
+        QueryHosts(_reports.GetPeerAddresses().Where(o => !reachable.Contains(o)));
+        _evictor.DownBlockingMembers(Now);
+        _memberProbe.Probe(Now);
     }
 
-    private static void Ask(IEnumerable<string> addresses)
+    private static void QueryHosts(IEnumerable<string> addresses)
     {
         foreach (var address in addresses)
             Context.ActorSelection($"{address}/user/{Name}").Tell(new Identify(address));
     }
 
-    private sealed class Look : INoSerializationVerificationNeeded
+    private sealed class Tick : INoSerializationVerificationNeeded
     {
-        public static readonly Look Instance = new();
+        public static readonly Tick Instance = new();
     }
 }

@@ -14,9 +14,9 @@ public sealed record ClusterListeners(IActorRef Networks, IActorRef Routes, IAct
 }
 
 /// <summary>Tells the host actor that the membership read model was updated.</summary>
-internal sealed class MembersShown : INoSerializationVerificationNeeded
+internal sealed class MembersUpdated : INoSerializationVerificationNeeded
 {
-    public static readonly MembersShown Instance = new();
+    public static readonly MembersUpdated Instance = new();
 }
 
 /// <summary>Leaves the cluster until the next restart. Sent after the host has released everything.</summary>
@@ -40,25 +40,25 @@ public sealed class FormMembership : INoSerializationVerificationNeeded
 
 /// <summary>Tells the supervisor why this host has not joined yet.</summary>
 /// <param name="IsWaiting">Peers respond but cannot admit this host, so the connection is healthy.</param>
-internal sealed record Searching(string Trouble, bool IsWaiting) : INoSerializationVerificationNeeded;
+internal sealed record SearchStatusChanged(string Problem, bool IsWaiting) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the supervisor that peers have removed this member. Rejoining needs a new actor system.</summary>
-internal sealed class Removed : INoSerializationVerificationNeeded
+internal sealed class RemovedFromCluster : INoSerializationVerificationNeeded
 {
-    public static readonly Removed Instance = new();
+    public static readonly RemovedFromCluster Instance = new();
 }
 
 /// <summary>Tells the supervisor that a member has quarantined this actor system.</summary>
-internal sealed record CastOut(Address By) : INoSerializationVerificationNeeded;
+internal sealed record QuarantinedByPeer(Address By) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the supervisor to join the membership at this address.</summary>
-/// <param name="IsOlder">The peer runs an older version that responds only to Akka's own messages.</param>
-internal sealed record JoinInstead(Address Address, bool IsOlder = false) : INoSerializationVerificationNeeded;
+/// <param name="IsLegacy">The peer runs an older version that responds only to Akka's own messages.</param>
+internal sealed record JoinInstead(Address Address, bool IsLegacy = false) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the supervisor that this host's registry has been superseded by one on another host.</summary>
-/// <param name="Seen">The source of this information.</param>
+/// <param name="ReportedBy">The source of this information.</param>
 /// <param name="Successor">Set if this is expected, because this host is joining from a cluster of its own.</param>
-internal sealed record RegistryReplaced(string Seen, Promotion? Successor) : INoSerializationVerificationNeeded;
+internal sealed record RegistryReplaced(string ReportedBy, Promotion? Successor) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the supervisor that this host has journaled its own promotion and must rejoin.</summary>
 internal sealed record RegistryReclaimed : INoSerializationVerificationNeeded;

@@ -55,11 +55,11 @@ internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
     public async Task<IClusterMessage> Remove(RemoveNetworkRequest request)
     {
         var id = request.Network;
-        var tombstone = new RemovedNetwork(id, node.ReadModels.SpecOf(id)?.Name ?? id.Short, request.Stamp.At)
+        var tombstone = new RemovedNetwork(id, node.ReadModels.GetSpec(id)?.Name ?? id.Short, request.Stamp.At)
         {
-            Spec = node.ReadModels.SpecOf(id),
+            Spec = node.ReadModels.GetSpec(id),
         };
-        var (_, _, refusal) = await new HostQuestions(node, listeners.Networks).Ask(new SurrenderRequest(id));
+        var (_, _, refusal) = await new HostRequestHandler(node, listeners.Networks).Handle(new SurrenderRequest(id));
 
         // If this host's own registry runs again, the higher version makes it recover and apply the tombstone.
         refusal ??= await Amend(c =>
@@ -75,7 +75,7 @@ internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
     }
 
     private Task<Refusal?> Amend(Func<Catalogue, Catalogue> change) =>
-        Write(listeners.Catalogue, new CatalogueKeeperActor.Amend(change));
+        Write(listeners.Catalogue, new CatalogueCacheActor.Amend(change));
 
     private static async Task<Refusal?> Write(IActorRef actor, object message)
     {
@@ -84,12 +84,12 @@ internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
             return await actor.Ask<object>(message, Timeout) switch
             {
                 Done => null,
-                var reply => reply as Refusal ?? Unanswered.Interrupted,
+                var reply => reply as Refusal ?? FailureReplies.Interrupted,
             };
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {
-            return Unanswered.Interrupted;
+            return FailureReplies.Interrupted;
         }
     }
 }

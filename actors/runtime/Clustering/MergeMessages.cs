@@ -8,7 +8,7 @@ using IpvlanActors.Domain.Recovery;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>A message that <see cref="ClusterSupervisor"/> passes to <see cref="OtherClusters"/>.</summary>
+/// <summary>A message that <see cref="ClusterSupervisor"/> passes to <see cref="ClusterMergeCoordinator"/>.</summary>
 internal interface IMergeMessage : INoSerializationVerificationNeeded;
 
 /// <summary>The host at this address is a member of a cluster that this host cannot join without a merge.</summary>

@@ -20,7 +20,7 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     private readonly Cluster _cluster = Cluster.Get(system);
-    private readonly MembershipSettings _settings = MembershipSettings.Of(system.Settings.Config);
+    private readonly MembershipSettings _settings = MembershipSettings.From(system.Settings.Config);
 
     public string Self => KnownMembers.HostPort(_cluster.SelfAddress.ToString());
 
@@ -33,9 +33,9 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
         );
 
     /// <summary>Queries only this host and the contact. Returns null if the contact does not respond.</summary>
-    public async Task<MergeCheck?> Contact(string address)
+    public async Task<MergeCheck?> QueryContact(string address)
     {
-        if (await Report(address) is not { } contact || await Report(Self) is not { } self)
+        if (await FetchReport(address) is not { } contact || await FetchReport(Self) is not { } self)
             return null;
 
         // Query as a non-member, so that the contact does not report a second cluster.
@@ -43,20 +43,22 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
         var other = (await Ask<MembershipAnswer>(address, MembershipActor.Name, query))?.Report;
         if (other is null && !contact.IsLegacy)
             return null;
-        other ??= new(contact.Host, default, 0, 0) { Reached = 1 }; // early builds have no membership actor
-        var own = new MembershipReports(node, _cluster, _settings).Report(default, null);
+        other ??= new(contact.Host, default, 0, 0) { ReachableCount = 1 }; // early builds have no membership actor
+        var own = new MembershipReportBuilder(node, _cluster, _settings).Build(default, null);
         return new(address, own, other, [self], [contact])
         {
             Self = Self,
             Seeds = _settings.IsSingle ? [] : [.. _settings.Seeds.Select(KnownMembers.HostPort)],
             OwnsRegistry = _settings.OwnsRegistry,
             Incompatibility =
-                other.Roles.Length == 0 ? null : MemberCompatibility.Why(Facts(Self, own), [Facts(address, other)]),
+                other.Roles.Length == 0
+                    ? null
+                    : MemberCompatibility.FindMismatch(GetCapabilities(Self, own), [GetCapabilities(address, other)]),
         };
     }
 
     /// <summary>Adds the reports of all other reachable hosts of both clusters.</summary>
-    public async Task<MergeCheck> Complete(MergeCheck check)
+    public async Task<MergeCheck> AddPeerReports(MergeCheck check)
     {
         var sides = await Task.WhenAll(WithPeers(check.Joining[0], check), WithPeers(check.Target[0], check));
 
@@ -68,19 +70,19 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
     }
 
     /// <summary>Returns a host's report, or null if it does not deliver a readable one.</summary>
-    public async Task<HostReport?> Report(string address)
+    public async Task<HostReport?> FetchReport(string address)
     {
-        var assembly = FeedAssembly.Nothing;
+        var assembly = FeedReassembler.Empty;
         for (var restarts = 0; restarts < MaxRestarts; )
         {
             var request = new HostReportRequest(assembly.Parts.Count) { IsDetailed = true };
             if (await Ask<HostReportPart>(address, ClusterNodeActor.Name, request) is not var (host, part))
                 return null;
-            (assembly, var whole) = assembly.Add(part, HostReportParts.MaxItems);
+            (assembly, var delta) = assembly.Add(part, HostReportParts.MaxItems);
             try
             {
-                if (whole is not null)
-                    return HostReportParts.Whole(host, whole);
+                if (delta is not null)
+                    return HostReportParts.Assemble(host, delta);
             }
             catch (SerializationException)
             {
@@ -94,13 +96,13 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
         return null;
     }
 
-    private static MemberFacts Facts(string address, MembershipReport report) =>
+    private static MemberCapabilities GetCapabilities(string address, MembershipReport report) =>
         new(address, [.. report.Roles.Split(' ')]);
 
     private async Task<ImmutableArray<HostReport>> WithPeers(HostReport first, MergeCheck check)
     {
         var reports = await Task.WhenAll(
-            first.Members.Select(m => m.Address).Except(["", Self, check.Address]).Select(Report)
+            first.Members.Select(m => m.Address).Except(["", Self, check.Address]).Select(FetchReport)
         );
         var peers = reports.OfType<HostReport>().Where(r => first.Members.Any(m => m.Host == r.Host));
         return [.. peers.Prepend(first).DistinctBy(r => r.Host)];
@@ -110,7 +112,7 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
     private async Task<T?> Ask<T>(string address, string actor, object request)
         where T : class
     {
-        var path = $"{MembershipSettings.AddressOf(address, _cluster.SelfAddress)}/user/{actor}";
+        var path = $"{MembershipSettings.ToAkkaAddress(address, _cluster.SelfAddress)}/user/{actor}";
         for (var attempt = 0; attempt < MaxAttempts && !_cluster.IsTerminated; attempt++)
         {
             var reply = system.ActorSelection(path).Ask<object>(request, Timeout);

@@ -42,7 +42,10 @@ internal sealed class MergeWriter(
 
     /// <summary>Waits for pending writes: a command without events completes after all earlier ones.</summary>
     private void Flush() =>
-        registry.Decide(new ApplyRegistryMerge(node.Now(), registry.Decided, []), Written.Then(WriteNetworks));
+        registry.Decide(
+            new ApplyRegistryMerge(node.Now(), registry.PendingState, []),
+            PersistCallback.OnSuccess(WriteNetworks)
+        );
 
     private void WriteNetworks()
     {
@@ -53,7 +56,7 @@ internal sealed class MergeWriter(
         {
             _writing.Add(events.Key);
             registry
-                .Network(events.Key)
+                .GetNetworkActor(events.Key)
                 .Tell(new WriteNetworkMerge(new(node.Now(), snapshot.Journal(events.Key).State, [.. events])));
         }
 

@@ -35,32 +35,34 @@ internal sealed class NetworkActor
 
     void IClusterNetwork.Decide(NetworkCommand command, Action<Refusal?> then) => Decide(command, then);
 
-    void IClusterNetwork.Then<T>(Task<T> task, Action<T> next) => Step.After(task, Self, Asker, next);
+    void IClusterNetwork.ContinueWith<T>(Task<T> task, Action<T> next) =>
+        ActorContinuation.Schedule(task, Self, ReplyTo, next);
 
-    void IClusterNetwork.Answer(ClaimBlock claim, Refusal? refusal, IActorRef asker) => Answer(claim, refusal, asker);
+    void IClusterNetwork.ReplyToClaim(ClaimBlock claim, Refusal? refusal, IActorRef replyTo) =>
+        ReplyToClaim(claim, refusal, replyTo);
 
-    void IClusterNetwork.TellRegistry() => TellRegistry();
+    void IClusterNetwork.NotifyRegistry() => NotifyRegistry();
 
-    void IClusterNetwork.End(IActorRef asker) => End(asker);
+    void IClusterNetwork.CompleteRemoval(IActorRef replyTo) => CompleteRemoval(replyTo);
 
-    protected override object AsAnswer(Refusal why) => Unanswered.ByCluster(why);
+    protected override object ToReply(Refusal reason) => FailureReplies.ToRegistryReply(reason);
 
     protected override void OnRecover(object message)
     {
         base.OnRecover(message);
         if (message is not RecoveryCompleted)
             return;
-        TellRegistry();
+        NotifyRegistry();
         if (State.Loans.Values.Any(l => !l.Agreed))
-            Decide(new CloseOffers(_node.Now()), _ => TellRegistry());
+            Decide(new CloseOffers(_node.Now()), _ => NotifyRegistry());
     }
 
     protected override void OnCommand(object message)
     {
         switch (message)
         {
-            case Step step:
-                step.Next();
+            case ActorContinuation step:
+                step.Run();
                 break;
             case CreateNetworkRequest create:
                 Create(create, Sender);
@@ -69,20 +71,20 @@ internal sealed class NetworkActor
                 Claim(claim.Request, claim.Conflicts, Sender);
                 break;
             case ReleaseBlocksRequest release:
-                Change(
-                    new ReleaseBlocks(Timed(release.Stamp), release.Claims),
+                PersistAndReply(
+                    new ReleaseBlocks(Restamp(release.Stamp), release.Claims),
                     "block-release.released",
                     new BlocksReleased(_network)
                 );
                 break;
-            case TakeFrom take:
-                Change(new TakeBlocks(Timed(take.Stamp), take.Host), "host-forget.taken", Done.Instance);
+            case ReclaimHostBlocks take:
+                PersistAndReply(new TakeBlocks(Restamp(take.Stamp), take.Host), "host-forget.taken", Done.Instance);
                 break;
             case RemoveNetworkRequest remove:
-                _deletion.Begin(remove, Sender);
+                _deletion.Start(remove, Sender);
                 break;
             case WriteNetworkMerge merge:
-                Write(merge.Command);
+                WriteMerge(merge.Command);
                 break;
             default:
                 Unhandled(message);
@@ -91,51 +93,54 @@ internal sealed class NetworkActor
     }
 
     /// <summary>Creates the network. The reply goes through the registry, which adds the catalogue version.</summary>
-    private void Create(CreateNetworkRequest request, IActorRef asker) =>
-        Decide(new CreateNetwork(request.Stamp, _network, request.Spec), Written.Then(asker, () =>
+    private void Create(CreateNetworkRequest request, IActorRef replyTo) =>
+        Decide(new CreateNetwork(request.Stamp, _network, request.Spec), PersistCallback.OnSuccess(replyTo, () =>
             {
                 _node.CrashPoint("network-create.created");
-                TellRegistry();
-                Context.Parent.Tell(new NetworkReady(_network, asker), asker);
+                NotifyRegistry();
+                Context.Parent.Tell(new NetworkReady(_network, replyTo), replyTo);
             }));
 
-    private void Claim(ClaimBlockRequest request, ImmutableArray<Conflict> conflicts, IActorRef asker)
+    private void Claim(ClaimBlockRequest request, ImmutableArray<Conflict> conflicts, IActorRef replyTo)
     {
-        if (_deletion.HasBegun)
+        if (_deletion.IsInProgress)
         {
-            asker.Tell(new RegistryRefused(new(RefusalCodes.NetworkRemoving, "the network is being removed.")));
+            replyTo.Tell(new RegistryRefused(new(RefusalCodes.NetworkRemoving, "the network is being removed.")));
             return;
         }
 
         var claim = new ClaimBlock(
-            Timed(request.Stamp),
+            Restamp(request.Stamp),
             request.Subnet,
-            request.Wanted,
+            request.RequestedAddress,
             _node.BlockCooldown,
-            request.Seen
+            request.SeenEpoch
         )
         {
             Conflicts = conflicts,
         };
-        if (Decided.LenderFor(claim) is not null)
-            _loans.Borrow(claim, asker);
+        if (PendingState.FindLender(claim) is not null)
+            _loans.Borrow(claim, replyTo);
         else
-            Decide(claim, refusal => Answer(claim, refusal, asker));
+            Decide(claim, refusal => ReplyToClaim(claim, refusal, replyTo));
     }
 
-    private void Answer(ClaimBlock claim, Refusal? refusal, IActorRef asker)
+    private void ReplyToClaim(ClaimBlock claim, Refusal? refusal, IActorRef replyTo)
     {
         if (refusal is not null)
         {
-            asker.Tell(new RegistryRefused(refusal));
+            replyTo.Tell(new RegistryRefused(refusal));
             return;
         }
 
         _node.CrashPoint("block-claim.journaled");
-        TellRegistry();
-        asker.Tell(
-            State.GrantFor(claim) is { } granted
-                ? new BlockGranted(_network, granted.Block, granted.Epoch) { Before = State.OwnerBefore(granted.Block) }
+        NotifyRegistry();
+        replyTo.Tell(
+            State.FindGrant(claim) is { } granted
+                ? new BlockGranted(_network, granted.Block, granted.Epoch)
+                {
+                    PreviousOwner = State.GetPreviousOwner(granted.Block),
+                }
                 : new RegistryRefused(
                     new(RefusalCodes.NotReady, "the address block was released during allocation. Retry the request.")
                 )
@@ -143,31 +148,31 @@ internal sealed class NetworkActor
     }
 
     /// <summary>Applies a command that validation never rejects.</summary>
-    private void Change(NetworkCommand command, string crashPoint, object answer)
+    private void PersistAndReply(NetworkCommand command, string crashPoint, object reply)
     {
-        var asker = Sender;
-        Decide(command, Written.Then(asker, () =>
+        var replyTo = Sender;
+        Decide(command, PersistCallback.OnSuccess(replyTo, () =>
             {
                 _node.CrashPoint(crashPoint);
-                TellRegistry();
-                asker.Tell(answer);
+                NotifyRegistry();
+                replyTo.Tell(reply);
             }));
     }
 
     /// <summary>Restamps a request, because block cooldowns use the registry's clock and not the caller's.</summary>
-    private Stamp Timed(Stamp stamp) => new(_node.Now().At, stamp.Host) { Asker = stamp.Asker };
+    private Stamp Restamp(Stamp stamp) => new(_node.Now().At, stamp.Host) { Asker = stamp.Asker };
 
-    private void Write(ApplyNetworkMerge merge) => Decide(merge, refusal =>
+    private void WriteMerge(ApplyNetworkMerge merge) => Decide(merge, refusal =>
         {
             if (RefusalCodes.HasStopped(refusal?.Code))
                 return;
             _node.CrashPoint("merge.network-written");
-            TellRegistry();
+            NotifyRegistry();
             Context.Parent.Tell(new NetworkMergeWritten(_network, IsAccepted: refusal is null));
         });
 
-    private void TellRegistry() => Context.Parent.Tell(new NetworkChanged(_network, State, LastSequenceNr));
+    private void NotifyRegistry() => Context.Parent.Tell(new NetworkChanged(_network, State, LastSequenceNr));
 
-    private void End(IActorRef asker) =>
-        Context.Parent.Tell(new NetworkDeleted(_network, LastSequenceNr, asker), asker);
+    private void CompleteRemoval(IActorRef replyTo) =>
+        Context.Parent.Tell(new NetworkDeleted(_network, LastSequenceNr, replyTo), replyTo);
 }

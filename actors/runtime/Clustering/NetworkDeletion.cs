@@ -12,22 +12,26 @@ namespace IpvlanActors.Runtime.Clustering;
 internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node, IHostDirectory hosts)
 {
     /// <summary>Deletion is in progress, so no more blocks are granted.</summary>
-    public bool HasBegun { get; private set; }
+    public bool IsInProgress { get; private set; }
 
-    public void Begin(RemoveNetworkRequest request, IActorRef asker)
+    public void Start(RemoveNetworkRequest request, IActorRef replyTo)
     {
-        if (HasBegun)
+        if (IsInProgress)
         {
-            asker.Tell(new RegistryRefused(new(RefusalCodes.NetworkRemoving, "the network is already being removed.")));
+            replyTo.Tell(
+                new RegistryRefused(new(RefusalCodes.NetworkRemoving, "the network is already being removed."))
+            );
             return;
         }
 
-        HasBegun = true;
-        var owners = network.State.Claimants().ToList();
-        network.Then(Task.WhenAll(owners.Select(AskToGiveUp)), replies => Delete(request.Stamp, replies, asker));
+        IsInProgress = true;
+        var owners = network.State.GetClaimants().ToList();
+        network.ContinueWith(Task.WhenAll(owners.Select(RequestSurrender)), replies =>
+            Delete(request.Stamp, replies, replyTo)
+        );
     }
 
-    private async Task<BlocksSurrendered> AskToGiveUp(HostId host)
+    private async Task<BlocksSurrendered> RequestSurrender(HostId host)
     {
         if (hosts.Find(host) is not { } node)
             return new(network.Id, host, Unreachable(host));
@@ -35,9 +39,9 @@ internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node,
         {
             return await node.Ask<BlocksSurrendered>(new SurrenderRequest(network.Id), NetworkActor.HostTimeout);
         }
-        catch (UnansweredException e)
+        catch (RequestAbortedException e)
         {
-            return new(network.Id, host, e.Why);
+            return new(network.Id, host, e.Reason);
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {
@@ -45,35 +49,35 @@ internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node,
         }
     }
 
-    private void Delete(Stamp stamp, BlocksSurrendered[] replies, IActorRef asker)
+    private void Delete(Stamp stamp, BlocksSurrendered[] replies, IActorRef replyTo)
     {
         var refused = replies.FirstOrDefault(r => r.Refusal is not null);
         foreach (var reply in replies.Where(r => r.Refusal is null))
         {
             // If deletion proceeds, also release blocks the host is unaware of. Otherwise release only those it
             // surrendered.
-            var claims = refused is null ? [.. network.State.OwnedBy(reply.Host)] : reply.Claims;
+            var claims = refused is null ? [.. network.State.GetClaims(reply.Host)] : reply.Claims;
             var released = new ReleaseBlocks(new(node.Now().At, reply.Host), claims);
-            network.Decide(released, _ => network.TellRegistry());
+            network.Decide(released, _ => network.NotifyRegistry());
         }
 
         if (refused is not null)
         {
-            HasBegun = false;
+            IsInProgress = false;
             // The empty command delays the reply until the releases are persisted.
-            network.Decide(new ReleaseBlocks(stamp, []), _ => asker.Tell(new RegistryRefused(refused.Refusal!)));
+            network.Decide(new ReleaseBlocks(stamp, []), _ => replyTo.Tell(new RegistryRefused(refused.Refusal!)));
             return;
         }
 
         network.Decide(new RemoveNetwork(stamp), refusal =>
         {
             node.CrashPoint("network-rm.removed");
-            network.TellRegistry();
-            HasBegun = refusal is null;
+            network.NotifyRegistry();
+            IsInProgress = refusal is null;
             if (refusal is null)
-                network.End(asker);
+                network.CompleteRemoval(replyTo);
             else
-                asker.Tell(new RegistryRefused(refusal));
+                replyTo.Tell(new RegistryRefused(refusal));
         });
     }
 

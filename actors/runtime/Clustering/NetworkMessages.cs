@@ -7,19 +7,19 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>Reports a network's state and event count to the registry.</summary>
-internal sealed record NetworkChanged(NetworkId Network, NetworkState State, long Events)
+internal sealed record NetworkChanged(NetworkId Network, NetworkState State, long EventCount)
     : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the registry that the network exists, so that it replies to the caller.</summary>
-internal sealed record NetworkReady(NetworkId Network, IActorRef Asker) : INoSerializationVerificationNeeded;
+internal sealed record NetworkReady(NetworkId Network, IActorRef ReplyTo) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the registry to free a deleted network's name and reply to the caller.</summary>
-internal sealed record NetworkDeleted(NetworkId Network, long Events, IActorRef Asker)
+internal sealed record NetworkDeleted(NetworkId Network, long EventCount, IActorRef ReplyTo)
     : INoSerializationVerificationNeeded;
 
 /// <summary>Tells a network to reclaim everything that a host owns. The reply is <see cref="Done"/>.</summary>
 /// <param name="Stamp">Identifies the host itself if it released everything voluntarily.</param>
-internal sealed record TakeFrom(Stamp Stamp, HostId Host) : INoSerializationVerificationNeeded;
+internal sealed record ReclaimHostBlocks(Stamp Stamp, HostId Host) : INoSerializationVerificationNeeded;
 
 /// <summary>A host's claim, with the conflicts that the registry currently has.</summary>
 internal sealed record CheckedClaim(ClaimBlockRequest Request, ImmutableArray<Conflict> Conflicts)

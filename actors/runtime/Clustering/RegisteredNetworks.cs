@@ -9,14 +9,14 @@ namespace IpvlanActors.Runtime.Clustering;
 /// Reserves the names and subnets of networks. Block ownership is left to each network's actor. Runs inside
 /// <see cref="RegistryActor"/>.
 /// </summary>
-/// <param name="recovered">Called when the journals of all networks have been read.</param>
+/// <param name="onRecovered">Called when the journals of all networks have been read.</param>
 internal sealed class RegisteredNetworks(
     IRegistry registry,
     NodeContext node,
     NetworkActors actors,
     HostRegistration hosts,
     RegistryRecovery recovery,
-    Action recovered
+    Action onRecovered
 )
 {
     /// <summary>Hosts retry this code automatically.</summary>
@@ -43,113 +43,114 @@ internal sealed class RegisteredNetworks(
         _recovering.UnionWith(found);
         foreach (var network in found)
             actors.Get(network);
-        HasRecovered(default);
+        MarkRecovered(default);
     }
 
-    private void HasRecovered(NetworkId network)
+    private void MarkRecovered(NetworkId network)
     {
         if (_recovering.Remove(network) && _recovering.Count == 0)
-            recovered();
+            onRecovered();
     }
 
     /// <summary>Handles a network's state report.</summary>
-    public void Changed(NetworkChanged changed)
+    public void OnNetworkChanged(NetworkChanged changed)
     {
         var (network, state) = (changed.Network, changed.State);
         var isNamed = registry.State.Networks.ContainsKey(network);
         if (isNamed || state.Exists || (state.Removed && !registry.State.RemovedNetworks.Contains(network)))
-            registry.Networks.Put(changed);
+            registry.Networks.UpdateJournal(changed);
         if (isNamed)
-            registry.Networks.List(network);
+            registry.Networks.UpdateEntry(network);
 
         // A crash occurred between the two journal writes. No caller has had a reply, so free the name.
         if (isNamed && _recovering.Contains(network) && !state.Exists && !IsBeingRecovered(changed))
-            Free(new(network, changed.Events, ActorRefs.Nobody));
-        HasRecovered(network);
+            ReleaseName(new(network, changed.EventCount, ActorRefs.Nobody));
+        MarkRecovered(network);
         registry.Publish();
     }
 
-    public void Handle(IRegistryRequest request, IActorRef asker)
+    public void Handle(IRegistryRequest request, IActorRef replyTo)
     {
         switch (request)
         {
-            case CreateNetworkRequest or ClaimBlockRequest when hosts.RefuseStranger(request.Stamp.Host) is { } refusal:
-                asker.Tell(new RegistryRefused(refusal));
+            case CreateNetworkRequest
+            or ClaimBlockRequest when hosts.CheckRegistered(request.Stamp.Host) is { } refusal:
+                replyTo.Tell(new RegistryRefused(refusal));
                 break;
             case CreateNetworkRequest create:
-                Create(create, asker);
+                Create(create, replyTo);
                 break;
             case ClaimBlockRequest claim:
-                Claim(claim, asker);
+                Claim(claim, replyTo);
                 break;
             case RecoverNetworkRequest recover:
-                Recover(recover, asker);
+                Recover(recover, replyTo);
                 break;
             case ReleaseBlocksRequest release:
-                Forward(release.Network, release, asker);
+                Forward(release.Network, release, replyTo);
                 break;
             case RemoveNetworkRequest remove when Find(remove.Network) is null:
-                asker.Tell(new NetworkGone(remove.Network));
+                replyTo.Tell(new NetworkGone(remove.Network));
                 break;
             case RemoveNetworkRequest remove:
-                Forward(remove.Network, remove, asker);
+                Forward(remove.Network, remove, replyTo);
                 break;
         }
     }
 
     /// <summary>Replies to the caller once the network has journaled its creation.</summary>
-    public void Created(NetworkReady ready)
+    public void OnNetworkCreated(NetworkReady ready)
     {
         node.CrashPoint("network-create.stands");
-        var (network, asker) = (ready.Network, ready.Asker);
+        var (network, replyTo) = (ready.Network, ready.ReplyTo);
         var entry = registry.State.Networks.ContainsKey(network)
             ? registry.Networks.Entries.GetValueOrDefault(network)
             : null;
-        asker.Tell(
+        replyTo.Tell(
             entry is not null
                 ? new NetworkGranted(network, entry.Spec, entry.Created, registry.Version)
-                : Unknown($"network {network} was removed while it was being created. Create it again.")
+                : NotFound($"network {network} was removed while it was being created. Create it again.")
         );
     }
 
     /// <summary>Frees the name once the network has journaled its removal.</summary>
-    public void Free(NetworkDeleted deleted)
+    public void ReleaseName(NetworkDeleted deleted)
     {
-        var (network, events, asker) = deleted;
-        registry.Decide(new FreeNetworkName(node.Now(), network, events), Written.Then(asker, () =>
+        var (network, events, replyTo) = deleted;
+        registry.Decide(new FreeNetworkName(node.Now(), network, events), PersistCallback.OnSuccess(replyTo, () =>
             {
                 node.CrashPoint("network-rm.freed");
                 registry.Publish();
                 if (_recovering.Count == 0) // a merge needs all networks, and no caller waits during startup
-                    recovery.Reevaluate(() => asker.Tell(new NetworkGone(network)));
+                    recovery.Reevaluate(() => replyTo.Tell(new NetworkGone(network)));
             }));
     }
 
     /// <summary>Returns whether <see cref="RecoverNetwork"/> reserved the name, and the merge is still due.</summary>
     private bool IsBeingRecovered(NetworkChanged changed) =>
-        changed.Events == 0 && registry.State.Tombstones.Aliases.ContainsValue(changed.Network);
+        changed.EventCount == 0 && registry.State.Tombstones.Aliases.ContainsValue(changed.Network);
 
-    private void Claim(ClaimBlockRequest claim, IActorRef asker)
+    private void Claim(ClaimBlockRequest claim, IActorRef replyTo)
     {
         var host = claim.Stamp.Host;
         var state = registry
             .Networks.Journals.GetValueOrDefault(registry.State.Tombstones.Resolve(claim.Network))
             ?.State;
-        if (state is { Exists: true } && claim.Seen > state.Granted.GetValueOrDefault(host))
-            recovery.MergeReportOf(host); // a new grant would mark the claim that this journal lacks as ended
+        if (state is { Exists: true } && claim.SeenEpoch > state.Granted.GetValueOrDefault(host))
+            recovery.MergeHostReport(host); // a new grant would mark the claim that this journal lacks as ended
         if (recovery.IsAwaiting(host))
-            asker.Tell(MergeInProgress);
+            replyTo.Tell(MergeInProgress);
         else
-            Forward(claim.Network, new CheckedClaim(claim, registry.State.Conflicts), asker);
+            Forward(claim.Network, new CheckedClaim(claim, registry.State.Conflicts), replyTo);
     }
 
-    private void Recover(RecoverNetworkRequest request, IActorRef asker) =>
+    private void Recover(RecoverNetworkRequest request, IActorRef replyTo) =>
         registry.Decide(
             new RecoverNetwork(request.Stamp, request.Removed, request.Network, registry.Version),
-            Written.Then(asker, () =>
+            PersistCallback.OnSuccess(replyTo, () =>
             {
                 var network = registry.State.Tombstones.Resolve(request.Removed);
-                asker.Tell(
+                replyTo.Tell(
                     new NetworkGranted(network, registry.State.Networks[network], request.Stamp.At, registry.Version)
                 );
                 foreach (var host in registry.State.Hosts.Keys)
@@ -157,7 +158,7 @@ internal sealed class RegisteredNetworks(
             })
         );
 
-    private void Create(CreateNetworkRequest request, IActorRef asker)
+    private void Create(CreateNetworkRequest request, IActorRef replyTo)
     {
         var reserve = new ReserveNetwork(request.Stamp, request.Network, request.Spec, request.Avoid)
         {
@@ -169,11 +170,11 @@ internal sealed class RegisteredNetworks(
             if (refusal is null)
             {
                 var spec = registry.State.Networks[request.Network];
-                actors.Get(request.Network).Tell(request with { Spec = spec }, asker);
+                actors.Get(request.Network).Tell(request with { Spec = spec }, replyTo);
             }
             else
             {
-                asker.Tell(new RegistryRefused(refusal));
+                replyTo.Tell(new RegistryRefused(refusal));
             }
         });
     }
@@ -185,13 +186,13 @@ internal sealed class RegisteredNetworks(
             ? id
             : null;
 
-    private void Forward(NetworkId network, object request, IActorRef asker)
+    private void Forward(NetworkId network, object request, IActorRef replyTo)
     {
         if (Find(network) is { } id)
-            actors.Get(id).Tell(request, asker);
+            actors.Get(id).Tell(request, replyTo);
         else
-            asker.Tell(Unknown($"network {network} not found in the registry. It has been removed."));
+            replyTo.Tell(NotFound($"network {network} not found in the registry. It has been removed."));
     }
 
-    private static RegistryRefused Unknown(string text) => new(new Refusal(RefusalCodes.NetworkUnknown, text));
+    private static RegistryRefused NotFound(string text) => new(new Refusal(RefusalCodes.NetworkUnknown, text));
 }

@@ -29,7 +29,7 @@ internal sealed class RegistryActor
     private readonly RegistryRecovery _recovery;
     private readonly RegisteredNetworks _networks;
     private readonly ReportedNetworks _reported = new();
-    private long _published = -1;
+    private long _publishedVersion = -1;
     private bool _isReady;
 
     public RegistryActor(NodeContext node, IHostDirectory hosts, IActorRef publisher)
@@ -40,7 +40,7 @@ internal sealed class RegistryActor
         _recovery = new(this, node, hosts);
         _removal = new(this, node, hosts, _recovery);
         _registration = new(this, node, hosts, _recovery);
-        _networks = new(this, node, _actors, _registration, _recovery, Ready);
+        _networks = new(this, node, _actors, _registration, _recovery, OnNetworksRecovered);
     }
 
     /// <summary>
@@ -51,10 +51,10 @@ internal sealed class RegistryActor
     public static Supervised Supervised(NodeContext node, IHostDirectory hosts, IActorRef publisher) =>
         new(Props.Create<RegistryActor>(node, hosts, publisher))
         {
-            IsForAnyInstance = static message => message is IRegistryRequest or CatalogueRequest,
-            IsLast = static message => message is Stop,
-            Refuse = Unanswered.ByCluster,
-            WhileDown = new(
+            ShouldRedeliver = static message => message is IRegistryRequest or CatalogueRequest,
+            IsShutdownMessage = static message => message is Stop,
+            ToReply = FailureReplies.ToRegistryReply,
+            RestartingRefusal = new(
                 RefusalCodes.RegistryUnreachable,
                 "the registry is restarting after a failure. No changes were made. Find its host with "
                     + "'ipvlanctl cluster status', check the log there, then retry."
@@ -63,7 +63,7 @@ internal sealed class RegistryActor
 
     RegistryState IRegistry.State => State;
 
-    RegistryState IRegistry.Decided => Decided;
+    RegistryState IRegistry.PendingState => PendingState;
 
     long IRegistry.Version => Version;
 
@@ -75,7 +75,7 @@ internal sealed class RegistryActor
 
     ILoggingAdapter IRegistry.Log => Log;
 
-    IActorRef IRegistry.Network(NetworkId network) => _actors.Get(network);
+    IActorRef IRegistry.GetNetworkActor(NetworkId network) => _actors.Get(network);
 
     void IRegistry.Decide(RegistryCommand command, Action<Refusal?> then) => Decide(command, then);
 
@@ -83,9 +83,9 @@ internal sealed class RegistryActor
 
     void IRegistry.Resume() => Resume();
 
-    private long Version => LastSequenceNr + State.RetiredEvents + _reported.Events;
+    private long Version => LastSequenceNr + State.RetiredEvents + _reported.EventCount;
 
-    protected override object AsAnswer(Refusal why) => Unanswered.ByCluster(why);
+    protected override object ToReply(Refusal reason) => FailureReplies.ToRegistryReply(reason);
 
     protected override void OnRecover(object message)
     {
@@ -95,19 +95,23 @@ internal sealed class RegistryActor
         _networks.Recover();
         _node
             .FindNetworks(State.Networks.ContainsKey)
-            .PipeTo(Self, success: found => new Found(found, null), failure: e => new Found([], e));
+            .PipeTo(
+                Self,
+                success: found => new NetworksDiscovered(found, null),
+                failure: e => new NetworksDiscovered([], e)
+            );
     }
 
-    protected override void Happened(RegistryEvent @event)
+    protected override void OnEventPersisted(RegistryEvent @event)
     {
-        if (RegistrySnapshot.RetiredBy(@event) is { } retired)
+        if (RegistrySnapshot.GetRetiredNetwork(@event) is { } retired)
         {
             _reported.Remove(retired);
             _actors.Stop(retired);
         }
 
         if (@event is NetworkNameReserved reserved)
-            _reported.List(reserved.Network);
+            _reported.UpdateEntry(reserved.Network);
         _recovery.OnEventPersisted(@event);
     }
 
@@ -115,13 +119,13 @@ internal sealed class RegistryActor
     {
         switch (message)
         {
-            case Found found:
+            case NetworksDiscovered found:
                 if (found.Failure is { } failure)
                     Log.Error(failure, "failed to scan the journal for networks that are missing from the registry");
                 _networks.RecoverUnnamed(found.Networks);
                 break;
             case NetworkChanged changed:
-                _networks.Changed(changed);
+                _networks.OnNetworkChanged(changed);
                 break;
             case NetworkStopped stopped:
                 Log.Error(
@@ -144,10 +148,10 @@ internal sealed class RegistryActor
                 _removal.Forget(forget, Sender);
                 break;
             case LeaveClusterRequest leave:
-                _removal.GiveUp(leave.Stamp, leave.Stamp.Host, Sender);
+                _removal.Remove(leave.Stamp, leave.Stamp.Host, Sender);
                 break;
 
-            case ChangeAccessRequest access when !Decided.IsDoubted:
+            case ChangeAccessRequest access when !PendingState.IsDoubted:
                 ChangeAccess(access, Sender);
                 break;
 
@@ -157,23 +161,23 @@ internal sealed class RegistryActor
             case NetworkMergeWritten written:
                 _recovery.Writer.OnNetworkWritten(written);
                 break;
-            case CatalogueRequest when Decided.IsDoubted:
+            case CatalogueRequest when PendingState.IsDoubted:
                 break; // an incomplete catalogue is worse than none
-            case IRegistryRequest when Decided.IsDoubted:
+            case IRegistryRequest when PendingState.IsDoubted:
                 Sender.Tell(_recovery.Refuse());
                 break;
             case CatalogueRequest:
-                Sender.Tell(new CatalogueUpdate(Catalogue()));
+                Sender.Tell(new CatalogueUpdate(BuildCatalogue()));
                 break;
 
             case IRegistryRequest request:
                 _networks.Handle(request, Sender);
                 break;
             case NetworkReady ready:
-                _networks.Created(ready);
+                _networks.OnNetworkCreated(ready);
                 break;
             case NetworkDeleted deleted:
-                _networks.Free(deleted);
+                _networks.ReleaseName(deleted);
                 break;
             default:
                 Unhandled(message);
@@ -181,20 +185,20 @@ internal sealed class RegistryActor
         }
     }
 
-    private void ChangeAccess(ChangeAccessRequest request, IActorRef asker) =>
+    private void ChangeAccess(ChangeAccessRequest request, IActorRef replyTo) =>
         Decide(
             request.IsRevoked
                 ? new RevokeAccess(request.Stamp, request.Holder)
                 : new AllowAccess(request.Stamp, request.Holder),
-            Written.Then(asker, () =>
+            PersistCallback.OnSuccess(replyTo, () =>
             {
                 Publish();
-                asker.Tell(new AccessChanged(Version));
+                replyTo.Tell(new AccessChanged(Version));
             })
         );
 
     /// <summary>Called once all networks have been recovered.</summary>
-    private void Ready()
+    private void OnNetworksRecovered()
     {
         Log.Info(
             "registry ready: {Networks} networks, {Hosts} hosts, version {Version}",
@@ -205,22 +209,25 @@ internal sealed class RegistryActor
 
         // A journal that is new, or that another registry has superseded, continues the host's cluster in a new term.
         var known = _node.View.Current.Host.Cluster ?? ClusterMemory.Empty;
-        Together(() =>
+        PersistAsBatch(() =>
         {
-            _recovery.CheckJournal(isTakeover: known.Id != default && !State.IsOf(known.Id, known.Term));
-            Decide(new FoundCluster(_node.Now(), known.Id, known.Term, Guid.NewGuid()), Written.Then(Serve));
+            _recovery.CheckJournal(isTakeover: known.Id != default && !State.IsCurrentFor(known.Id, known.Term));
+            Decide(
+                new InitializeCluster(_node.Now(), known.Id, known.Term, Guid.NewGuid()),
+                PersistCallback.OnSuccess(StartServing)
+            );
         });
     }
 
-    private void Serve()
+    private void StartServing()
     {
         _isReady = true;
         Log.Info("running the registry for cluster {Cluster:N}, term {Term}", State.Cluster, State.Term);
-        _removal.Finish();
-        var isUnsettled = _reported.Journals.Any(n =>
+        _removal.ResumePending();
+        var needsMerge = _reported.Journals.Any(n =>
             !State.Networks.ContainsKey(n.Key) || !n.Value.State.Contested.IsEmpty
         );
-        if (isUnsettled || !State.Conflicts.IsEmpty)
+        if (needsMerge || !State.Conflicts.IsEmpty)
             _recovery.Merge();
         else
             Resume();
@@ -235,15 +242,21 @@ internal sealed class RegistryActor
     /// <summary>Publishes only complete catalogues: not during startup, a merge or a full recovery.</summary>
     private void Publish()
     {
-        if (!_isReady || _recovery.Writer.IsBusy || _published == Version || State.IsDoubted || Decided.IsDoubted)
+        if (
+            !_isReady
+            || _recovery.Writer.IsBusy
+            || _publishedVersion == Version
+            || State.IsDoubted
+            || PendingState.IsDoubted
+        )
             return;
-        _published = Version;
-        _publisher.Tell(new PublishCatalogue(Catalogue()));
+        _publishedVersion = Version;
+        _publisher.Tell(new PublishCatalogue(BuildCatalogue()));
     }
 
-    private Catalogue Catalogue() => State.ToCatalogue(Version, _reported.Entries);
+    private Catalogue BuildCatalogue() => State.ToCatalogue(Version, _reported.Entries);
 
-    private sealed record Found(ImmutableArray<NetworkId> Networks, Exception? Failure)
+    private sealed record NetworksDiscovered(ImmutableArray<NetworkId> Networks, Exception? Failure)
         : INoSerializationVerificationNeeded;
 
     /// <summary>Stops the singleton for a handover. A PoisonPill would overtake a pending write.</summary>

@@ -10,16 +10,16 @@ namespace IpvlanActors.Runtime.Clustering;
 internal sealed class RegistryGateActor(NodeContext node, Props registry) : UntypedActor, IWithTimers
 {
     /// <summary>Requests wait this long, because a database's recovery is detected with a short delay.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan OutageGracePeriod = TimeSpan.FromSeconds(1.5);
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly Queue<Waiting> _waiting = [];
+    private readonly Queue<PendingRequest> _pending = [];
     private IActorRef _registry = ActorRefs.Nobody;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private string Trouble => node.ReadModels.Database.Current.Trouble;
+    private string DatabaseError => node.ReadModels.Database.Current.Problem;
 
     protected override void PreStart() => _registry = Context.Watch(Context.ActorOf(registry, "lasting"));
 
@@ -30,12 +30,12 @@ internal sealed class RegistryGateActor(NodeContext node, Props registry) : Unty
             case Terminated:
                 Context.Stop(Self);
                 break;
-            case Look:
-                Serve();
+            case Tick:
+                ProcessQueue();
                 break;
-            case IRegistryRequest request when Trouble.Length > 0:
-                _waiting.Enqueue(new(request, Sender, node.Clock.GetTimestamp()));
-                Timers.StartSingleTimer(Look.Instance, Look.Instance, LookEvery);
+            case IRegistryRequest request when DatabaseError.Length > 0:
+                _pending.Enqueue(new(request, Sender, node.Clock.GetTimestamp()));
+                Timers.StartSingleTimer(Tick.Instance, Tick.Instance, PollInterval);
                 break;
             default:
                 _registry.Forward(message);
@@ -43,36 +43,36 @@ internal sealed class RegistryGateActor(NodeContext node, Props registry) : Unty
         }
     }
 
-    private void Serve()
+    private void ProcessQueue()
     {
-        var trouble = Trouble;
+        var error = DatabaseError;
         while (
-            _waiting.TryPeek(out var first)
-            && (trouble.Length == 0 || node.Clock.GetElapsedTime(first.Since) >= Patience)
+            _pending.TryPeek(out var first)
+            && (error.Length == 0 || node.Clock.GetElapsedTime(first.QueuedAt) >= OutageGracePeriod)
         )
         {
-            _waiting.Dequeue();
-            if (trouble.Length == 0)
-                _registry.Tell(first.Request, first.Asker);
+            _pending.Dequeue();
+            if (error.Length == 0)
+                _registry.Tell(first.Request, first.ReplyTo);
             else
-                first.Asker.Tell(new RegistryRefused(Refuse(trouble)));
+                first.ReplyTo.Tell(new RegistryRefused(Refuse(error)));
         }
 
-        if (_waiting.Count > 0)
-            Timers.StartSingleTimer(Look.Instance, Look.Instance, LookEvery);
+        if (_pending.Count > 0)
+            Timers.StartSingleTimer(Tick.Instance, Tick.Instance, PollInterval);
     }
 
-    private static Refusal Refuse(string trouble) =>
+    private static Refusal Refuse(string error) =>
         new(
             RefusalCodes.JournalFailed,
-            $"the registry's {trouble}. No changes were made. Containers keep running, and hosts still allocate "
+            $"the registry's {error}. No changes were made. Containers keep running, and hosts still allocate "
                 + "addresses from their own blocks. Bring the database online, then retry."
         );
 
-    private sealed record Waiting(IRegistryRequest Request, IActorRef Asker, long Since);
+    private sealed record PendingRequest(IRegistryRequest Request, IActorRef ReplyTo, long QueuedAt);
 
-    private sealed class Look : INoSerializationVerificationNeeded
+    private sealed class Tick : INoSerializationVerificationNeeded
     {
-        public static readonly Look Instance = new();
+        public static readonly Tick Instance = new();
     }
 }

@@ -31,22 +31,25 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         var isReplaced = _hasSteppedDown || state.IsReplaced;
         // Clear an override that has no effect, so that a later change of the configuration applies.
         if (isShared ? isReplaced || state.Promotion is not null : isReplaced && !isConfigured)
-            host.Tell(new RegistryHere(IsAllowed: true));
+            host.Tell(new SetRegistryAllowed(IsAllowed: true));
 
         var promotion = isShared ? _pending : state.Promotion;
         if ((isReplaced && !isShared) || (promotion is null && !isConfigured))
             return MembershipSettings.WithRegistryRoles(config);
         if (_pending is not null && !isShared)
             config = MembershipSettings.WithoutQuorum(config);
-        string[] promoted = promotion is null ? [] : [MemberRoles.Promoted(promotion)];
-        return MembershipSettings.WithRegistryRoles(config, [MemberRoles.Registry, MemberRoles.HandsOver, .. promoted]);
+        string[] promoted = promotion is null ? [] : [MemberRoles.PromotionRole(promotion)];
+        return MembershipSettings.WithRegistryRoles(
+            config,
+            [MemberRoles.Registry, MemberRoles.SupportsHandover, .. promoted]
+        );
     }
 
     public void Promote(Promotion promotion)
     {
         (_hasSteppedDown, _pending) = (false, promotion);
         if (connection.IsOpen)
-            connection.Close("this host was promoted and is rejoining to run the registry.", isWelcome: true);
+            connection.Close("this host was promoted and is rejoining to run the registry.", resetBackoff: true);
     }
 
     public void Reclaim()
@@ -54,21 +57,21 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         _hasSteppedDown = false;
         connection.Close(
             "the registry last ran on this machine, so this host is rejoining to run it.",
-            isWelcome: true
+            resetBackoff: true
         );
     }
 
-    public void GiveUp(RegistryReplaced replaced)
+    public void OnRegistryReplaced(RegistryReplaced replaced)
     {
         (_hasSteppedDown, _pending) = (true, null);
         if (replaced.Successor is { } successor)
             host.Tell(new PersistPromotion(new(node.Now(), successor)), ActorRefs.NoSender);
         else
-            host.Tell(new RegistryHere(IsAllowed: false));
+            host.Tell(new SetRegistryAllowed(IsAllowed: false));
         connection.Close(
-            $"{KnownMembers.HostPort(replaced.Seen)} reports that another host has taken over the registry. Rejoining "
+            $"{KnownMembers.HostPort(replaced.ReportedBy)} reports that another host has taken over the registry. Rejoining "
                 + "without the registry role.",
-            isWelcome: true
+            resetBackoff: true
         );
     }
 
@@ -76,20 +79,20 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
     public void Update(Cluster cluster, Member self)
     {
         _pending = null;
-        var (state, own) = (cluster.State, MemberRoles.PromotionOf(self));
+        var (state, own) = (cluster.State, MemberRoles.GetPromotion(self));
         var candidates = state
             .Members.Except(state.Unreachable)
             .Where(m => m.HasRole(MemberRoles.Registry) && m.Status is MemberStatus.Up or MemberStatus.WeaklyUp)
             .ToList();
         var (successor, newest) = (default(Member), own);
-        foreach (var member in candidates.Where(m => MemberRoles.HostOf(m) != node.Host))
+        foreach (var member in candidates.Where(m => MemberRoles.GetHostId(m) != node.Host))
         {
-            if (MemberRoles.PromotionOf(member) is { } promotion && promotion.Supersedes(newest))
+            if (MemberRoles.GetPromotion(member) is { } promotion && promotion.Supersedes(newest))
                 (successor, newest) = (member, promotion);
         }
 
         if (successor is not null && isShared)
-            MoveBehind(self, successor, candidates);
+            YieldToSuccessor(self, successor, candidates);
         else if (successor is not null)
             StepDown(self, newest!);
         else if (own is not null && !isShared)
@@ -101,7 +104,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
     {
         foreach (var lost in cluster.State.Unreachable.Where(m => m.HasRole(MemberRoles.Registry)))
         {
-            if (lost.Status != MemberStatus.Down && own.Supersedes(MemberRoles.PromotionOf(lost)))
+            if (lost.Status != MemberStatus.Down && own.Supersedes(MemberRoles.GetPromotion(lost)))
                 cluster.Down(lost.Address);
         }
     }
@@ -119,7 +122,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
     }
 
     /// <summary>The oldest candidate runs the registry. They rejoin youngest first, so that it moves once.</summary>
-    private void MoveBehind(Member self, Member successor, List<Member> candidates)
+    private void YieldToSuccessor(Member self, Member successor, List<Member> candidates)
     {
         if (
             self.HasRole(MemberRoles.Registry)
@@ -133,5 +136,8 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
     }
 
     private void HandOver() =>
-        connection.Close("another host was promoted, so this host is rejoining without the registry.", isWelcome: true);
+        connection.Close(
+            "another host was promoted, so this host is rejoining without the registry.",
+            resetBackoff: true
+        );
 }

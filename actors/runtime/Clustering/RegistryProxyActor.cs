@@ -13,35 +13,35 @@ internal sealed class RegistryStopped : INoSerializationVerificationNeeded
 /// Routes requests to the registry, and buffers them while it starts or moves. Akka's singleton proxy buffers
 /// indefinitely, so a request that had timed out could be executed hours later.
 /// </summary>
-/// <param name="patience">The caller's timeout, after which a buffered request is dropped.</param>
-internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan patience) : UntypedActor, IWithTimers
+/// <param name="requestTimeout">The caller's timeout, after which a buffered request is dropped.</param>
+internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTimeout) : UntypedActor, IWithTimers
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan DiscoveryInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
-    private readonly Queue<Waiting> _waiting = [];
+    private readonly Queue<PendingRequest> _pending = [];
 
     /// <summary>Recent repeatable requests. Replies bypass the proxy, so most of these are already complete.</summary>
-    private readonly Queue<Waiting> _sent = [];
+    private readonly Queue<PendingRequest> _sent = [];
     private IActorRef? _registry;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override void PreStart() => Lose();
+    protected override void PreStart() => StartDiscovery();
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
             case IRegistryRequest request when _registry is null:
-                _waiting.Enqueue(new(request, Sender, clock.GetTimestamp()));
+                _pending.Enqueue(new(request, Sender, clock.GetTimestamp()));
                 break;
             case IRegistryRequest request:
                 Send(new(request, Sender, clock.GetTimestamp()));
                 break;
-            case Look:
-                DropOld(_waiting);
-                if (MemberRoles.RegistryOf(_cluster.State) is { } member)
+            case Tick:
+                DropExpired(_pending);
+                if (MemberRoles.FindRegistry(_cluster.State) is { } member)
                 {
                     Context
                         .ActorSelection(member.Address + ClusterSystem.RegistryPath)
@@ -50,12 +50,12 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan patience) 
 
                 break;
             case ActorIdentity { Subject: { } registry } when _registry is null:
-                Find(registry);
+                OnRegistryFound(registry);
                 break;
             case ActorIdentity:
                 break;
-            case Terminated gone when gone.ActorRef.Equals(_registry):
-                Lose();
+            case Terminated terminated when terminated.ActorRef.Equals(_registry):
+                StartDiscovery();
                 break;
             case Terminated:
                 break;
@@ -66,41 +66,41 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan patience) 
     }
 
     /// <summary>Starts looking for the registry after it has moved or its host has gone.</summary>
-    private void Lose()
+    private void StartDiscovery()
     {
         _registry = null;
         while (_sent.TryDequeue(out var sent))
-            sent.Asker.Tell(RegistryStopped.Instance);
-        Timers.StartPeriodicTimer(Look.Instance, Look.Instance, TimeSpan.Zero, LookEvery);
+            sent.ReplyTo.Tell(RegistryStopped.Instance);
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, DiscoveryInterval);
     }
 
-    private void Find(IActorRef registry)
+    private void OnRegistryFound(IActorRef registry)
     {
-        Timers.Cancel(Look.Instance);
+        Timers.Cancel(Tick.Instance);
         _registry = Context.Watch(registry);
-        DropOld(_waiting);
-        while (_waiting.TryDequeue(out var waiting))
-            Send(waiting);
+        DropExpired(_pending);
+        while (_pending.TryDequeue(out var pending))
+            Send(pending);
     }
 
-    private void Send(Waiting waiting)
+    private void Send(PendingRequest pending)
     {
-        _registry!.Tell(waiting.Request, waiting.Asker);
-        DropOld(_sent);
-        if (RegistryQuestions.IsRepeatable(waiting.Request))
-            _sent.Enqueue(waiting);
+        _registry!.Tell(pending.Request, pending.ReplyTo);
+        DropExpired(_sent);
+        if (RetryingRegistryClient.IsIdempotent(pending.Request))
+            _sent.Enqueue(pending);
     }
 
-    private void DropOld(Queue<Waiting> queue)
+    private void DropExpired(Queue<PendingRequest> queue)
     {
-        while (queue.TryPeek(out var oldest) && clock.GetElapsedTime(oldest.Since) >= patience)
+        while (queue.TryPeek(out var oldest) && clock.GetElapsedTime(oldest.QueuedAt) >= requestTimeout)
             queue.Dequeue();
     }
 
-    private sealed record Waiting(IRegistryRequest Request, IActorRef Asker, long Since);
+    private sealed record PendingRequest(IRegistryRequest Request, IActorRef ReplyTo, long QueuedAt);
 
-    private sealed class Look : INoSerializationVerificationNeeded
+    private sealed class Tick : INoSerializationVerificationNeeded
     {
-        public static readonly Look Instance = new();
+        public static readonly Tick Instance = new();
     }
 }

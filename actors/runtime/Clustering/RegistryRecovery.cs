@@ -31,7 +31,12 @@ internal sealed class RegistryRecovery
     {
         (_registry, _node, _hosts) = (registry, node, hosts);
         _collector = new(registry, hosts);
-        Writer = new(registry, node, s => RegistryMerge.Run(node.Now(), s, _reports.Values, Context()), Completed);
+        Writer = new(
+            registry,
+            node,
+            s => RegistryMerge.Run(node.Now(), s, _reports.Values, BuildMergeContext()),
+            OnMergeCompleted
+        );
     }
 
     public MergeWriter Writer { get; }
@@ -50,38 +55,38 @@ internal sealed class RegistryRecovery
             models.View.Current.Host.MustConfirm ? "its journal was copied, moved or restored"
             : models.LostCommits.Current is { Length: > 0 } lost ? $"its database has lost commits ({lost})"
             : isTakeover ? "it replaces an earlier registry"
-            : WhyBehind(_node.HostName, models.Catalogue.Current.Cluster, models.Catalogue.Current.Version);
+            : GetStaleReason(_node.HostName, models.Catalogue.Current.Cluster, models.Catalogue.Current.Version);
         if (reason is null)
             return;
         _registry.Decide(new RegisterHost(_node.Now(), _node.HostName), _ => { });
         _registry.Decide(
-            new DoubtRegistry(_node.Now(), reason, _registry.Version),
-            Written.Then(() => models.LostCommits.Current = "")
+            new BeginRegistryRecovery(_node.Now(), reason, _registry.Version),
+            PersistCallback.OnSuccess(() => models.LostCommits.Current = "")
         );
     }
 
     /// <summary>Starts a full recovery if a known host has a later catalogue of this cluster.</summary>
     public void CheckVersion(RegisterHostRequest request)
     {
-        if (WhyBehind(request.Name, request.Cluster, request.Seen) is { } reason)
-            _registry.Decide(new DoubtRegistry(_node.Now(), reason, _registry.Version), _ => { });
+        if (GetStaleReason(request.Name, request.Cluster, request.SeenVersion) is { } reason)
+            _registry.Decide(new BeginRegistryRecovery(_node.Now(), reason, _registry.Version), _ => { });
     }
 
     /// <summary>Fetches and merges a new report from the host.</summary>
-    /// <param name="then">Runs after the merge, which may have started a full recovery.</param>
-    public void MergeReportOf(HostId host, Action? then = null)
+    /// <param name="onMerged">Runs after the merge, which may have started a full recovery.</param>
+    public void MergeHostReport(HostId host, Action? onMerged = null)
     {
-        _afterReport[host] = _afterReport.GetValueOrDefault(host) + then;
+        _afterReport[host] = _afterReport.GetValueOrDefault(host) + onMerged;
         _collector.Request(host);
     }
 
     /// <summary>Requests the reports needed for a recovery or an open conflict. Called at every registration.</summary>
     public void Poll(HostId host)
     {
-        var isDoubted = _registry.Decided.IsDoubted;
-        if (isDoubted ? !_reports.ContainsKey(host) : IsParty(host))
+        var isRecovering = _registry.PendingState.IsDoubted;
+        if (isRecovering ? !_reports.ContainsKey(host) : IsInConflict(host))
             _collector.Request(host);
-        else if (isDoubted && host == _node.Host)
+        else if (isRecovering && host == _node.Host)
             Merge(); // the membership may have changed
     }
 
@@ -92,22 +97,22 @@ internal sealed class RegistryRecovery
         if (_collector.Receive(part) is not { } report)
             return;
         _reports[report.Host] = report;
-        Merge(_afterReport.Remove(report.Host, out var then) ? then : null);
+        Merge(_afterReport.Remove(report.Host, out var onMerged) ? onMerged : null);
     }
 
-    public void Merge(Action? then = null)
+    public void Merge(Action? onMerged = null)
     {
-        _afterMerge += then;
+        _afterMerge += onMerged;
         Writer.Start();
     }
 
     /// <summary>Merges again after a removal, which may end a conflict or the wait for a host.</summary>
-    public void Reevaluate(Action then)
+    public void Reevaluate(Action onMerged)
     {
-        if (_registry.Decided is { IsDoubted: false, Conflicts.IsEmpty: true })
-            then();
+        if (_registry.PendingState is { IsDoubted: false, Conflicts.IsEmpty: true })
+            onMerged();
         else
-            Merge(then);
+            Merge(onMerged);
     }
 
     public void OnEventPersisted(RegistryEvent @event)
@@ -139,9 +144,9 @@ internal sealed class RegistryRecovery
     /// <summary>The reply to requests during a full recovery.</summary>
     public RegistryRefused Refuse()
     {
-        var state = _registry.Decided;
+        var state = _registry.PendingState;
         var missing = state
-            .Hosts.Where(h => !_reports.ContainsKey(h.Key) && !state.Heirs(h.Key).Any(_reports.ContainsKey))
+            .Hosts.Where(h => !_reports.ContainsKey(h.Key) && !state.GetSuccessors(h.Key).Any(_reports.ContainsKey))
             .Select(h => h.Value.Name)
             .Order(StringComparer.Ordinal)
             .ToList();
@@ -157,14 +162,14 @@ internal sealed class RegistryRecovery
         );
     }
 
-    private string? WhyBehind(string host, Guid cluster, long version) =>
-        (cluster == default || cluster == _registry.Decided.Cluster) && version > _registry.Version
+    private string? GetStaleReason(string host, Guid cluster, long version) =>
+        (cluster == default || cluster == _registry.PendingState.Cluster) && version > _registry.Version
             ? $"host {host} has seen version {version} of the catalogue, and its journal ends at {_registry.Version}"
             : null;
 
-    private bool IsParty(HostId host) => _registry.State.Conflicts.Any(c => c.Hosts.Contains(host));
+    private bool IsInConflict(HostId host) => _registry.State.Conflicts.Any(c => c.Hosts.Contains(host));
 
-    private MergeContext Context()
+    private MergeContext BuildMergeContext()
     {
         var members = _hosts.Members.ToHashSet();
         members.UnionWith(
@@ -174,20 +179,20 @@ internal sealed class RegistryRecovery
         return new([.. members]) { DeclaredLost = [.. _declaredLost] };
     }
 
-    private void Completed(MergeResult result)
+    private void OnMergeCompleted(MergeResult result)
     {
         foreach (var forgotten in result.RegistryEvents.OfType<HostForgotten>())
-            _hosts.DownLost(forgotten.Id);
+            _hosts.DownUnreachable(forgotten.Id);
 
         // Resolving a conflict requires the reports of all hosts involved, so keep those.
         foreach (var (host, report) in _reports.Where(_ => !_registry.State.IsDoubted).ToList())
         {
-            if (!IsParty(host) || (!report.IsLegacy && report.Catalogue.Cluster != _registry.State.Cluster))
+            if (!IsInConflict(host) || (!report.IsLegacy && report.Catalogue.Cluster != _registry.State.Cluster))
                 _reports.Remove(host);
         }
 
-        (var then, _afterMerge) = (_afterMerge, null);
+        (var onMerged, _afterMerge) = (_afterMerge, null);
         _registry.Resume();
-        then?.Invoke();
+        onMerged?.Invoke();
     }
 }

@@ -9,12 +9,12 @@ namespace IpvlanActors.Runtime.Clustering;
 /// <summary>Fetches host reports for the registry, one part at a time.</summary>
 internal sealed class ReportCollector(IRegistry registry, IHostDirectory hosts)
 {
-    private readonly Dictionary<HostId, FeedAssembly> _inProgress = [];
+    private readonly Dictionary<HostId, FeedReassembler> _inProgress = [];
 
     /// <summary>Requests the next missing part. Each registration repeats this, which covers lost messages.</summary>
     public void Request(HostId host)
     {
-        _inProgress.TryAdd(host, FeedAssembly.Nothing);
+        _inProgress.TryAdd(host, FeedReassembler.Empty);
         hosts
             .Find(host)
             ?.Tell(new HostReportRequest(_inProgress[host].Parts.Count) { IsDetailed = true }, registry.Self);
@@ -32,8 +32,8 @@ internal sealed class ReportCollector(IRegistry registry, IHostDirectory hosts)
         if (!isRestart && part.Number != assembly.Parts.Count)
             return null; // a duplicate
 
-        (_inProgress[host], var whole) = assembly.Add(part, HostReportParts.MaxItems);
-        if (whole is null)
+        (_inProgress[host], var delta) = assembly.Add(part, HostReportParts.MaxItems);
+        if (delta is null)
         {
             Request(host);
             return null;
@@ -42,7 +42,7 @@ internal sealed class ReportCollector(IRegistry registry, IHostDirectory hosts)
         _inProgress.Remove(host);
         try
         {
-            return HostReportParts.Whole(host, whole);
+            return HostReportParts.Assemble(host, delta);
         }
         catch (SerializationException e)
         {

@@ -14,7 +14,7 @@ internal sealed class ReportedNetworks
         SortedMap<NetworkId, NetworkJournal>.Empty;
 
     /// <summary>The total length of the journals.</summary>
-    public long Events { get; private set; }
+    public long EventCount { get; private set; }
 
     /// <summary>The networks of the catalogue. A removed one stays until its tombstone has been journaled.</summary>
     public SortedMap<NetworkId, CatalogueEntry> Entries { get; private set; } =
@@ -23,16 +23,16 @@ internal sealed class ReportedNetworks
     public IEnumerable<NetworkId> Ids => Journals.Keys;
 
     public IEnumerable<NetworkId> OwnedBy(HostId host) =>
-        Journals.Where(n => n.Value.State.OwnedBy(host).Any()).Select(n => n.Key);
+        Journals.Where(n => n.Value.State.GetClaims(host).Any()).Select(n => n.Key);
 
-    public void Put(NetworkChanged changed)
+    public void UpdateJournal(NetworkChanged changed)
     {
-        Events += changed.Events - (Journals.GetValueOrDefault(changed.Network)?.Events ?? 0);
-        Journals = Journals.SetItem(changed.Network, new(changed.State, changed.Events));
+        EventCount += changed.EventCount - (Journals.GetValueOrDefault(changed.Network)?.Events ?? 0);
+        Journals = Journals.SetItem(changed.Network, new(changed.State, changed.EventCount));
     }
 
     /// <summary>Updates the catalogue entry of a network whose name is reserved.</summary>
-    public void List(NetworkId network)
+    public void UpdateEntry(NetworkId network)
     {
         if (Journals.GetValueOrDefault(network)?.State is { Exists: true } state)
             Entries = Entries.SetItem(network, state.ToEntry());
@@ -40,7 +40,7 @@ internal sealed class ReportedNetworks
 
     public void Remove(NetworkId network)
     {
-        Events -= Journals.GetValueOrDefault(network)?.Events ?? 0;
+        EventCount -= Journals.GetValueOrDefault(network)?.Events ?? 0;
         Journals = Journals.Remove(network);
         Entries = Entries.Remove(network);
     }

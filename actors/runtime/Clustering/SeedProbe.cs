@@ -6,7 +6,7 @@ namespace IpvlanActors.Runtime.Clustering;
 internal enum ProbeResult
 {
     /// <summary>The probe timed out, or the address is unreachable or cannot be resolved.</summary>
-    Silent,
+    NoResponse,
     Refused,
     Accepted,
 }
@@ -14,24 +14,24 @@ internal enum ProbeResult
 /// <summary>Probes the cluster port of other hosts over TCP.</summary>
 internal static class SeedProbe
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
     /// <returns>The first seed that accepts a connection, or null. Its identity is not verified.</returns>
-    public static async Task<Address?> At(IEnumerable<Address> seeds)
+    public static async Task<Address?> FindListening(IEnumerable<Address> seeds)
     {
-        var answers = await Task.WhenAll(
+        var results = await Task.WhenAll(
             seeds.Select(async seed => await Connect(seed) == ProbeResult.Accepted ? seed : null)
         );
-        return answers.FirstOrDefault(seed => seed is not null);
+        return results.FirstOrDefault(seed => seed is not null);
     }
 
     public static async Task<ProbeResult> Connect(Address seed)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(ConnectTimeout);
         using var client = new TcpClient();
         try
         {
-            await client.ConnectAsync(seed.Host!, seed.Port ?? 0, limit.Token);
+            await client.ConnectAsync(seed.Host!, seed.Port ?? 0, timeout.Token);
             return ProbeResult.Accepted;
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
@@ -40,7 +40,7 @@ internal static class SeedProbe
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
-            return ProbeResult.Silent;
+            return ProbeResult.NoResponse;
         }
     }
 }

@@ -11,7 +11,7 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
 
     public async Task<object> Handle(ChangeAccessCommand command)
     {
-        var holder = Read(command.Holder);
+        var holder = NormalizeHolder(command.Holder);
         if (holder.Length == 0 || holder.Any(char.IsWhiteSpace))
         {
             return Refuse(
@@ -29,7 +29,7 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
         }
 
         var (changed, refusal) = await backend.AskRegistry<AccessChanged>(
-            new ChangeAccessRequest(node.Now(Asker.Current.Name), holder, command.IsRevoked)
+            new ChangeAccessRequest(node.Now(Principal.Current.Name), holder, command.IsRevoked)
         );
         if (changed is null)
             return new Refused(refusal!);
@@ -46,7 +46,7 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
     }
 
     /// <summary>Normalizes a SHA-256 fingerprint, which may contain colons and uppercase digits.</summary>
-    private static string Read(string holder)
+    private static string NormalizeHolder(string holder)
     {
         var hex = holder.Split('=')[^1].Replace(":", "", StringComparison.Ordinal);
         return hex.Length == SHA256.HashSizeInBytes * 2 && hex.All(char.IsAsciiHexDigit)
@@ -54,5 +54,5 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
             : holder;
     }
 
-    private static Refused Refuse(string why) => new(new Refusal(RefusalCodes.RequestInvalid, why));
+    private static Refused Refuse(string reason) => new(new Refusal(RefusalCodes.RequestInvalid, reason));
 }

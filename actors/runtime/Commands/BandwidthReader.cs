@@ -7,8 +7,10 @@ namespace IpvlanActors.Runtime.Commands;
 /// <summary>Validates an endpoint's requested rate limits and fills in default burst sizes.</summary>
 internal static class BandwidthReader
 {
-    public static Bandwidth? Read(Bandwidth? given, List<Refusal> refusals) =>
-        given is null ? null : new(Read("ingress", given.Ingress, refusals), Read("egress", given.Egress, refusals));
+    public static Bandwidth? Read(Bandwidth? requested, List<Refusal> refusals) =>
+        requested is null
+            ? null
+            : new(Read("ingress", requested.Ingress, refusals), Read("egress", requested.Egress, refusals));
 
     /// <summary>
     /// Rejects ingress limits in L3S mode, where packets from other machines bypass the filters on the container's
@@ -23,9 +25,9 @@ internal static class BandwidthReader
             )
             : null;
 
-    private static RateLimit? Read(string way, RateLimit? given, List<Refusal> refusals)
+    private static RateLimit? Read(string direction, RateLimit? requested, List<Refusal> refusals)
     {
-        if (given is not { } limit)
+        if (requested is not { } limit)
             return null;
         if (limit.Rate is < RateLimit.MinRate or > RateLimit.MaxRate)
         {
@@ -33,9 +35,9 @@ internal static class BandwidthReader
                 new(
                     RefusalCodes.BandwidthInvalid,
                     limit.Rate == 0
-                        ? $"--{way}-burst {BitCount.Text(limit.Burst)}: requires --{way}-rate."
-                        : $"--{way}-rate {limit.Rate}: must be between {BitCount.Text(RateLimit.MinRate)} and "
-                            + $"{BitCount.Text(RateLimit.MaxRate)} (bits per second)."
+                        ? $"--{direction}-burst {BitCount.Format(limit.Burst)}: requires --{direction}-rate."
+                        : $"--{direction}-rate {limit.Rate}: must be between {BitCount.Format(RateLimit.MinRate)} and "
+                            + $"{BitCount.Format(RateLimit.MaxRate)} (bits per second)."
                 )
             );
             return null;
@@ -48,9 +50,9 @@ internal static class BandwidthReader
             refusals.Add(
                 new(
                     RefusalCodes.BandwidthInvalid,
-                    $"--{way}-burst {limit.Burst}: must be between {BitCount.Text(RateLimit.MinBurst)} and "
-                        + $"{BitCount.Text(limit.MaxBurst)} (bits) at a rate of {BitCount.Text(limit.Rate)}. The "
-                        + $"default is {BitCount.Text(limit.UsualBurst)}. Packets larger than the burst are dropped."
+                    $"--{direction}-burst {limit.Burst}: must be between {BitCount.Format(RateLimit.MinBurst)} and "
+                        + $"{BitCount.Format(limit.MaxBurst)} (bits) at a rate of {BitCount.Format(limit.Rate)}. The "
+                        + $"default is {BitCount.Format(limit.UsualBurst)}. Packets larger than the burst are dropped."
                 )
             );
             return null;

@@ -10,12 +10,12 @@ internal sealed class BindNetworkHandler(NodeContext node, CommandBackend backen
 {
     public async Task<object> Handle(BindNetworkCommand command)
     {
-        var (id, unknown) = References.Network(command.Network, node.ReadModels);
-        if ((unknown ?? BindRules.Check(id, command.Key, command.Asked, node.View.Current)) is { } refusal)
+        var (id, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
+        if ((notFound ?? BindRules.Check(id, command.Key, command.Requested, node.View.Current)) is { } refusal)
             return new Refused(refusal);
-        return await backend.AskNetworks(new Bind(id, command.Key, command.IsMaker)) is Refused refused
+        return await backend.AskNetworks(new Bind(id, command.Key, command.IsCreator)) is Refused refused
             ? refused
-            : new NetworkReply(id, NameOf(id) ?? command.Network);
+            : new NetworkReply(id, GetName(id) ?? command.Network);
     }
 
     /// <summary>
@@ -26,9 +26,9 @@ internal sealed class BindNetworkHandler(NodeContext node, CommandBackend backen
     {
         if (BindRules.Find(command.Key, node.View.Current) is not { } id)
             return new NetworkReply(default, command.Key);
-        var unbound = new NetworkReply(id, NameOf(id) ?? command.Key);
-        foreach (var left in node.View.Current.EndpointsOf(id).Where(e => e.IsOfRuntime).ToList())
-            await backend.AskNetworks(new Forget(id, left.Endpoint));
+        var unbound = new NetworkReply(id, GetName(id) ?? command.Key);
+        foreach (var leftover in node.View.Current.GetEndpoints(id).Where(e => e.IsOfRuntime).ToList())
+            await backend.AskNetworks(new Forget(id, leftover.Endpoint));
 
         if (node.View.Current.Networks.GetValueOrDefault(id)?.Binding is { IsMaker: true })
         {
@@ -42,5 +42,5 @@ internal sealed class BindNetworkHandler(NodeContext node, CommandBackend backen
         return unbound;
     }
 
-    private string? NameOf(NetworkId id) => node.View.Current.Networks.GetValueOrDefault(id)?.Spec?.Name;
+    private string? GetName(NetworkId id) => node.View.Current.Networks.GetValueOrDefault(id)?.Spec?.Name;
 }

@@ -11,39 +11,43 @@ namespace IpvlanActors.Runtime.Commands;
 /// </summary>
 internal sealed class CheckEndpointHandler(
     NodeContext node,
-    KernelLanes kernel,
+    NetlinkWorkerPool kernel,
     ExpectedNetworks expected,
     LinkDetails details
 )
 {
     public async Task<object> Handle(CheckEndpointCommand command)
     {
-        var (endpoint, unknown) = References.Endpoint(command.Endpoint, command.Network, node.ReadModels);
+        var (endpoint, notFound) = ReferenceResolver.ResolveEndpoint(
+            command.Endpoint,
+            command.Network,
+            node.ReadModels
+        );
         if (endpoint is null)
-            return new Refused(unknown!);
+            return new Refused(notFound!);
         if (
-            command.Wish is { } wish
+            command.Expected is { } expectedNetwork
             && expected.Find(command.Network) is { } spec
-            && expected.Compare(wish, spec) is { } different
+            && expected.Compare(expectedNetwork, spec) is { } mismatch
         )
         {
-            return different;
+            return mismatch;
         }
 
-        if (DesiredKernel.SlaveOf(endpoint, node.View.Current) is not { } link)
-            return new Refused(HasNoLink(endpoint));
+        if (DesiredKernel.GetSlave(endpoint, node.View.Current) is not { } link)
+            return new Refused(NoLinkRefusal(endpoint));
         var observed = await kernel.Observe([link.Sandbox]);
-        return WhatIsMissing(link, observed) is { } missing ? new Refused(missing) : await details.AddTo(new(endpoint));
+        return CheckLink(link, observed) is { } missing ? new Refused(missing) : await details.AddTo(new(endpoint));
     }
 
-    private static Refusal HasNoLink(EndpointState endpoint)
+    private static Refusal NoLinkRefusal(EndpointState endpoint)
     {
         var stage = endpoint.Stage.ToString().ToLowerInvariant();
-        var why = endpoint.Reason.Length > 0 ? $"{stage}: {endpoint.Reason}" : stage;
-        return new(RefusalCodes.EndpointUnknown, $"endpoint {endpoint.Name} has no link ({why}). Join it again.");
+        var reason = endpoint.Reason.Length > 0 ? $"{stage}: {endpoint.Reason}" : stage;
+        return new(RefusalCodes.EndpointUnknown, $"endpoint {endpoint.Name} has no link ({reason}). Join it again.");
     }
 
-    private static Refusal? WhatIsMissing(Slave link, ObservedKernel observed)
+    private static Refusal? CheckLink(Slave link, ObservedKernel observed)
     {
         var (sandbox, path, endpoint) = (observed.Sandboxes.Single(), link.Sandbox.Path, link.Endpoint.Short);
         if (!sandbox.Exists)
@@ -56,10 +60,10 @@ internal sealed class CheckEndpointHandler(
 
         if ((link.IsParentInSandbox ? sandbox.Link(link.Parent) : observed.Link(link.Parent)) is null)
         {
-            var where = link.IsParentInSandbox ? $"in {path}" : "on this host";
+            var location = link.IsParentInSandbox ? $"in {path}" : "on this host";
             return new(
                 RefusalCodes.ParentMissing,
-                $"link {link.Name} is missing from {path} because its parent {link.Parent} does not exist {where}."
+                $"link {link.Name} is missing from {path} because its parent {link.Parent} does not exist {location}."
             );
         }
 

@@ -9,7 +9,7 @@ namespace IpvlanActors.Runtime.Commands;
 /// <summary>Checks whether an endpoint could join a network now. Changes nothing.</summary>
 internal sealed class CheckNetworkHandler(
     NodeContext node,
-    KernelLanes kernel,
+    NetlinkWorkerPool kernel,
     ExpectedNetworks expected,
     CreateNetworkHandler creation
 )
@@ -26,35 +26,35 @@ internal sealed class CheckNetworkHandler(
 
         if (expected.Find(command.Network) is not { } spec)
         {
-            return command.Wish is { Make: true } wish
-                ? await creation.Check(wish.Like with { Name = command.Network })
+            return command.Expected is { CreateIfMissing: true } networkToCreate
+                ? await creation.Check(networkToCreate.Definition with { Name = command.Network })
                 : expected.NotFound(command.Network);
         }
 
-        if (command.Wish is { } like && expected.Compare(like, spec) is { } different)
-            return different;
-        var (id, _) = References.Network(command.Network, node.ReadModels);
+        if (command.Expected is { } expectedNetwork && expected.Compare(expectedNetwork, spec) is { } mismatch)
+            return mismatch;
+        var (id, _) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
         return CheckAttached(id, spec.Name, addresses);
     }
 
     private object CheckAttached(NetworkId id, string name, ImmutableArray<Prefix> addresses)
     {
         var models = node.ReadModels;
-        if (models.Waiting.Current.TryGetValue(id, out var why))
-            return new Refused(why);
-        if (models.Kernel.Current.Of(id) is { } problem)
+        if (models.AttachFailures.Current.TryGetValue(id, out var reason))
+            return new Refused(reason);
+        if (models.Kernel.Current.GetNetworkProblem(id) is { } problem)
             return Refuse(RefusalCodes.NetworkDegraded, problem.Text);
         if (!models.View.Current.Networks.TryGetValue(id, out var network))
             return Refuse(RefusalCodes.NotReady, $"this host is still attaching network {name}. Retry shortly.");
 
         var entry = models.Catalogue.Current.Networks.GetValueOrDefault(id);
         ImmutableHashSet<Prefix> blocks = [.. entry?.Blocks.Keys ?? []];
-        if (FreeAddresses.Exhausted(addresses, network, blocks) is not { } exhausted)
+        if (FreeAddresses.FindExhausted(addresses, network, blocks) is not { } exhausted)
             return new NetworkReply(id, name);
-        var which = exhausted.IsDefault ? $"{exhausted.Family.Name()} address" : $"address in {exhausted}";
+        var description = exhausted.IsDefault ? $"{exhausted.Family.Name()} address" : $"address in {exhausted}";
         return Refuse(
             RefusalCodes.AddressesExhausted,
-            $"network {name} has no free {which} for this host. Remove unused endpoints, or create a network with a "
+            $"network {name} has no free {description} for this host. Remove unused endpoints, or create a network with a "
                 + "larger subnet."
         );
     }

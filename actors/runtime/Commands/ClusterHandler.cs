@@ -18,18 +18,18 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
 
     public async Task<object> Handle(ForgetHostCommand command)
     {
-        var (host, unknown) = References.Host(command.Host, node.ReadModels);
-        if (unknown is not null)
-            return new Refused(unknown);
-        var (name, asked) = (KnownMembers.NameOf(host, node.ReadModels), Stopwatch.StartNew());
+        var (host, notFound) = ReferenceResolver.ResolveHost(command.Host, node.ReadModels);
+        if (notFound is not null)
+            return new Refused(notFound);
+        var (name, stopwatch) = (KnownMembers.GetName(host, node.ReadModels), Stopwatch.StartNew());
         while (true)
         {
             var (_, refusal) = await backend.AskRegistry<HostGone>(
-                new ForgetHostRequest(node.Now(Asker.Current.Name), host)
+                new ForgetHostRequest(node.Now(Principal.Current.Name), host)
             );
             if (refusal is null)
                 return new HostReply(host, name);
-            if (refusal.Code != RefusalCodes.HostAlive || !IsStopping(host) || asked.Elapsed > StopTimeout)
+            if (refusal.Code != RefusalCodes.HostAlive || !IsStopping(host) || stopwatch.Elapsed > StopTimeout)
                 return new Refused(refusal);
             await Task.Delay(StopInterval);
         }
@@ -59,7 +59,9 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
 
         if (await backend.AskNetworks(LeaveAll.Instance) is Refused refused)
             return refused;
-        var (_, refusal) = await backend.AskRegistry<HostGone>(new LeaveClusterRequest(node.Now(Asker.Current.Name)));
+        var (_, refusal) = await backend.AskRegistry<HostGone>(
+            new LeaveClusterRequest(node.Now(Principal.Current.Name))
+        );
         node.CrashPoint("cluster-leave.forgotten");
         if (refusal is not null)
         {
@@ -89,7 +91,7 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
     private bool IsOnlyRegistryHost()
     {
         var members = node.ReadModels.Cluster.Current.Members;
-        return members.Any(m => m is { IsSelf: true, MayRegistry: true })
-            && !members.Any(m => m is { IsSelf: false, MayRegistry: true });
+        return members.Any(m => m is { IsSelf: true, CanRunRegistry: true })
+            && !members.Any(m => m is { IsSelf: false, CanRunRegistry: true });
     }
 }

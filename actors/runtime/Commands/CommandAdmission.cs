@@ -6,33 +6,33 @@ namespace IpvlanActors.Runtime.Commands;
 internal sealed class CommandAdmission
 {
     /// <summary>The limit is high because most commands only wait for the registry or the kernel.</summary>
-    private const int AtOnce = 250;
+    private const int MaxConcurrent = 250;
 
-    private const int Waiting = 1000;
+    private const int MaxQueued = 1000;
 
     private readonly ConcurrencyLimit _networks = new(
         "commands about networks",
-        AtOnce,
-        Waiting,
-        ConcurrencyLimit.MostForCommands
+        MaxConcurrent,
+        MaxQueued,
+        ConcurrencyLimit.CommandMemoryThreshold
     );
 
     private readonly ConcurrencyLimit _endpoints = new(
         "commands about endpoints",
-        AtOnce,
-        Waiting,
-        ConcurrencyLimit.MostForCommands
+        MaxConcurrent,
+        MaxQueued,
+        ConcurrencyLimit.CommandMemoryThreshold
     );
 
     /// <summary>Removals free resources, so they neither wait behind other commands nor need free memory.</summary>
-    private readonly ConcurrencyLimit _removals = new("removals", AtOnce, Waiting, most: 1);
+    private readonly ConcurrencyLimit _removals = new("removals", MaxConcurrent, MaxQueued, maxMemoryFraction: 1);
 
-    /// <param name="gone">Cancelled when the client disconnects. A queued command is then not started.</param>
-    public async Task<object> Run(INodeCommand command, Func<Task<object>> handle, CancellationToken gone)
+    /// <param name="cancellationToken">Cancelled when the client disconnects. A queued command is then not started.</param>
+    public async Task<object> Run(INodeCommand command, Func<Task<object>> handle, CancellationToken cancellationToken)
     {
-        if (LimitOf(command) is not { } limit)
+        if (GetLimit(command) is not { } limit)
             return await handle();
-        if (await limit.Enter(gone) is { } busy)
+        if (await limit.Enter(cancellationToken) is { } busy)
             return new Refused(busy);
         try
         {
@@ -40,12 +40,12 @@ internal sealed class CommandAdmission
         }
         finally
         {
-            limit.Leave();
+            limit.Release();
         }
     }
 
     /// <summary>Returns the command's limit, or null for commands that operators need during an outage.</summary>
-    private ConcurrencyLimit? LimitOf(INodeCommand command) =>
+    private ConcurrencyLimit? GetLimit(INodeCommand command) =>
         command switch
         {
             ForgetHostCommand or LeaveClusterCommand or ChangeAccessCommand => null,

@@ -17,8 +17,8 @@ internal sealed class CommandBackend(NodeContext node, IActorRef networks, IActo
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(50);
 
     /// <summary>Sends a request to one local network on behalf of the current caller.</summary>
-    public Task<object> AskNetworks(AskedOfNetwork message) =>
-        AskNetworks((object)(message with { Asker = Asker.Current.Name }));
+    public Task<object> AskNetworks(AuditedNetworkRequest message) =>
+        AskNetworks((object)(message with { Caller = Principal.Current.Name }));
 
     /// <summary>Sends a request to one or all local networks.</summary>
     /// <returns>The reply for the client, which may be <see cref="Refused"/>, or <see cref="Done"/>.</returns>
@@ -36,7 +36,7 @@ internal sealed class CommandBackend(NodeContext node, IActorRef networks, IActo
         where T : class, IClusterMessage =>
         await registry.Ask<IClusterMessage>(request, Timeout) switch
         {
-            T answer => (answer, null),
+            T reply => (reply, null),
             RegistryRefused refused => (null, WithHostNames(refused.Reason)),
             var other => throw new InvalidOperationException($"unexpected reply {other.GetType().Name}"),
         };

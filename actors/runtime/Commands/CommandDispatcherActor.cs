@@ -18,7 +18,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly IActorRef _watch;
     private readonly CommandAdmission _admission = new();
-    private readonly AskerRights _rights;
+    private readonly CommandAuthorizer _authorizer;
     private readonly IdempotentCommands _idempotent;
     private readonly CreateNetworkHandler _createNetwork;
     private readonly RemoveNetworkHandler _removeNetwork;
@@ -35,22 +35,22 @@ internal sealed class CommandDispatcherActor : UntypedActor
     private readonly MergeHandler _merge;
     private readonly AccessHandler _access;
 
-    /// <param name="surroundings">Routes and name servers that a default subnet must not overlap.</param>
+    /// <param name="getHostPrefixes">Routes and name servers that a default subnet must not overlap.</param>
     /// <param name="watch">The actor that serves watch requests.</param>
     public CommandDispatcherActor(
         NodeContext node,
         NetworkServices services,
         IActorRef networks,
-        Func<ImmutableArray<Prefix>> surroundings,
+        Func<ImmutableArray<Prefix>> getHostPrefixes,
         IActorRef watch
     )
     {
-        var kernel = services.Lanes;
+        var kernel = services.Netlink;
         var backend = new CommandBackend(node, networks, services.Registry);
         var details = new LinkDetails(node, kernel);
-        var subnets = new DefaultSubnets(node, kernel, surroundings);
+        var subnets = new DefaultSubnets(node, kernel, getHostPrefixes);
         _watch = watch;
-        _rights = new(node.ReadModels);
+        _authorizer = new(node.ReadModels);
         _removeNetwork = new(node, backend);
         _recoverNetwork = new(node, backend);
         _createNetwork = new(node, services, backend, _removeNetwork, subnets);
@@ -79,11 +79,11 @@ internal sealed class CommandDispatcherActor : UntypedActor
             case WatchCommand command:
                 _watch.Forward(command);
                 break;
-            case Traced traced:
-                Answer(traced).PipeTo(Sender);
+            case CommandEnvelope traced:
+                Execute(traced).PipeTo(Sender);
                 break;
             case INodeCommand command:
-                Answer(new(command, default)).PipeTo(Sender);
+                Execute(new(command, default)).PipeTo(Sender);
                 break;
             default:
                 Unhandled(message);
@@ -91,29 +91,29 @@ internal sealed class CommandDispatcherActor : UntypedActor
         }
     }
 
-    private async Task<object> Answer(Traced asked)
+    private async Task<object> Execute(CommandEnvelope request)
     {
-        var (command, parent) = asked;
-        Asker.Current = asked.Asker;
+        var (command, parent) = request;
+        Principal.Current = request.Principal;
         var started = Stopwatch.GetTimestamp();
         using var span = Spans.Start(command.GetType().Name, parent);
-        object answer;
+        object reply;
         try
         {
-            answer = (_rights.Check(command, asked.Asker) ?? CommandLimits.Check(command)) is { } refusal
+            reply = (_authorizer.Check(command, request.Principal) ?? CommandLimits.Check(command)) is { } refusal
                 ? new Refused(refusal)
-                : await _admission.Run(command, () => Dispatch(command, span.Or(parent)), asked.Gone);
+                : await _admission.Run(command, () => Dispatch(command, span.ContextOr(parent)), request.Cancellation);
         }
         catch (Exception e)
         {
-            var changes = command is not (CheckEndpointCommand or CheckNetworkCommand or ChooseSubnetCommand);
-            answer = new Refused(Faults.Refuse(_log, e, command.GetType().Name, changes));
+            var isMutating = command is not (CheckEndpointCommand or CheckNetworkCommand or ChooseSubnetCommand);
+            reply = new Refused(Faults.ToRefusal(_log, e, command.GetType().Name, isMutating));
         }
 
-        var outcome = (answer as Refused)?.Reasons[0].Code ?? Instruments.Done;
+        var outcome = (reply as Refused)?.Reasons[0].Code ?? Instruments.Done;
         span?.SetTag(Instruments.OutcomeTag, outcome);
-        Instruments.Commanded(command, outcome, Stopwatch.GetElapsedTime(started), span);
-        return answer;
+        Instruments.RecordCommand(command, outcome, Stopwatch.GetElapsedTime(started), span);
+        return reply;
     }
 
     private Task<object> Dispatch(INodeCommand command, ActivityContext trace) =>

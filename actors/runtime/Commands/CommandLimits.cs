@@ -13,30 +13,34 @@ internal static class CommandLimits
     public static Refusal? Check(INodeCommand command) =>
         command switch
         {
-            CreateNetworkCommand c => NetworkSpecReader.TooLarge(c.Request) ?? Long(("idempotency key", c.Key)),
-            RemoveNetworkCommand c => Long(("network", c.Network)),
-            RecoverNetworkCommand c => Long(("network", c.Network)),
+            CreateNetworkCommand c => NetworkSpecReader.CheckLimits(c.Request)
+                ?? CheckLength(("idempotency key", c.Key)),
+            RemoveNetworkCommand c => CheckLength(("network", c.Network)),
+            RecoverNetworkCommand c => CheckLength(("network", c.Network)),
             JoinEndpointCommand c => Check(c),
-            LeaveEndpointCommand c => Long(("endpoint", c.Endpoint)),
-            RemoveEndpointCommand c => Long(("endpoint", c.Endpoint), ("network", c.Network)),
-            CheckEndpointCommand c => Long(("endpoint", c.Endpoint), ("network", c.Network)) ?? Check(c.Wish),
-            CheckNetworkCommand c => Long(("network", c.Network)) ?? Addresses(c.Addresses) ?? Check(c.Wish),
-            MergeClusterCommand c => Long(("address", c.Address)),
-            ForgetHostCommand c => Long(("host", c.Host)),
-            ChangeAccessCommand c => Long(("holder", c.Holder)),
-            BindNetworkCommand c => Long(("network", c.Network), ("runtime network ID", c.Key)),
-            UnbindNetworkCommand c => Long(("runtime network ID", c.Key)),
-            ReserveAddressCommand c => Long(("network", c.Network)),
-            ReleaseReservationCommand c => Long(("network", c.Network)),
-            CreateEndpointCommand c => Long(
+            LeaveEndpointCommand c => CheckLength(("endpoint", c.Endpoint)),
+            RemoveEndpointCommand c => CheckLength(("endpoint", c.Endpoint), ("network", c.Network)),
+            CheckEndpointCommand c => CheckLength(("endpoint", c.Endpoint), ("network", c.Network))
+                ?? Check(c.Expected),
+            CheckNetworkCommand c => CheckLength(("network", c.Network))
+                ?? CheckAddresses(c.Addresses)
+                ?? Check(c.Expected),
+            MergeClusterCommand c => CheckLength(("address", c.Address)),
+            ForgetHostCommand c => CheckLength(("host", c.Host)),
+            ChangeAccessCommand c => CheckLength(("holder", c.Holder)),
+            BindNetworkCommand c => CheckLength(("network", c.Network), ("runtime network ID", c.Key)),
+            UnbindNetworkCommand c => CheckLength(("runtime network ID", c.Key)),
+            ReserveAddressCommand c => CheckLength(("network", c.Network)),
+            ReleaseReservationCommand c => CheckLength(("network", c.Network)),
+            CreateEndpointCommand c => CheckLength(
                 ("network", c.Network),
                 ("ip", c.Ip),
                 ("ip6", c.Ip6),
                 ("mac", c.Mac),
                 ("ports", c.Ports)
             ),
-            HandOverEndpointCommand c => Long(("sandbox path", c.Sandbox)),
-            WatchCommand c => Long(
+            HandOverEndpointCommand c => CheckLength(("sandbox path", c.Sandbox)),
+            WatchCommand c => CheckLength(
                 ("event cursor", c.Events),
                 ("state cursor", c.State),
                 ("network", c.Network),
@@ -46,7 +50,7 @@ internal static class CommandLimits
         };
 
     private static Refusal? Check(JoinEndpointCommand c) =>
-        Long(
+        CheckLength(
             ("network", c.Network),
             ("netns", c.Netns),
             ("name", c.Name),
@@ -55,50 +59,56 @@ internal static class CommandLimits
             ("ifname", c.Interface),
             ("idempotency key", c.Key)
         )
-        ?? Addresses(c.Addresses ?? [])
-        ?? Many(
+        ?? CheckAddresses(c.Addresses ?? [])
+        ?? CheckList(
             RefusalCodes.RouteInvalid,
             "routes",
             c.Routes ?? [],
-            InputLimits.Routes,
+            InputLimits.MaxRoutes,
             "Combine them into larger prefixes"
         )
-        ?? Check(c.Wish);
+        ?? Check(c.Expected);
 
-    private static Refusal? Check(ExpectedNetwork? wish) =>
-        wish is { Like: { } like } ? NetworkSpecReader.TooLarge(like) : null;
+    private static Refusal? Check(ExpectedNetwork? expected) =>
+        expected is { Definition: { } request } ? NetworkSpecReader.CheckLimits(request) : null;
 
-    private static Refusal? Addresses(ImmutableArray<string> addresses) =>
-        Many(
+    private static Refusal? CheckAddresses(ImmutableArray<string> addresses) =>
+        CheckList(
             RefusalCodes.AddressInvalid,
             "addresses",
             addresses,
-            InputLimits.Addresses,
+            InputLimits.MaxAddresses,
             "Join a second network, or create another endpoint"
         );
 
-    private static Refusal? Many(string code, string what, ImmutableArray<string> texts, int most, string wayOut)
+    private static Refusal? CheckList(
+        string code,
+        string fieldName,
+        ImmutableArray<string> values,
+        int maxCount,
+        string remedy
+    )
     {
-        if (texts.Length > most)
-            return new(code, $"{what}: {texts.Length} exceeds the limit of {most} per endpoint. {wayOut}.");
-        return texts.FirstOrDefault(t => t.Length > InputLimits.AddressText) is { } text
+        if (values.Length > maxCount)
+            return new(code, $"{fieldName}: {values.Length} exceeds the limit of {maxCount} per endpoint. {remedy}.");
+        return values.FirstOrDefault(t => t.Length > InputLimits.MaxAddressLength) is { } text
             ? new(
                 code,
-                $"{what}: an entry is too long ({text.Length} characters, maximum {InputLimits.AddressText}). Use a "
+                $"{fieldName}: an entry is too long ({text.Length} characters, maximum {InputLimits.MaxAddressLength}). Use a "
                     + "value such as 10.1.0.9 or 10.0.0.0/8."
             )
             : null;
     }
 
-    private static Refusal? Long(params ReadOnlySpan<(string What, string? Text)> texts)
+    private static Refusal? CheckLength(params ReadOnlySpan<(string What, string? Text)> values)
     {
-        foreach (var (what, text) in texts)
+        foreach (var (fieldName, text) in values)
         {
-            if (text?.Length > InputLimits.Text)
+            if (text?.Length > InputLimits.MaxTextLength)
             {
                 return new(
                     RefusalCodes.RequestInvalid,
-                    $"{what}: value is too long ({text.Length} characters, maximum {InputLimits.Text})."
+                    $"{fieldName}: value is too long ({text.Length} characters, maximum {InputLimits.MaxTextLength})."
                 );
             }
         }

@@ -24,8 +24,8 @@ internal sealed class CreateNetworkHandler(
     public async Task<object> Handle(CreateNetworkCommand command)
     {
         var request = command.Request;
-        if (command.Id is { } known && node.ReadModels.SpecOf(known)?.Name == request.Name)
-            return new NetworkReply(known, request.Name);
+        if (command.Id is { } existingId && node.ReadModels.GetSpec(existingId)?.Name == request.Name)
+            return new NetworkReply(existingId, request.Name);
 
         if (request.Ipv6 && !request.Subnets.Any(s => s.Contains(':', StringComparison.Ordinal)))
         {
@@ -37,27 +37,27 @@ internal sealed class CreateNetworkHandler(
 
         // Validate before writing to any journal, so that common errors have no side effects.
         var id = command.Id ?? NetworkId.From(Guid.NewGuid());
-        var kernel = await services.Lanes.Links();
+        var kernel = await services.Netlink.GetLinks();
         var (spec, refusals) = Check(request, id, kernel);
         if (spec is null)
             return new Refused(refusals);
 
-        var avoid = spec.WantsDefaultSubnet ? subnets.TakenHere(kernel) : [];
+        var avoid = spec.WantsDefaultSubnet ? subnets.GetLocalPrefixes(kernel) : [];
         var (granted, refusal) = await backend.AskRegistry<NetworkGranted>(
-            new CreateNetworkRequest(node.Now(Asker.Current.Name), id, spec, avoid) { Pools = node.Pools }
+            new CreateNetworkRequest(node.Now(Principal.Current.Name), id, spec, avoid) { Pools = node.Pools }
         );
         if (granted is null)
             return new Refused(refusal!);
 
         if (await backend.Attach(granted) is not { } reason)
             return new NetworkReply(id, spec.Name);
-        return await removal.Remove(id) is { } remains
+        return await removal.Remove(id) is { } rollbackFailure
             ? new Refused([
                 reason,
-                remains with
+                rollbackFailure with
                 {
                     Text =
-                        $"Network {spec.Name} still exists because rolling back its creation failed: {remains.Text}",
+                        $"Network {spec.Name} still exists because rolling back its creation failed: {rollbackFailure.Text}",
                 },
             ])
             : new Refused(reason);
@@ -70,7 +70,7 @@ internal sealed class CreateNetworkHandler(
     public async Task<object> Check(NetworkRequest request)
     {
         var id = NetworkId.From(Guid.NewGuid());
-        var (spec, refusals) = Check(request, id, await services.Lanes.Links());
+        var (spec, refusals) = Check(request, id, await services.Netlink.GetLinks());
         return spec is null ? new Refused(refusals) : new NetworkReply(id, spec.Name);
     }
 
@@ -83,7 +83,7 @@ internal sealed class CreateNetworkHandler(
         var (spec, refusals) = NetworkSpecReader.Read(request);
         if (spec is null)
             return (null, [.. refusals, .. CheckParent(request, kernel)]);
-        var auto = services.AutoLink(spec, node.HostName);
+        var auto = services.GetAutoParent(spec, node.HostName);
         var (_, refusal) = AttachRules.Check(id, spec, node.HostName, auto, node.View.Current, kernel);
         return refusal is null ? (spec, []) : (null, [refusal]);
     }
@@ -95,6 +95,6 @@ internal sealed class CreateNetworkHandler(
         var isOnHost = !request.Internal && request.Options.GetValueOrDefault("parent_in") != "container";
         if (!isOnHost || parent is null or "lo" or ParentChoice.Auto || !LinkName.TryParse(parent, out _))
             return []; // No named parent, or option validation has already rejected it.
-        return ParentRules.ChooseNamed(parent, kernel) is (_, { } refusal) ? [refusal] : [];
+        return ParentRules.ResolveByName(parent, kernel) is (_, { } refusal) ? [refusal] : [];
     }
 }

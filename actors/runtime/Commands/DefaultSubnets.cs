@@ -7,11 +7,15 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>Chooses default subnets locally, before the registry is contacted.</summary>
-/// <param name="surroundings">Routes and name servers of this host.</param>
-internal sealed class DefaultSubnets(NodeContext node, KernelLanes kernel, Func<ImmutableArray<Prefix>> surroundings)
+/// <param name="getHostPrefixes">Routes and name servers of this host.</param>
+internal sealed class DefaultSubnets(
+    NodeContext node,
+    NetlinkWorkerPool kernel,
+    Func<ImmutableArray<Prefix>> getHostPrefixes
+)
 {
-    public ImmutableArray<Prefix> TakenHere(ObservedKernel observed) =>
-        [.. observed.Addresses.Select(a => a.Address.Prefix), .. surroundings()];
+    public ImmutableArray<Prefix> GetLocalPrefixes(ObservedKernel observed) =>
+        [.. observed.Addresses.Select(a => a.Address.Prefix), .. getHostPrefixes()];
 
     /// <param name="avoid">Subnets chosen earlier for networks that do not exist yet.</param>
     /// <returns>A free subnet, or a refusal if there is none.</returns>
@@ -23,11 +27,11 @@ internal sealed class DefaultSubnets(NodeContext node, KernelLanes kernel, Func<
         ImmutableArray<Prefix> taken =
         [
             .. networks.SelectMany(n => n.Subnets).Select(s => s.Prefix),
-            .. TakenHere(await kernel.Links()),
+            .. GetLocalPrefixes(await kernel.GetLinks()),
             .. avoid,
         ];
-        return node.Pools.FirstFree(family, taken) is { } subnet
+        return node.Pools.FindFirstFree(family, taken) is { } subnet
             ? (subnet, null)
-            : (null, new(RefusalCodes.PoolsExhausted, node.Pools.Exhausted(family)));
+            : (null, new(RefusalCodes.PoolsExhausted, node.Pools.FormatExhaustedError(family)));
     }
 }

@@ -24,7 +24,7 @@ internal static class EndpointRequestReader
             refusals.Add(
                 new(
                     RefusalCodes.NameInvalid,
-                    $"invalid endpoint name '{name}'. Use 1 to {InputLimits.EndpointName} letters, digits, '_', '.' "
+                    $"invalid endpoint name '{name}'. Use 1 to {InputLimits.MaxEndpointNameLength} letters, digits, '_', '.' "
                         + "or '-', starting with a letter or digit."
                 )
             );
@@ -89,21 +89,21 @@ internal static class EndpointRequestReader
             : (new(network, command.Endpoint, ip4, ip6, command.BringsDefault) { Ports = command.Ports }, []);
     }
 
-    /// <param name="texts">
+    /// <param name="values">
     /// See <see cref="JoinEndpointCommand.Addresses"/>. An empty list requests one address per family.
     /// </param>
     /// <returns>The prefix to allocate each address from.</returns>
     public static (ImmutableArray<Prefix> Addresses, ImmutableArray<Refusal> Refusals) ReadAddresses(
-        ImmutableArray<string> texts
+        ImmutableArray<string> values
     )
     {
         var refusals = new List<Refusal>();
-        var addresses = texts.IsEmpty ? RequestedAddresses.OfEachFamily(null, null) : ReadAddresses(texts, refusals);
+        var addresses = values.IsEmpty ? RequestedAddresses.OnePerFamily(null, null) : ReadAddresses(values, refusals);
         return (addresses, [.. refusals]);
     }
 
     private static bool IsEndpointName(string name) =>
-        name.Length <= InputLimits.EndpointName
+        name.Length <= InputLimits.MaxEndpointNameLength
         && char.IsAsciiLetterOrDigit(name[0])
         && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-');
 
@@ -112,7 +112,7 @@ internal static class EndpointRequestReader
         var ip4 = ReadAddress("--ip", command.Ip, IpFamily.V4, refusals);
         var ip6 = ReadAddress("--ip6", command.Ip6, IpFamily.V6, refusals);
         if (command.Addresses is not { Length: > 0 } all)
-            return RequestedAddresses.OfEachFamily(ip4, ip6);
+            return RequestedAddresses.OnePerFamily(ip4, ip6);
         if (!string.IsNullOrEmpty(command.Ip) || !string.IsNullOrEmpty(command.Ip6))
         {
             refusals.Add(
@@ -126,15 +126,15 @@ internal static class EndpointRequestReader
         return ReadAddresses(all, refusals);
     }
 
-    private static ImmutableArray<Prefix> ReadAddresses(ImmutableArray<string> texts, List<Refusal> refusals)
+    private static ImmutableArray<Prefix> ReadAddresses(ImmutableArray<string> values, List<Refusal> refusals)
     {
-        var addresses = texts.Select(text => ReadAddressOrSubnet(text, refusals)).OfType<Prefix>().ToImmutableArray();
-        foreach (var twice in addresses.Where(a => a.IsSingle).GroupBy(a => a).Where(g => g.Skip(1).Any()))
+        var addresses = values.Select(text => ReadAddressOrSubnet(text, refusals)).OfType<Prefix>().ToImmutableArray();
+        foreach (var duplicate in addresses.Where(a => a.IsSingle).GroupBy(a => a).Where(g => g.Skip(1).Any()))
         {
             refusals.Add(
                 new(
                     RefusalCodes.AddressInvalid,
-                    $"--address {RequestedAddresses.Words(twice.Key)} is specified more than once."
+                    $"--address {RequestedAddresses.Format(duplicate.Key)} is specified more than once."
                 )
             );
         }
@@ -187,9 +187,9 @@ internal static class EndpointRequestReader
         return ip;
     }
 
-    private static GivenRoutes? ReadRoutes(ImmutableArray<string>? texts, List<Refusal> refusals)
+    private static GivenRoutes? ReadRoutes(ImmutableArray<string>? values, List<Refusal> refusals)
     {
-        if (texts is not { } all)
+        if (values is not { } all)
             return null;
         var (routes, destinations) = (new List<GivenRoute>(all.Length), new HashSet<(Prefix, uint)>());
         foreach (var text in all)

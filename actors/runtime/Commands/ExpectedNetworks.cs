@@ -22,14 +22,14 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
     {
         if (Find(name) is null || _creating.ContainsKey(name))
         {
-            if (!expected.Make)
+            if (!expected.CreateIfMissing)
                 return NotFound(name);
-            if (await CreateOnce(expected.Like with { Name = name }) is { } refused)
+            if (await CreateOnce(expected.Definition with { Name = name }) is { } refused)
                 return refused;
         }
         else
         {
-            await IsAttached(name);
+            await WaitUntilAttached(name);
         }
 
         return Find(name) is { } spec ? Compare(expected, spec) : NotFound(name);
@@ -37,18 +37,18 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
 
     /// <summary>Finds a network by its full name. These clients never pass an ID prefix.</summary>
     public NetworkSpec? Find(string name) =>
-        node.ReadModels.Named(name).Select(node.ReadModels.SpecOf).FirstOrDefault(s => s is not null);
+        node.ReadModels.FindNetworksByName(name).Select(node.ReadModels.GetSpec).FirstOrDefault(s => s is not null);
 
     /// <returns>The differences, or null if the network matches the description.</returns>
     public Refused? Compare(ExpectedNetwork expected, NetworkSpec spec)
     {
-        var differences = NetworkLikeness.Differences(expected.Like with { Name = spec.Name }, spec, node.HostName);
+        var differences = NetworkComparison.Compare(expected.Definition with { Name = spec.Name }, spec, node.HostName);
         return differences.IsEmpty ? null : new(differences);
     }
 
     public Refused NotFound(string name) =>
         new(
-            References.CatalogueMissing(name, node.ReadModels)
+            ReferenceResolver.CheckCatalogueAvailable(name, node.ReadModels)
                 ?? new Refusal(
                     RefusalCodes.NetworkUnknown,
                     $"network {name} not found. Use a name from 'ipvlanctl network ls'."
@@ -58,17 +58,17 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
     /// <summary>The first caller creates the network, and the others receive the same result.</summary>
     private async Task<Refused?> CreateOnce(NetworkRequest request)
     {
-        var mine = new TaskCompletionSource<Refused?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var first = _creating.GetOrAdd(request.Name, mine);
-        if (first == mine)
+        var completion = new TaskCompletionSource<Refused?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var first = _creating.GetOrAdd(request.Name, completion);
+        if (first == completion)
         {
             try
             {
-                mine.SetResult(await Create(request));
+                completion.SetResult(await Create(request));
             }
             catch (Exception e)
             {
-                mine.SetException(e);
+                completion.SetException(e);
             }
         }
 
@@ -83,7 +83,7 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
                 return null;
             // Another host may have created the network concurrently. In that case it gets attached here too.
             var exists = refused.Reasons is [{ Code: RefusalCodes.NetworkExists }];
-            return exists && await IsAttached(request.Name) ? null : refused;
+            return exists && await WaitUntilAttached(request.Name) ? null : refused;
         }
         finally
         {
@@ -92,13 +92,13 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
     }
 
     /// <summary>Waits until this host has attached a network that the registry has, or has refused to.</summary>
-    private async Task<bool> IsAttached(string name)
+    private async Task<bool> WaitUntilAttached(string name)
     {
         var models = node.ReadModels;
-        await models.WaitUntil(() => IsHere() || IsRefused(), AttachTimeout);
-        return IsHere();
+        await models.WaitUntil(() => IsAttachedLocally() || IsRefused(), AttachTimeout);
+        return IsAttachedLocally();
 
-        bool IsHere() => models.Named(name).Any(models.View.Current.Networks.ContainsKey);
-        bool IsRefused() => models.Named(name).Any(models.Waiting.Current.ContainsKey);
+        bool IsAttachedLocally() => models.FindNetworksByName(name).Any(models.View.Current.Networks.ContainsKey);
+        bool IsRefused() => models.FindNetworksByName(name).Any(models.AttachFailures.Current.ContainsKey);
     }
 }

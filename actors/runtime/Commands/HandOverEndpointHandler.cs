@@ -14,9 +14,9 @@ internal sealed class HandOverEndpointHandler(NodeContext node, CommandBackend b
 {
     public async Task<object> Handle(CreateEndpointCommand command)
     {
-        var (id, unknown) = References.Network(command.Network, node.ReadModels);
-        if (unknown is not null)
-            return new Refused(unknown);
+        var (id, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
+        if (notFound is not null)
+            return new Refused(notFound);
         var (create, refusals) = EndpointRequestReader.Read(command, id);
         return create is null ? new Refused(refusals) : await backend.AskNetworks(create);
     }
@@ -26,18 +26,20 @@ internal sealed class HandOverEndpointHandler(NodeContext node, CommandBackend b
         if (Find(command.Endpoint) is not { } endpoint)
             return NotFound(command.Endpoint);
         var sandbox = new Sandbox(command.Sandbox, 0, node.BootId);
-        var answer = await backend.AskNetworks(
+        var reply = await backend.AskNetworks(
             new HandOver(endpoint.Network, endpoint.Endpoint, sandbox, command.PicksDefault)
         );
-        if (answer is not EndpointReply { Endpoint: var handedOver })
-            return answer;
+        if (reply is not EndpointReply { Endpoint: var handedOver })
+            return reply;
         return node.View.Current.Networks.GetValueOrDefault(endpoint.Network)?.Spec is { } spec
             ? new HandOverReply(
                 handedOver,
                 handedOver.Interface,
-                command.PicksDefault ? ContainerRoutes.Offer(handedOver, spec) : ContainerRoutes.Of(handedOver, spec)
+                command.PicksDefault
+                    ? ContainerRoutes.ForRuntime(handedOver, spec)
+                    : ContainerRoutes.ForEndpoint(handedOver, spec)
             )
-            : answer;
+            : reply;
     }
 
     public async Task<object> Handle(ForgetEndpointCommand command) =>

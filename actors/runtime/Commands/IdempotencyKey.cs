@@ -18,18 +18,18 @@ internal readonly record struct IdempotencyKey(string Key, string Request)
     private const int RandomBytes = 6;
     private const int AllDigits = KeyDigits + RequestDigits + (2 * RandomBytes);
 
-    public static Refusal? ProblemOf(string key) =>
-        key.Length is > 0 and <= InputLimits.Key && key.All(c => c is >= ' ' and <= '~')
+    public static Refusal? Validate(string key) =>
+        key.Length is > 0 and <= InputLimits.MaxKeyLength && key.All(c => c is >= ' ' and <= '~')
             ? null
             : new(
                 RefusalCodes.KeyInvalid,
-                $"invalid idempotency key ({key.Length} characters): it must be 1 to {InputLimits.Key} printable "
+                $"invalid idempotency key ({key.Length} characters): it must be 1 to {InputLimits.MaxKeyLength} printable "
                     + "ASCII characters. For example, use a new GUID for each request."
             );
 
     /// <param name="request">The whole request, serialized as a string.</param>
-    public static IdempotencyKey Of(string key, string request) =>
-        new(Digits(key, KeyDigits), Digits(request, RequestDigits));
+    public static IdempotencyKey Create(string key, string request) =>
+        new(HashPrefix(key, KeyDigits), HashPrefix(request, RequestDigits));
 
     public Guid NewId() =>
         Guid.ParseExact(Key + Request + Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(RandomBytes)), "N");
@@ -38,11 +38,11 @@ internal readonly record struct IdempotencyKey(string Key, string Request)
     public Guid FirstId => Guid.ParseExact(Key.PadRight(AllDigits, '0'), "N");
 
     /// <summary>Returns whether the ID was generated from this key.</summary>
-    public bool Created(string id) => id.StartsWith(Key, StringComparison.Ordinal);
+    public bool MatchesId(string id) => id.StartsWith(Key, StringComparison.Ordinal);
 
     /// <summary>Returns whether the ID was generated for an identical request.</summary>
     public bool IsSameRequest(string id) => id.AsSpan(KeyDigits).StartsWith(Request, StringComparison.Ordinal);
 
-    private static string Digits(string text, int count) =>
+    private static string HashPrefix(string text, int count) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..count];
 }

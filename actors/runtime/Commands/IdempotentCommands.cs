@@ -21,16 +21,19 @@ internal sealed class IdempotentCommands(
 
     private ImmutableHashSet<string> _running = [];
 
-    public Task<object> Handle(CreateNetworkCommand command) => Run(command.Key!, TextOf(command.Request), async key =>
+    public Task<object> Handle(CreateNetworkCommand command) =>
+        Run(command.Key!, Serialize(command.Request), async key =>
         {
-            if (NetworkOf(key) is not { } network)
+            if (FindNetwork(key) is not { } network)
             {
                 var reply = await creation.Handle(command with { Id = NetworkId.From(key.NewId()) });
                 if (reply is not Refused { Reasons: [{ Code: RefusalCodes.NetworkExists }] })
                     return reply;
                 // The network may have been created with the same key and not be visible on this host yet.
-                await WaitUntil(() => References.Network(command.Request.Name, node.ReadModels).Refusal is null);
-                if (NetworkOf(key) is not { } created)
+                await WaitUntil(() =>
+                    ReferenceResolver.ResolveNetwork(command.Request.Name, node.ReadModels).Refusal is null
+                );
+                if (FindNetwork(key) is not { } created)
                     return reply;
                 network = created;
             }
@@ -40,7 +43,7 @@ internal sealed class IdempotentCommands(
             if (await WaitUntil(() => node.View.Current.Networks.ContainsKey(network)))
                 return new NetworkReply(network, command.Request.Name);
             return new Refused(
-                node.ReadModels.Waiting.Current.GetValueOrDefault(network)
+                node.ReadModels.AttachFailures.Current.GetValueOrDefault(network)
                     ?? new(
                         RefusalCodes.NotReady,
                         $"network {network.Short} exists, but is not attached to this host yet. Retry shortly."
@@ -49,25 +52,25 @@ internal sealed class IdempotentCommands(
         });
 
     public Task<object> Handle(JoinEndpointCommand command, ActivityContext trace) =>
-        Run(command.Key!, TextOf(command), async key =>
+        Run(command.Key!, Serialize(command), async key =>
         {
-            var first = node.View.Current.Endpoints.FirstFrom(EndpointId.From(key.FirstId));
-            if (first is not { Value: var endpoint } || !key.Created(endpoint.Endpoint.Value))
+            var first = node.View.Current.Endpoints.FindCeiling(EndpointId.From(key.FirstId));
+            if (first is not { Value: var endpoint } || !key.MatchesId(endpoint.Endpoint.Value))
                 return await joins.Handle(command, EndpointId.From(key.NewId()), trace);
             if (!key.IsSameRequest(endpoint.Endpoint.Value))
                 return KeyReused(command.Key!, $"endpoint {endpoint.Endpoint.Short}");
             if (endpoint.IsJoined)
                 return await details.AddTo(new(endpoint));
             // The earlier attempt was interrupted, so complete it.
-            var again = command with { Name = endpoint.Name, MustBeNew = false };
-            return await joins.Handle(again, endpoint.Endpoint, trace);
+            var retry = command with { Name = endpoint.Name, MustBeNew = false };
+            return await joins.Handle(retry, endpoint.Endpoint, trace);
         });
 
     private async Task<object> Run(string key, string request, Func<IdempotencyKey, Task<object>> handle)
     {
-        if (IdempotencyKey.ProblemOf(key) is { } problem)
+        if (IdempotencyKey.Validate(key) is { } problem)
             return new Refused(problem);
-        var hashed = IdempotencyKey.Of(key, request);
+        var hashed = IdempotencyKey.Create(key, request);
         if (!ImmutableInterlocked.Update(ref _running, (running, k) => running.Add(k), hashed.Key))
         {
             return new Refused(
@@ -88,24 +91,24 @@ internal sealed class IdempotentCommands(
         }
     }
 
-    private NetworkId? NetworkOf(IdempotencyKey key)
+    private NetworkId? FindNetwork(IdempotencyKey key)
     {
         var first = NetworkId.From(key.FirstId);
         NetworkId?[] candidates =
         [
-            node.View.Current.Networks.FirstFrom(first)?.Key,
-            node.ReadModels.Catalogue.Current.Networks.FirstFrom(first)?.Key,
+            node.View.Current.Networks.FindCeiling(first)?.Key,
+            node.ReadModels.Catalogue.Current.Networks.FindCeiling(first)?.Key,
         ];
-        return candidates.FirstOrDefault(id => id is { } network && key.Created(network.Value));
+        return candidates.FirstOrDefault(id => id is { } network && key.MatchesId(network.Value));
     }
 
     private Task<bool> WaitUntil(Func<bool> condition) => node.ReadModels.WaitUntil(condition, AttachTimeout);
 
-    private static Refused KeyReused(string key, string what) =>
+    private static Refused KeyReused(string key, string resource) =>
         new(
             new Refusal(
                 RefusalCodes.KeyReused,
-                $"idempotency key '{key}' was already used for {what} by a different request. Use a new key for each "
+                $"idempotency key '{key}' was already used for {resource} by a different request. Use a new key for each "
                     + "new request."
             )
         );
@@ -114,24 +117,24 @@ internal sealed class IdempotentCommands(
     /// Never change these texts: ids of existing endpoints and networks contain their hashes. The first line is what
     /// the record printed in the first version.
     /// </summary>
-    private static string TextOf(JoinEndpointCommand c) =>
+    private static string Serialize(JoinEndpointCommand c) =>
         string.Join(
             '\n',
             [
                 $"JoinEndpointCommand {{ Network = {c.Network}, Netns = {c.Netns}, Name = {c.Name}, Ip = {c.Ip}, "
                     + $"Ip6 = {c.Ip6}, Interface = {c.Interface}, Wish = , MustBeNew = {c.MustBeNew}, Routes = "
                     + $", Key =  }}",
-                c.Wish is { } wish ? TextOf(wish.Like) : "",
+                c.Expected is { } expected ? Serialize(expected.Definition) : "",
                 .. c.Routes ?? [],
                 .. (c.Addresses ?? []).Select(a => $"address {a}"),
-                .. c.BringsDefault is { } brings ? new[] { $"default route {brings}" } : [],
+                .. c.BringsDefault is { } providesDefault ? new[] { $"default route {providesDefault}" } : [],
                 .. c.Bandwidth is { } b
                     ? new[] { $"bandwidth {b.Ingress?.Rate} {b.Ingress?.Burst} {b.Egress?.Rate} {b.Egress?.Burst}" }
                     : [],
             ]
         );
 
-    private static string TextOf(NetworkRequest r) =>
+    private static string Serialize(NetworkRequest r) =>
         string.Join(
             '\n',
             [

@@ -10,7 +10,7 @@ namespace IpvlanActors.Runtime.Commands;
 /// </summary>
 internal sealed class JoinEndpointHandler(
     NodeContext node,
-    KernelLanes kernel,
+    NetlinkWorkerPool kernel,
     CommandBackend backend,
     ExpectedNetworks expected,
     LinkDetails details
@@ -28,23 +28,26 @@ internal sealed class JoinEndpointHandler(
     /// <param name="id">The ID for a new endpoint. An existing endpoint with the same name keeps its ID.</param>
     public async Task<object> Handle(JoinEndpointCommand command, EndpointId id, ActivityContext trace)
     {
-        if (command.Wish is { } wish && await expected.Ensure(command.Network, wish) is { } refused)
+        if (
+            command.Expected is { } expectedNetwork
+            && await expected.Ensure(command.Network, expectedNetwork) is { } refused
+        )
             return refused;
-        var (network, unknown) = References.Network(command.Network, node.ReadModels);
-        if (unknown is not null)
-            return new Refused(unknown);
+        var (network, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
+        if (notFound is not null)
+            return new Refused(notFound);
         var (join, refusals) = EndpointRequestReader.Read(command, network, id);
         if (join is null)
             return new Refused(refusals);
-        if (BandwidthReader.Check(join.Bandwidth, node.ReadModels.SpecOf(network)) is { } impossible)
-            return new Refused(impossible);
+        if (BandwidthReader.Check(join.Bandwidth, node.ReadModels.GetSpec(network)) is { } unsupported)
+            return new Refused(unsupported);
         var (sandbox, refusal) = await SandboxLookup.Find(command.Netns, kernel);
         if (sandbox is null)
             return new Refused(refusal!);
 
-        var answer = await _joins.Run(sandbox.Inode, () =>
+        var result = await _joins.Run(sandbox.Inode, () =>
             backend.AskNetworks(join with { Sandbox = sandbox, Trace = trace })
         );
-        return answer is EndpointReply reply ? await details.AddTo(reply) : answer;
+        return result is EndpointReply reply ? await details.AddTo(reply) : result;
     }
 }

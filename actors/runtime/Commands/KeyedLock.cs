@@ -10,10 +10,10 @@ internal sealed class KeyedLock<TKey>
     public async Task<T> Run<T>(TKey key, Func<Task<T>> work)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var before = Enqueue(key, done.Task);
+        var previous = Enqueue(key, done.Task);
         try
         {
-            await before;
+            await previous;
             return await work();
         }
         finally
@@ -27,9 +27,9 @@ internal sealed class KeyedLock<TKey>
     {
         lock (_lock)
         {
-            var before = _last.GetValueOrDefault(key, Task.CompletedTask);
+            var previous = _last.GetValueOrDefault(key, Task.CompletedTask);
             _last[key] = work;
-            return before;
+            return previous;
         }
     }
 

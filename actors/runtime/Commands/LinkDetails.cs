@@ -3,7 +3,7 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>Adds the link's MAC address and MTU to an endpoint reply.</summary>
-internal sealed class LinkDetails(NodeContext node, KernelLanes kernel)
+internal sealed class LinkDetails(NodeContext node, NetlinkWorkerPool kernel)
 {
     /// <summary>
     /// The link inherits its parent's MAC address and, unless the network overrides it, its MTU. A newly created parent
@@ -14,8 +14,8 @@ internal sealed class LinkDetails(NodeContext node, KernelLanes kernel)
         var network = node.View.Current.Networks.GetValueOrDefault(reply.Endpoint.Network);
         if (network is not { Spec: { } spec, Parent.Name: var parent })
             return reply;
-        var link = reply.Endpoint is { Parent: { } inside, Sandbox: { } sandbox }
-            ? (await kernel.Look(sandbox)).Link(inside)
+        var link = reply.Endpoint is { Parent: { } sandboxParent, Sandbox: { } sandbox }
+            ? (await kernel.ReadSandbox(sandbox)).Link(sandboxParent)
             : node.ReadModels.Kernel.Current.Observed.Link(parent) ?? await kernel.Find(parent);
         return link is null ? reply : reply with { Mac = link.Mac, Mtu = spec.Settings.Mtu ?? link.Mtu };
     }

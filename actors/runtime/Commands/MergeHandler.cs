@@ -40,21 +40,21 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
         }
 
         var clock = Stopwatch.StartNew();
-        var state = await State();
+        var state = await GetState();
         while (
             clock.Elapsed < ConnectTimeout
             && (state.Survey is null || (address is null && state.Contacts.IsEmpty && !IsMember))
         )
         {
             await Task.Delay(PollInterval);
-            state = await State();
+            state = await GetState();
         }
 
         if (state.Survey is not { } survey)
-            return new Refused(Disconnected.Because(Models.Cluster.Current.Trouble).Reason);
+            return new Refused(DisconnectedReplies.NotConnected(Models.Cluster.Current.Problem).Reason);
         var hasMerged = Models.Catalogue.Current.Tombstones.All.OfType<MergedCluster>().Any();
         if (address is null && (state.IsMerging || (state.Contacts.IsEmpty && hasMerged)))
-            return command.IsDryRun ? AlreadyMerged : await Wait(AlreadyMerged, [], clock);
+            return command.IsDryRun ? AlreadyMerged : await WaitForMerge(AlreadyMerged, [], clock);
         if (address is null && state.Contacts.Length != 1)
         {
             var seen = state.Contacts.IsEmpty ? "no other cluster" : $"clusters at {string.Join(", ", state.Contacts)}";
@@ -77,14 +77,14 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
             );
         }
 
-        if (await survey.Contact(address) is not { } check)
+        if (await survey.QueryContact(address) is not { } check)
             return new Refused(MergeSurvey.Unreachable(address));
         if (check.IsSameCluster)
-            return isDryRun ? AlreadyMerged : await Wait(AlreadyMerged, [], clock);
+            return isDryRun ? AlreadyMerged : await WaitForMerge(AlreadyMerged, [], clock);
 
-        check = await survey.Complete(check);
-        var stamp = node.Now(Asker.Current.Name);
-        var preview = MergePreview.Of(stamp, check.Target, check.Joining);
+        check = await survey.AddPeerReports(check);
+        var stamp = node.Now(Principal.Current.Name);
+        var preview = MergePreview.Compute(stamp, check.Target, check.Joining);
         if (check.Evaluate(preview) is { IsEmpty: false } refusals)
             return new Refused(refusals);
         var reply = new MergedReply(
@@ -97,16 +97,16 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
         if (await cluster.Ask<object>(new StartMerge(check, preview.Shared, stamp), Timeout) is Refusal refusal)
             return new Refused(refusal);
         var peers = check.Joining[0].Members.Where(m => check.Joining.Skip(1).Any(r => r.Host == m.Host));
-        return await Wait(reply, new(peers.Select(m => m.Address)), clock);
+        return await WaitForMerge(reply, new(peers.Select(m => m.Address)), clock);
     }
 
     /// <param name="peers">Addresses of the hosts that must follow this one.</param>
-    private async Task<object> Wait(MergedReply reply, Queue<string> peers, Stopwatch clock)
+    private async Task<object> WaitForMerge(MergedReply reply, Queue<string> peers, Stopwatch clock)
     {
         while (clock.Elapsed < Timeout)
         {
             if (
-                await State() is { IsMerging: false, Survey: { } survey }
+                await GetState() is { IsMerging: false, Survey: { } survey }
                 && IsMember
                 && Models.Compared.Current.Includes(ClusterId, 1)
             )
@@ -114,7 +114,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
                 if (!peers.TryPeek(out var peer))
                     return reply;
                 var hasJoined = Models.Cluster.Current.Members.Any(m => KnownMembers.HostPort(m.Address) == peer);
-                if (hasJoined && (await survey.Report(peer))?.Catalogue.Cluster == ClusterId)
+                if (hasJoined && (await survey.FetchReport(peer))?.Catalogue.Cluster == ClusterId)
                 {
                     peers.Dequeue();
                     continue;
@@ -124,7 +124,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
             await Task.Delay(PollInterval);
         }
 
-        var cause = Models.Cluster.Current.Trouble
+        var cause = Models.Cluster.Current.Problem
             ?? Models.Registration.Current.Refusal?.Text
             ?? $"it is waiting for {(peers.Count > 0 ? string.Join(", ", peers) : "the registry")}.";
         return Refuse(
@@ -134,7 +134,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
         );
     }
 
-    private Task<MergeState> State() => cluster.Ask<MergeState>(new GetMergeState(), Timeout);
+    private Task<MergeState> GetState() => cluster.Ask<MergeState>(new GetMergeState(), Timeout);
 
     /// <summary>Returns host:port, or null if the text is not an IP address with an optional port.</summary>
     private static string? Normalize(string text)

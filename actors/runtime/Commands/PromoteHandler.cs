@@ -24,24 +24,31 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
         )
     );
 
-    private bool IsSuperseded => Cluster.Members.Any(m => m is { IsSelf: true, MayRegistry: false });
+    private bool IsSuperseded => Cluster.Members.Any(m => m is { IsSelf: true, CanRunRegistry: false });
 
     private ClusterReadModel Cluster => node.ReadModels.Cluster.Current;
 
     private RegistrationReadModel Registration => node.ReadModels.Registration.Current;
 
     /// <summary>Omits this host's own earlier identity, which remains listed after a loss of its data.</summary>
-    private ImmutableArray<string> Missing => KnownMembers.Missing(node.ReadModels).RemoveAll(n => n == node.HostName);
+    private ImmutableArray<string> Missing =>
+        KnownMembers.GetMissingNames(node.ReadModels).RemoveAll(n => n == node.HostName);
 
     public async Task<object> Handle()
     {
         var clock = Stopwatch.StartNew();
-        await WaitUntil(() => Cluster.Members.Any(m => m.IsSelf && (!m.MayRegistry || m.Status == "Up")), JoinTimeout);
+        await WaitUntil(
+            () => Cluster.Members.Any(m => m.IsSelf && (!m.CanRunRegistry || m.Status == "Up")),
+            JoinTimeout
+        );
         var isPlanned = Cluster.Registry is not null && !Cluster.IsRegistryHere;
         RegistrationReadModel? stale = null;
         if (!Cluster.IsRegistryHere)
         {
-            if (await cluster.Ask<object>(new StartPromotion(node.Now(Asker.Current.Name)), Timeout) is Refusal refusal)
+            if (
+                await cluster.Ask<object>(new StartPromotion(node.Now(Principal.Current.Name)), Timeout)
+                is Refusal refusal
+            )
                 return new Refused(refusal);
             await WaitUntil(() => Cluster.IsRegistryHere || IsSuperseded, Timeout);
             stale = Registration; // the previous registry's last reply
@@ -83,7 +90,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
     {
         var cause = Cluster is { IsRegistryHere: false, Registry: { } other }
             ? $"it runs at {other}."
-            : Cluster.Trouble ?? Registration.Refusal?.Text ?? "it has not started.";
+            : Cluster.Problem ?? Registration.Refusal?.Text ?? "it has not started.";
         return new(
             new Refusal(
                 RefusalCodes.OutcomeUnknown,

@@ -12,14 +12,14 @@ internal sealed class RecoverNetworkHandler(NodeContext node, CommandBackend bac
     public async Task<object> Handle(RecoverNetworkCommand command)
     {
         var models = node.ReadModels;
-        var (removed, unknown) = References.RemovedNetwork(command.Network, models.Catalogue.Current);
+        var (removed, notFound) = ReferenceResolver.ResolveRemovedNetwork(command.Network, models.Catalogue.Current);
         if (removed is null)
-            return new Refused(unknown!);
-        if (WhyNotNow() is { } absent)
+            return new Refused(notFound!);
+        if (CheckHostsReachable() is { } absent)
             return new Refused(absent);
 
         var (granted, refusal) = await backend.AskRegistry<NetworkGranted>(
-            new RecoverNetworkRequest(node.Now(Asker.Current.Name), removed.Network, NetworkId.From(Guid.NewGuid()))
+            new RecoverNetworkRequest(node.Now(Principal.Current.Name), removed.Network, NetworkId.From(Guid.NewGuid()))
         );
         if (granted is null)
             return new Refused(refusal!);
@@ -33,11 +33,11 @@ internal sealed class RecoverNetworkHandler(NodeContext node, CommandBackend bac
                 )
             );
 
-        NetworkId LocalId() => models.Catalogue.Current.KeyOf(granted.Network);
+        NetworkId LocalId() => models.Catalogue.Current.GetKey(granted.Network);
     }
 
     /// <summary>The registry grants nothing until every host has reported, so do not start while one is down.</summary>
-    private Refusal? WhyNotNow()
+    private Refusal? CheckHostsReachable()
     {
         var reachable = node
             .ReadModels.Cluster.Current.Members.Where(m => m.Reachable)

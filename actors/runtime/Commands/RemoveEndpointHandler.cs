@@ -16,49 +16,49 @@ internal sealed class RemoveEndpointHandler(NodeContext node, IActorRef reconcil
 
     public async Task<object> Handle(LeaveEndpointCommand command)
     {
-        var (endpoint, unknown) = References.Endpoint(command.Endpoint, node.ReadModels);
+        var (endpoint, notFound) = ReferenceResolver.ResolveEndpoint(command.Endpoint, node.ReadModels);
         return endpoint is null
-            ? new Refused(unknown!)
+            ? new Refused(notFound!)
             : await Disconnect(endpoint, new Leave(endpoint.Network, endpoint.Endpoint));
     }
 
     public async Task<object> Handle(RemoveEndpointCommand command)
     {
-        var (endpoint, unknown) = command.Network is { } network
-            ? References.Endpoint(command.Endpoint, network, node.ReadModels)
-            : References.Endpoint(command.Endpoint, node.ReadModels);
+        var (endpoint, notFound) = command.Network is { } network
+            ? ReferenceResolver.ResolveEndpoint(command.Endpoint, network, node.ReadModels)
+            : ReferenceResolver.ResolveEndpoint(command.Endpoint, node.ReadModels);
         return endpoint is null
-            ? new Refused(unknown!)
+            ? new Refused(notFound!)
             : await Disconnect(endpoint, new Remove(endpoint.Network, endpoint.Endpoint));
     }
 
-    private async Task<object> Disconnect(EndpointState endpoint, AskedOfNetwork request)
+    private async Task<object> Disconnect(EndpointState endpoint, AuditedNetworkRequest request)
     {
         if (endpoint.Name == HostEndpoint.Name)
-            return new Refused(IsOfHost(endpoint));
-        var answer = await backend.AskNetworks(request);
+            return new Refused(HostEndpointRefusal(endpoint));
+        var reply = await backend.AskNetworks(request);
         if (endpoint.Sandbox is { } sandbox && NeedsDefaultRoute(endpoint, sandbox))
             await reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: true), ReconcileTimeout);
-        return answer;
+        return reply;
     }
 
     /// <summary>
     /// Returns whether another endpoint must now provide the container's default route. The reconciler would otherwise
     /// take up to a minute to install it.
     /// </summary>
-    private bool NeedsDefaultRoute(EndpointState left, Sandbox sandbox)
+    private bool NeedsDefaultRoute(EndpointState disconnected, Sandbox sandbox)
     {
         var view = node.View.Current;
-        return view.EndpointsIn(sandbox)
-            .Any(e => left.BringsDefault == true || !ContainerRoutes.Inherited(e, view).IsEmpty);
+        return view.GetEndpointsIn(sandbox)
+            .Any(e => disconnected.BringsDefault == true || !ContainerRoutes.GetInheritedRoutes(e, view).IsEmpty);
     }
 
     /// <summary>
     /// Refuses to remove the host's own endpoint, which would be re-created immediately with another address.
     /// </summary>
-    private Refusal IsOfHost(EndpointState endpoint)
+    private Refusal HostEndpointRefusal(EndpointState endpoint)
     {
-        var network = Showing.NetworkName(endpoint.Network, node.ReadModels);
+        var network = StateItems.GetNetworkName(endpoint.Network, node.ReadModels);
         return new(
             RefusalCodes.RequestInvalid,
             $"endpoint {endpoint.Name} connects this host to network {network} (option host_access) and is removed "

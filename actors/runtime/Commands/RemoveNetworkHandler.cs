@@ -9,9 +9,9 @@ internal sealed class RemoveNetworkHandler(NodeContext node, CommandBackend back
 {
     public async Task<object> Handle(RemoveNetworkCommand command)
     {
-        var (id, unknown) = References.NetworkToRemove(command.Network, node.ReadModels);
-        if (unknown is not null)
-            return new Refused(unknown);
+        var (id, notFound) = ReferenceResolver.ResolveNetworkToRemove(command.Network, node.ReadModels);
+        if (notFound is not null)
+            return new Refused(notFound);
         var name = node.View.Current.Networks.GetValueOrDefault(id)?.Spec?.Name ?? command.Network;
         return await Remove(id) is { } refusal ? new Refused(refusal) : new NetworkReply(id, name);
     }
@@ -20,7 +20,7 @@ internal sealed class RemoveNetworkHandler(NodeContext node, CommandBackend back
     public async Task<Refusal?> Remove(NetworkId network)
     {
         var (removed, refusal) = await backend.AskRegistry<NetworkGone>(
-            new RemoveNetworkRequest(node.Now(Asker.Current.Name), network)
+            new RemoveNetworkRequest(node.Now(Principal.Current.Name), network)
         );
         if (removed is not null)
             await backend.Detach(network);

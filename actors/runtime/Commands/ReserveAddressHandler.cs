@@ -16,17 +16,17 @@ internal sealed class ReserveAddressHandler(NodeContext node, CommandBackend bac
 
     public async Task<object> Handle(ReserveAddressCommand command)
     {
-        var (id, unknown) = References.Network(command.Network, node.ReadModels);
-        return unknown is null
-            ? await backend.AskNetworks(new Reserve(id, command.Family, command.Wanted))
-            : new Refused(unknown);
+        var (id, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
+        return notFound is null
+            ? await backend.AskNetworks(new Reserve(id, command.Family, command.RequestedAddress))
+            : new Refused(notFound);
     }
 
     /// <summary>Releases a reservation. Also succeeds if the network has been removed.</summary>
     public async Task<object> Handle(ReleaseReservationCommand command)
     {
-        var (id, unknown) = References.Network(command.Network, node.ReadModels);
-        if (unknown is null)
+        var (id, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
+        if (notFound is null)
             await backend.AskNetworks(new FreeReservation(id, command.Address));
         return new AddressReply(new(command.Address, command.Address.BitWidth));
     }

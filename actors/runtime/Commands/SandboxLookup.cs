@@ -7,13 +7,13 @@ namespace IpvlanActors.Runtime.Commands;
 /// <summary>Finds the network namespace that a request names.</summary>
 internal static class SandboxLookup
 {
-    private const string ByProcess = "pid:";
-    private const string ByName = "/run/netns/";
+    private const string PidPrefix = "pid:";
+    private const string NetnsDirectory = "/run/netns/";
 
     /// <param name="netns">A path, a name under /run/netns, or <c>pid:N</c>.</param>
-    public static async Task<(Sandbox? Sandbox, Refusal? Refusal)> Find(string netns, KernelLanes kernel)
+    public static async Task<(Sandbox? Sandbox, Refusal? Refusal)> Find(string netns, NetlinkWorkerPool kernel)
     {
-        if (PathOf(netns) is not { } path)
+        if (ResolvePath(netns) is not { } path)
         {
             return Refuse(
                 $"--netns {netns}: invalid network namespace. Specify an absolute path, a name under /run/netns, or "
@@ -21,8 +21,8 @@ internal static class SandboxLookup
             );
         }
 
-        var (asked, askedOwn) = (kernel.Identify(path), kernel.IdentifyHost());
-        var found = await asked;
+        var (sandboxLookup, hostLookup) = (kernel.Identify(path), kernel.IdentifyHost());
+        var found = await sandboxLookup;
         if (found.Sandbox is null)
         {
             return Refuse(
@@ -31,19 +31,19 @@ internal static class SandboxLookup
             );
         }
 
-        var own = await askedOwn;
-        return own.Sandbox?.Inode == found.Sandbox.Inode
+        var host = await hostLookup;
+        return host.Sandbox?.Inode == found.Sandbox.Inode
             ? Refuse($"--netns {netns} is the host's own namespace. An endpoint requires a separate namespace.")
             : (found.Sandbox, null);
     }
 
-    private static string? PathOf(string netns)
+    private static string? ResolvePath(string netns)
     {
-        if (netns.StartsWith(ByProcess, StringComparison.Ordinal))
-            return uint.TryParse(netns.AsSpan(ByProcess.Length), out var pid) ? $"/proc/{pid}/ns/net" : null;
+        if (netns.StartsWith(PidPrefix, StringComparison.Ordinal))
+            return uint.TryParse(netns.AsSpan(PidPrefix.Length), out var pid) ? $"/proc/{pid}/ns/net" : null;
         if (netns.Contains('/', StringComparison.Ordinal))
             return netns.StartsWith('/') ? netns : null;
-        return netns is "" or "." or ".." ? null : ByName + netns;
+        return netns is "" or "." or ".." ? null : NetnsDirectory + netns;
     }
 
     private static (Sandbox? Sandbox, Refusal? Refusal) Refuse(string text) =>

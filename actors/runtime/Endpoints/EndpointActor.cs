@@ -13,18 +13,18 @@ namespace IpvlanActors.Runtime.Endpoints;
 
 /// <summary>
 /// Owns one endpoint's journal and runs one operation at a time, stashing other requests. Delegates the work to
-/// <see cref="EndpointJoining"/> and <see cref="EndpointRemoval"/>.
+/// <see cref="EndpointConnector"/> and <see cref="EndpointRemoval"/>.
 /// </summary>
 internal sealed class EndpointActor
     : DeciderActor<EndpointDecider, EndpointCommand, EndpointEvent, EndpointState>,
         IEndpoint
 {
-    private static readonly TimeSpan Idle = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
     private readonly NodeContext _node;
     private readonly EndpointId _endpoint;
     private readonly EndpointLink _link;
-    private readonly EndpointJoining _joining;
+    private readonly EndpointConnector _joining;
     private readonly EndpointRemoval _removal;
     private bool _isBusy;
 
@@ -49,21 +49,23 @@ internal sealed class EndpointActor
 
     EndpointState IEndpoint.State => State;
 
-    EndpointState IEndpoint.Decided => Decided;
+    EndpointState IEndpoint.PendingState => PendingState;
 
-    void IEndpoint.Begin() => _isBusy = true;
+    void IEndpoint.BeginOperation() => _isBusy = true;
 
-    void IEndpoint.Decide(EndpointCommand command, Action<Refusal?> then) => Decide(command, then);
+    void IEndpoint.Decide(EndpointCommand command, Action<Refusal?> callback) => Decide(command, callback);
 
-    void IEndpoint.Then(Task<KernelFault?> kernel, Action<KernelFault?> next) => Step.After(kernel, Self, Asker, next);
+    void IEndpoint.ContinueWith(Task<KernelFault?> kernel, Action<KernelFault?> next) =>
+        ActorContinuation.Schedule(kernel, Self, ReplyTo, next);
 
-    void IEndpoint.Finish(IActorRef asker, Refusal? refusal) => Finish(asker, refusal);
+    void IEndpoint.CompleteOperation(IActorRef replyTo, Refusal? refusal) => Finish(replyTo, refusal);
 
-    void IEndpoint.End(IActorRef asker, object answer) => End(asker, answer);
+    void IEndpoint.CompleteRemoval(IActorRef replyTo, object reply) => End(replyTo, reply);
 
-    protected override void PreStart() => SetReceiveTimeout(Idle);
+    protected override void PreStart() => SetReceiveTimeout(IdleTimeout);
 
-    protected override void Happened(EndpointEvent @event) => _node.View.Update(view => view.With(_endpoint, State));
+    protected override void OnEventPersisted(EndpointEvent @event) =>
+        _node.View.Update(view => view.With(_endpoint, State));
 
     /// <summary>Refreshes the view on recovery: a write reported as failed may still have been persisted.</summary>
     protected override void OnRecover(object message)
@@ -79,31 +81,31 @@ internal sealed class EndpointActor
     {
         switch (message)
         {
-            case Step step:
-                step.Next();
+            case ActorContinuation step:
+                step.Run();
                 break;
             case ReceiveTimeout when !_isBusy:
                 Context.Parent.Tell(new Passivate(_endpoint));
                 break;
-            case Stop when !_isBusy || !Decided.Exists:
+            case Stop when !_isBusy || !PendingState.Exists:
                 Context.Stop(Self);
                 break;
             case not ReceiveTimeout when _isBusy: // includes Stop: a request may arrive just after Passivate
                 Stash.Stash();
                 break;
 
-            case JoinAt
-            or CreateAt
-            or AdoptAt when _hasEnded:
+            case JoinWithAddresses
+            or CreateWithAddresses
+            or AdoptWithAddresses when _hasEnded:
                 Sender.Tell(JustRemoved);
                 break;
-            case JoinAt join:
+            case JoinWithAddresses join:
                 _joining.Join(join, Sender);
                 break;
-            case CreateAt create:
+            case CreateWithAddresses create:
                 Create(create.Command, Sender);
                 break;
-            case AdoptAt adopt:
+            case AdoptWithAddresses adopt:
                 Adopt(adopt.Commands, Sender);
                 break;
             case HandOver handOver:
@@ -111,14 +113,14 @@ internal sealed class EndpointActor
                 break;
 
             case Leave leave:
-                _removal.Leave(leave.Asker, Sender);
+                _removal.Leave(leave.Caller, Sender);
                 break;
             case Remove remove:
-                _removal.Remove(LeaveReason.Asked, remove.Asker, Sender);
+                _removal.Remove(LeaveReason.Asked, remove.Caller, Sender);
                 break;
             case Forget forget:
                 Warn("removing it because it no longer exists in its container runtime");
-                _removal.Remove(LeaveReason.Forgotten, forget.Asker, Sender);
+                _removal.Remove(LeaveReason.Forgotten, forget.Caller, Sender);
                 break;
             case FenceEndpoint when State.IsJoined && !IsOwned:
                 Log.Error(
@@ -131,7 +133,7 @@ internal sealed class EndpointActor
                 break;
             case SandboxGone gone when State.IsJoined && State.Sandbox == gone.Sandbox:
                 Warn($"removing it because its link or namespace {gone.Sandbox.Path} no longer exists");
-                _removal.End(LeaveReason.SandboxGone, ActorRefs.Nobody, null);
+                _removal.RemoveUnlinked(LeaveReason.SandboxGone, ActorRefs.Nobody, null);
                 break;
             case FenceEndpoint or SandboxGone:
                 break; // stale notification
@@ -141,20 +143,20 @@ internal sealed class EndpointActor
         }
     }
 
-    private void Create(CreateEndpoint command, IActorRef asker)
+    private void Create(CreateEndpoint command, IActorRef replyTo)
     {
         _isBusy = true;
         Decide(command, refusal =>
         {
             _node.CrashPoint("endpoint-create.journaled");
-            Finish(asker, refusal);
+            Finish(replyTo, refusal);
         });
     }
 
-    private void Adopt(ImmutableArray<EndpointCommand> commands, IActorRef asker)
+    private void Adopt(ImmutableArray<EndpointCommand> commands, IActorRef replyTo)
     {
         _isBusy = true;
-        Together(() =>
+        PersistAsBatch(() =>
         {
             foreach (var command in commands.SkipLast(1))
                 Decide(command, static _ => { }); // a rejection here also rejects the last command
@@ -162,28 +164,29 @@ internal sealed class EndpointActor
             {
                 _node.CrashPoint("endpoint-adopt.journaled");
                 if (refusal is null || RefusalCodes.HasStopped(refusal.Code))
-                    Finish(asker, refusal);
+                    Finish(replyTo, refusal);
                 else
-                    End(asker, refusal);
+                    End(replyTo, refusal);
             });
         });
     }
 
-    private void Finish(IActorRef asker, Refusal? refusal)
+    private void Finish(IActorRef replyTo, Refusal? refusal)
     {
         _isBusy = false;
-        asker.Tell((object?)refusal ?? State);
+        replyTo.Tell((object?)refusal ?? State);
         Stash.UnstashAll();
     }
 
-    private void End(IActorRef asker, object answer)
+    private void End(IActorRef replyTo, object reply)
     {
         (_hasEnded, _isBusy) = (true, false);
-        Context.Parent.Tell(new EndpointEnded(_endpoint, asker, answer));
+        Context.Parent.Tell(new EndpointEnded(_endpoint, replyTo, reply));
         Stash.UnstashAll(); // stashed callers still need replies, and Stop is sent only once
     }
 
-    private void Warn(string what) => Log.Warning("endpoint {Endpoint} ({Name}): {What}", _endpoint, State.Name, what);
+    private void Warn(string message) =>
+        Log.Warning("endpoint {Endpoint} ({Name}): {What}", _endpoint, State.Name, message);
 
     internal sealed record Passivate(EndpointId Endpoint) : INoSerializationVerificationNeeded;
 

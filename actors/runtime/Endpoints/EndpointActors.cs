@@ -17,12 +17,12 @@ internal sealed class EndpointActors(
 {
     private readonly Dictionary<EndpointId, List<(object Message, IActorRef Sender)>> _stopping = [];
 
-    public bool Has(EndpointId endpoint) => !context.Child(endpoint.Value).IsNobody();
+    public bool Contains(EndpointId endpoint) => !context.Child(endpoint.Value).IsNobody();
 
     public void Tell(EndpointId endpoint, object message, IActorRef sender)
     {
-        if (_stopping.TryGetValue(endpoint, out var waiting))
-            waiting.Add((message, sender));
+        if (_stopping.TryGetValue(endpoint, out var buffered))
+            buffered.Add((message, sender));
         else
             Start(endpoint).Tell(message, sender);
     }
@@ -42,14 +42,17 @@ internal sealed class EndpointActors(
     }
 
     /// <returns>True if the stop was requested, or false if the actor failed.</returns>
-    public bool Stopped(EndpointId endpoint)
+    public bool OnStopped(EndpointId endpoint)
     {
-        if (!_stopping.Remove(endpoint, out var waiting))
+        if (!_stopping.Remove(endpoint, out var buffered))
             return false;
-        foreach (var (message, sender) in waiting)
+        foreach (var (message, sender) in buffered)
         {
             // The addresses in these requests were released when the previous actor stopped.
-            if (message is JoinAt or CreateAt or AdoptAt && !network.Decided.Holders.ContainsKey(endpoint))
+            if (
+                message is JoinWithAddresses or CreateWithAddresses or AdoptWithAddresses
+                && !network.PendingState.Holders.ContainsKey(endpoint)
+            )
                 sender.Tell(EndpointActor.JustRemoved);
             else
                 Tell(endpoint, message, sender);

@@ -16,23 +16,23 @@ internal sealed class EndpointLink(EndpointId endpoint, IActorRef reconciler)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <param name="fresh">True if the link cannot exist yet. Otherwise the reconciler checks first.</param>
-    public Task<KernelFault?> Make(Slave slave, bool fresh, ActivityContext trace) =>
+    public Task<KernelFault?> Create(Slave slave, bool fresh, ActivityContext trace) =>
         Ask(new PlugEndpoint(slave, fresh) { Trace = trace });
 
     /// <summary>Creates the link in the host namespace, for a container runtime to move into the sandbox.</summary>
-    public Task<KernelFault?> MakeForRuntime(RuntimeLink link, Sandbox sandbox, bool fresh) =>
-        Ask(new MakeRuntimeLink(link, sandbox, fresh));
+    public Task<KernelFault?> CreateForRuntime(RuntimeLink link, Sandbox sandbox, bool fresh) =>
+        Ask(new PrepareRuntimeLink(link, sandbox, fresh));
 
     public Task<KernelFault?> Delete(EndpointState joined) =>
         Ask(new UnplugEndpoint(joined.Network, endpoint, joined.Sandbox!, joined.IsHandedOver));
 
     /// <summary>Cancels a leave. The link is re-created if it was, or is being, deleted.</summary>
-    public void Keep() => reconciler.Tell(new KeepEndpoint(endpoint));
+    public void CancelDelete() => reconciler.Tell(new CancelUnplug(endpoint));
 
     /// <summary>Reconciles the link with the journal when its state is unknown.</summary>
     public void Restore()
     {
-        Keep();
+        CancelDelete();
         reconciler.Tell(new Reconcile(WithSandboxes: true));
     }
 

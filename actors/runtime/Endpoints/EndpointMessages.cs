@@ -8,20 +8,21 @@ using IpvlanActors.Domain.Endpoints;
 namespace IpvlanActors.Runtime.Endpoints;
 
 /// <summary>Joins the endpoint, creating it if necessary. Its addresses are already allocated.</summary>
-internal sealed record JoinAt(JoinEndpoint Command) : INoSerializationVerificationNeeded
+internal sealed record JoinWithAddresses(JoinEndpoint Command) : INoSerializationVerificationNeeded
 {
     public ActivityContext Trace { get; init; }
 }
 
 /// <summary>Creates the endpoint if it does not exist. Its addresses are already allocated.</summary>
-internal sealed record CreateAt(CreateEndpoint Command) : INoSerializationVerificationNeeded;
+internal sealed record CreateWithAddresses(CreateEndpoint Command) : INoSerializationVerificationNeeded;
 
 /// <summary>Adopts an existing link by running the commands. Its addresses are already allocated.</summary>
-internal sealed record AdoptAt(ImmutableArray<EndpointCommand> Commands) : INoSerializationVerificationNeeded;
+internal sealed record AdoptWithAddresses(ImmutableArray<EndpointCommand> Commands)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Notifies the network that the endpoint was removed. The network releases the addresses, then replies to the caller.
 /// </summary>
-/// <param name="Answer">An <see cref="EndpointState"/> or a <see cref="Refusal"/>.</param>
-internal sealed record EndpointEnded(EndpointId Endpoint, IActorRef Asker, object Answer)
+/// <param name="Reply">An <see cref="EndpointState"/> or a <see cref="Refusal"/>.</param>
+internal sealed record EndpointEnded(EndpointId Endpoint, IActorRef ReplyTo, object Reply)
     : INoSerializationVerificationNeeded;

@@ -12,63 +12,63 @@ namespace IpvlanActors.Runtime.Endpoints;
 internal sealed class EndpointRemoval(IEndpoint endpoint, NodeContext node, EndpointLink link)
 {
     /// <summary>Detaches the endpoint. It keeps its addresses and can join again.</summary>
-    public void Leave(string by, IActorRef asker) =>
-        DeleteLink(asker, () => JournalLeave(LeaveReason.Asked, by, asker));
+    public void Leave(string caller, IActorRef replyTo) =>
+        DeleteLink(replyTo, () => PersistLeave(LeaveReason.Asked, caller, replyTo));
 
     /// <summary>Detaches the endpoint because another host now owns one of its addresses.</summary>
     public void Fence() =>
-        DeleteLink(ActorRefs.Nobody, () => JournalLeave(LeaveReason.Fenced, Stamp.Node, ActorRefs.Nobody));
+        DeleteLink(ActorRefs.Nobody, () => PersistLeave(LeaveReason.Fenced, Stamp.Node, ActorRefs.Nobody));
 
-    public void Remove(LeaveReason reason, string by, IActorRef asker) =>
-        DeleteLink(asker, () => End(reason, asker, null, by));
+    public void Remove(LeaveReason reason, string caller, IActorRef replyTo) =>
+        DeleteLink(replyTo, () => RemoveUnlinked(reason, replyTo, null, caller));
 
     /// <summary>Removes an endpoint that has no link.</summary>
-    /// <param name="why">The error for the caller, or null to reply with the endpoint's state.</param>
-    /// <param name="by">See <see cref="Stamp.Asker"/>.</param>
-    public void End(LeaveReason reason, IActorRef asker, Refusal? why, string by = Stamp.Node)
+    /// <param name="error">The error for the caller, or null to reply with the endpoint's state.</param>
+    /// <param name="caller">See <see cref="Stamp.Asker"/>.</param>
+    public void RemoveUnlinked(LeaveReason reason, IActorRef replyTo, Refusal? error, string caller = Stamp.Node)
     {
-        endpoint.Begin();
-        endpoint.Decide(new RemoveEndpoint(node.Now(by), reason), refusal =>
+        endpoint.BeginOperation();
+        endpoint.Decide(new RemoveEndpoint(node.Now(caller), reason), refusal =>
         {
             node.CrashPoint("endpoint-rm.journaled");
             if (RefusalCodes.HasStopped(refusal?.Code))
-                FinishLeaving(asker, refusal); // the endpoint and its addresses remain
+                FinishLeaving(replyTo, refusal); // the endpoint and its addresses remain
             else
-                endpoint.End(asker, (object?)why ?? (object?)refusal ?? endpoint.State);
+                endpoint.CompleteRemoval(replyTo, (object?)error ?? (object?)refusal ?? endpoint.State);
         });
     }
 
-    private void DeleteLink(IActorRef asker, Action then)
+    private void DeleteLink(IActorRef replyTo, Action callback)
     {
-        endpoint.Begin();
+        endpoint.BeginOperation();
         if (!endpoint.State.IsJoined)
         {
-            then();
+            callback();
             return;
         }
 
-        endpoint.Then(link.Delete(endpoint.State), fault =>
+        endpoint.ContinueWith(link.Delete(endpoint.State), fault =>
         {
             node.CrashPoint("endpoint-leave.unplugged");
             if (fault is null or { Class: FaultClass.NotFound })
-                then();
+                callback();
             else
-                FinishLeaving(asker, KernelRefusal.Of(fault));
+                FinishLeaving(replyTo, KernelRefusal.FromFault(fault));
         });
     }
 
-    private void JournalLeave(LeaveReason reason, string by, IActorRef asker) =>
-        endpoint.Decide(new LeaveEndpoint(node.Now(by), reason), refusal =>
+    private void PersistLeave(LeaveReason reason, string caller, IActorRef replyTo) =>
+        endpoint.Decide(new LeaveEndpoint(node.Now(caller), reason), refusal =>
         {
             node.CrashPoint(reason == LeaveReason.Fenced ? "endpoint-fence.journaled" : "endpoint-leave.journaled");
-            FinishLeaving(asker, refusal);
+            FinishLeaving(replyTo, refusal);
         });
 
     /// <summary>Completes a leave, and restores the link if the journal still records the endpoint as joined.</summary>
-    private void FinishLeaving(IActorRef asker, Refusal? refusal)
+    private void FinishLeaving(IActorRef replyTo, Refusal? refusal)
     {
         if (endpoint.State.IsJoined)
-            link.Keep();
-        endpoint.Finish(asker, refusal);
+            link.CancelDelete();
+        endpoint.CompleteOperation(replyTo, refusal);
     }
 }

@@ -15,22 +15,22 @@ internal interface IEndpoint
     EndpointState State { get; }
 
     /// <summary>The state including pending writes. Commands are validated against it.</summary>
-    EndpointState Decided { get; }
+    EndpointState PendingState { get; }
 
-    /// <summary>Starts an operation. Requests are stashed until <see cref="Finish"/> or <see cref="End"/>.</summary>
-    void Begin();
+    /// <summary>Starts an operation. Requests are stashed until <see cref="CompleteOperation"/> or <see cref="CompleteRemoval"/>.</summary>
+    void BeginOperation();
 
     /// <summary>
-    /// Decides a command. <paramref name="then"/> runs once the events are on disk, with null or the refusal.
+    /// Decides a command. <paramref name="callback"/> runs once the events are on disk, with null or the refusal.
     /// </summary>
-    void Decide(EndpointCommand command, Action<Refusal?> then);
+    void Decide(EndpointCommand command, Action<Refusal?> callback);
 
     /// <summary>Runs the continuation inside the actor when the kernel task completes. Does not block.</summary>
-    void Then(Task<KernelFault?> kernel, Action<KernelFault?> next);
+    void ContinueWith(Task<KernelFault?> kernel, Action<KernelFault?> next);
 
     /// <summary>Replies with the error, or with the endpoint's current state if there is none.</summary>
-    void Finish(IActorRef asker, Refusal? refusal);
+    void CompleteOperation(IActorRef replyTo, Refusal? refusal);
 
     /// <summary>Completes a removal: releases the endpoint's addresses, then replies to the caller.</summary>
-    void End(IActorRef asker, object answer);
+    void CompleteRemoval(IActorRef replyTo, object reply);
 }

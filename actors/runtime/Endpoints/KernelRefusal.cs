@@ -6,7 +6,7 @@ namespace IpvlanActors.Runtime.Endpoints;
 /// <summary>Maps a kernel error on an endpoint's link to an error for the caller.</summary>
 internal static class KernelRefusal
 {
-    public static Refusal Of(KernelFault fault) =>
+    public static Refusal FromFault(KernelFault fault) =>
         fault.Class switch
         {
             FaultClass.Exists when fault.Errno == Errno.EADDRINUSE => new(
@@ -15,11 +15,11 @@ internal static class KernelRefusal
             ),
             FaultClass.Exists => new(
                 RefusalCodes.InterfaceExists,
-                $"{fault.Text}: {fault.WayOut ?? "remove the conflicting link or route, or use another --ifname."}"
+                $"{fault.Text}: {fault.SuggestedFix ?? "remove the conflicting link or route, or use another --ifname."}"
             ),
             FaultClass.Unsupported => new(
                 RefusalCodes.KernelLacks,
-                $"{fault.Text}: {fault.WayOut ?? "this kernel lacks a required feature. Run 'ipvlanctl doctor'."}"
+                $"{fault.Text}: {fault.SuggestedFix ?? "this kernel lacks a required feature. Run 'ipvlanctl doctor'."}"
             ),
             _ => new(RefusalCodes.KernelRefused, fault.Text),
         };

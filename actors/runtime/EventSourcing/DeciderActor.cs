@@ -18,32 +18,32 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     where TCommand : notnull
     where TEvent : notnull
 {
-    private readonly string _kind = Instruments.KindOf(persistenceId);
+    private readonly string _kind = Instruments.GetEntityKind(persistenceId);
     private readonly long _started = Stopwatch.GetTimestamp();
-    private readonly PendingAnswers<TEvent> _pending = new();
+    private readonly PendingReplyQueue<TEvent> _pending = new();
 
     /// <summary>The state after each event that is not yet persisted.</summary>
-    private readonly Queue<TState> _ahead = [];
-    private TState _decided = TDecider.Initial;
-    private bool _together;
-    private IActorRef? _answered;
+    private readonly Queue<TState> _unpersistedStates = [];
+    private TState _pendingState = TDecider.Initial;
+    private bool _isBatching;
+    private IActorRef? _replyTo;
 
     /// <summary>The error for all further commands once the actor has failed or stopped; otherwise null.</summary>
-    private Refusal? _ended;
+    private Refusal? _stopRefusal;
 
     /// <summary>The persisted state.</summary>
     protected TState State { get; private set; } = TDecider.Initial;
 
     /// <summary>The state including pending writes.</summary>
-    protected TState Decided => _decided;
+    protected TState PendingState => _pendingState;
 
     /// <summary>
     /// The caller of the current operation. Continuations use it as their sender, so it is notified if they fail.
     /// </summary>
-    protected IActorRef Asker => _answered ?? Sender;
+    protected IActorRef ReplyTo => _replyTo ?? Sender;
 
     /// <summary>Converts an error to the reply type that this actor's callers expect.</summary>
-    protected virtual object AsAnswer(Refusal why) => Unanswered.InHost(why);
+    protected virtual object ToReply(Refusal reason) => FailureReplies.ToLocalReply(reason);
 
     /// <summary>
     /// Stops a failed child, which is recovered from its journal on next use. A restart would deliver the old
@@ -52,27 +52,27 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.StoppingStrategy;
 
     /// <summary>
-    /// Decides a command. <paramref name="then"/> receives the error, or null, once all events that the result depends
+    /// Decides a command. <paramref name="callback"/> receives the error, or null, once all events that the result depends
     /// on are persisted. It runs synchronously only if there is nothing to write.
     /// </summary>
     /// <returns>Whether the command was accepted.</returns>
-    protected bool Decide(TCommand command, Action<Refusal?> then)
+    protected bool Decide(TCommand command, Action<Refusal?> callback)
     {
-        if (_ended is not null)
+        if (_stopRefusal is not null)
         {
-            then(_ended);
+            callback(_stopRefusal);
             return false;
         }
 
-        switch (TDecider.Decide(command, _decided))
+        switch (TDecider.Decide(command, _pendingState))
         {
             case Decision<TEvent>.Refused refused:
-                Answer(new([], refused.Why, then, Asker));
+                EnqueueReply(new([], refused.Reason, callback, ReplyTo));
                 return false;
             case Decision<TEvent>.Accepted accepted:
                 foreach (var @event in accepted.Events)
-                    _ahead.Enqueue(_decided = TDecider.Evolve(_decided, @event));
-                Answer(new(accepted.Events, null, then, Asker));
+                    _unpersistedStates.Enqueue(_pendingState = TDecider.Evolve(_pendingState, @event));
+                EnqueueReply(new(accepted.Events, null, callback, ReplyTo));
                 return true;
             case var other:
                 throw new UnreachableException($"Unknown decision type {other.GetType().Name}.");
@@ -80,39 +80,39 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     }
 
     /// <summary>Persists all commands decided in the callback as one write. Their replies follow that write.</summary>
-    protected void Together(Action decide)
+    protected void PersistAsBatch(Action decide)
     {
-        _together = true;
+        _isBatching = true;
         try
         {
             decide();
         }
         finally
         {
-            _together = false;
+            _isBatching = false;
         }
 
-        if (_pending.MayWrite)
+        if (_pending.CanWrite)
             Write();
     }
 
     /// <summary>Called for each event after it is persisted and before any reply. Not called in recovery.</summary>
-    protected virtual void Happened(TEvent @event) { }
+    protected virtual void OnEventPersisted(TEvent @event) { }
 
     protected override void OnRecover(object message)
     {
         switch (message)
         {
-            case SnapshotOffer { Snapshot: TState kept } offer:
-                State = _decided = kept;
-                Recovered(offer);
+            case SnapshotOffer { Snapshot: TState snapshot } offer:
+                State = _pendingState = snapshot;
+                OnSnapshotRecovered(offer);
                 break;
             case TEvent @event:
-                State = _decided = TDecider.Evolve(State, @event);
+                State = _pendingState = TDecider.Evolve(State, @event);
                 break;
             case RecoveryCompleted:
-                Instruments.Recovered(_kind, Stopwatch.GetElapsedTime(_started));
-                KeepIfLong(State);
+                Instruments.RecordRecovery(_kind, Stopwatch.GetElapsedTime(_started));
+                SaveSnapshotIfDue(State);
                 break;
         }
     }
@@ -129,7 +129,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
             @event.GetType().Name,
             sequenceNr
         );
-        End(JournalFault.Of(cause));
+        FailPending(JournalFault.FromException(cause));
     }
 
     /// <summary>Fails the actor, since a rejected event would leave its state ahead of the journal.</summary>
@@ -153,8 +153,8 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
         }
         catch
         {
-            End(JournalFault.Interrupted);
-            Unanswered.Tell(Sender, AsAnswer(Unanswered.Interrupted));
+            FailPending(JournalFault.Interrupted);
+            FailureReplies.Tell(Sender, ToReply(FailureReplies.Interrupted));
             OnFault();
             throw;
         }
@@ -163,37 +163,37 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     /// <summary>Fails pending commands, whose callers would otherwise never get a reply.</summary>
     protected override void PostStop()
     {
-        End(JournalFault.Interrupted);
+        FailPending(JournalFault.Interrupted);
         base.PostStop();
     }
 
-    private void End(JournalFault fault)
+    private void FailPending(JournalFault fault)
     {
-        _ended = fault.NotWritten;
-        foreach (var (pending, refusal) in _pending.End(fault))
+        _stopRefusal = fault.NotWritten;
+        foreach (var (pending, refusal) in _pending.Drain(fault))
         {
             try
             {
-                pending.Then(refusal);
+                pending.Callback(refusal);
             }
             catch (Exception e) // keep notifying the remaining callers
             {
                 Log.Warning(e, "{PersistenceId} failed to notify a pending caller while stopping", PersistenceId);
-                Unanswered.Tell(pending.Asker, AsAnswer(refusal));
+                FailureReplies.Tell(pending.ReplyTo, ToReply(refusal));
             }
         }
     }
 
-    private void Answer(PendingAnswer<TEvent> pending)
+    private void EnqueueReply(PendingReply<TEvent> pending)
     {
         if (pending.Events.IsEmpty && _pending.IsEmpty)
         {
-            Tell(pending);
+            RunCallback(pending);
             return;
         }
 
         _pending.Add(pending);
-        if (_pending.MayWrite && !_together)
+        if (_pending.CanWrite && !_isBatching)
             Write();
     }
 
@@ -203,49 +203,49 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
         var events = _pending.BeginWrite();
         if (events.Count == 0)
         {
-            Written();
+            OnBatchPersisted();
             return;
         }
 
-        var left = events.Count;
-        var asked = Stopwatch.GetTimestamp();
+        var remaining = events.Count;
+        var startedAt = Stopwatch.GetTimestamp();
         PersistAllAsync(events, @event =>
         {
-            State = _ahead.Dequeue();
-            Happened(@event);
-            if (--left > 0)
+            State = _unpersistedStates.Dequeue();
+            OnEventPersisted(@event);
+            if (--remaining > 0)
                 return;
-            Instruments.Journaled(_kind, Stopwatch.GetElapsedTime(asked));
-            Written();
+            Instruments.RecordJournalWrite(_kind, Stopwatch.GetElapsedTime(startedAt));
+            OnBatchPersisted();
         });
     }
 
-    private void Written()
+    private void OnBatchPersisted()
     {
         _pending.EndWrite();
-        while (_pending.TryNext(out var next))
-            Tell(next);
-        KeepIfLong(State);
-        if (_pending.MayWrite)
+        while (_pending.TryDequeue(out var next))
+            RunCallback(next);
+        SaveSnapshotIfDue(State);
+        if (_pending.CanWrite)
             Write();
     }
 
-    private void Tell(PendingAnswer<TEvent> pending)
+    private void RunCallback(PendingReply<TEvent> pending)
     {
-        var before = _answered;
-        _answered = pending.Asker;
+        var previous = _replyTo;
+        _replyTo = pending.ReplyTo;
         try
         {
-            pending.Then(pending.Refusal);
+            pending.Callback(pending.Refusal);
         }
         catch
         {
-            _pending.HasFailed(pending);
+            _pending.MarkFailed(pending);
             throw;
         }
         finally
         {
-            _answered = before;
+            _replyTo = previous;
         }
     }
 }

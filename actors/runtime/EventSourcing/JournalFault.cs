@@ -3,24 +3,26 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime.EventSourcing;
 
 /// <summary>The errors returned to pending callers after a failed write.</summary>
-/// <param name="Written">The error for callers whose events may have been persisted.</param>
+/// <param name="MaybeWritten">The error for callers whose events may have been persisted.</param>
 /// <param name="NotWritten">The error for callers whose write never started.</param>
-internal sealed record JournalFault(Refusal Written, Refusal NotWritten)
+internal sealed record JournalFault(Refusal MaybeWritten, Refusal NotWritten)
 {
     /// <summary>The Exception.Data key that journal plugins set when a write was rolled back.</summary>
-    private const string Undone = "IpvlanActors.Undone";
+    private const string RolledBackKey = "IpvlanActors.Undone";
 
-    public static JournalFault Interrupted { get; } = new(Unanswered.Interrupted, Unanswered.NotBegun);
+    public static JournalFault Interrupted { get; } = new(FailureReplies.Interrupted, FailureReplies.NotStarted);
 
-    public static JournalFault Of(Exception cause)
+    public static JournalFault FromException(Exception cause)
     {
-        var notDone = Why(RefusalCodes.JournalFailed, "Nothing was changed");
+        var notWritten = CreateRefusal(RefusalCodes.JournalFailed, "Nothing was changed");
         return new(
-            IsUndone(cause) ? notDone : Why(RefusalCodes.OutcomeUnknown, "The change may have been saved anyway"),
-            notDone
+            IsRolledBack(cause)
+                ? notWritten
+                : CreateRefusal(RefusalCodes.OutcomeUnknown, "The change may have been saved anyway"),
+            notWritten
         );
 
-        Refusal Why(string code, string effect) =>
+        Refusal CreateRefusal(string code, string effect) =>
             new(
                 code,
                 $"failed to write to the journal ({cause.Message}). {effect}. Fix the journal's disk or database, "
@@ -32,11 +34,11 @@ internal sealed record JournalFault(Refusal Written, Refusal NotWritten)
     /// Checks for a confirmed rollback. Without one the write may have committed, for example if only its
     /// acknowledgement was lost.
     /// </summary>
-    private static bool IsUndone(Exception? cause)
+    private static bool IsRolledBack(Exception? cause)
     {
         for (; cause is not null; cause = cause.InnerException)
         {
-            if (cause.Data.Contains(Undone))
+            if (cause.Data.Contains(RolledBackKey))
                 return true;
         }
 

@@ -9,22 +9,22 @@ namespace IpvlanActors.Runtime.EventSourcing;
 /// </summary>
 public abstract class SnapshottingActor<TState>(string persistenceId) : UntypedPersistentActor
 {
-    private long _kept;
+    private long _snapshotSequenceNr;
 
     public override string PersistenceId { get; } = persistenceId;
 
     protected new ILoggingAdapter Log { get; } = Context.GetLogger();
 
     /// <summary>The number of events between snapshots, or 0 to disable snapshots.</summary>
-    protected virtual int SnapshotEvery => 0;
+    protected virtual int SnapshotInterval => 0;
 
-    protected void Recovered(SnapshotOffer offer) => _kept = offer.Metadata.SequenceNr;
+    protected void OnSnapshotRecovered(SnapshotOffer offer) => _snapshotSequenceNr = offer.Metadata.SequenceNr;
 
-    protected void KeepIfLong(TState state)
+    protected void SaveSnapshotIfDue(TState state)
     {
-        if (SnapshotEvery == 0 || LastSequenceNr - _kept < SnapshotEvery)
+        if (SnapshotInterval == 0 || LastSequenceNr - _snapshotSequenceNr < SnapshotInterval)
             return;
-        _kept = LastSequenceNr;
+        _snapshotSequenceNr = LastSequenceNr;
         SaveSnapshot(state);
     }
 

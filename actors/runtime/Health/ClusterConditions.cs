@@ -7,10 +7,10 @@ namespace IpvlanActors.Runtime.Health;
 /// <summary>Conditions of the registry, its database and the cluster's members.</summary>
 internal static class ClusterConditions
 {
-    public static IEnumerable<HealthCondition> Of(ReadModels models) =>
-        OfRegistration(models).Concat(OfDatabase(models)).Concat(OfMembers(models));
+    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+        CheckRegistration(models).Concat(CheckDatabase(models)).Concat(CheckMembers(models));
 
-    private static IEnumerable<HealthCondition> OfRegistration(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckRegistration(ReadModels models)
     {
         var registration = models.Registration.Current;
         if (registration.IsPending || registration.Refusal is { Code: RefusalCodes.RegistryUnreachable })
@@ -27,21 +27,21 @@ internal static class ClusterConditions
         else if (registration.Refusal is { } refusal && !models.IsFenced)
         {
             yield return Error(
-                registration.IsServed ? HealthCodes.RegistrationRefused : HealthCodes.RegistryUnavailable,
+                registration.IsRegistryAvailable ? HealthCodes.RegistrationRefused : HealthCodes.RegistryUnavailable,
                 refusal.Text
             );
         }
     }
 
     /// <summary>Applies to the registry's host. Other hosts learn of an outage when they next register.</summary>
-    private static IEnumerable<HealthCondition> OfDatabase(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckDatabase(ReadModels models)
     {
         var database = models.Database.Current;
-        if (database.Trouble.Length > 0)
+        if (database.Problem.Length > 0)
         {
             yield return Error(
                 HealthCodes.Database,
-                $"the registry's {database.Trouble}",
+                $"the registry's {database.Problem}",
                 "Bring the database online. Until then, containers keep running and hosts allocate addresses from "
                     + "their own blocks."
             );
@@ -59,7 +59,7 @@ internal static class ClusterConditions
         }
     }
 
-    private static IEnumerable<HealthCondition> OfMembers(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckMembers(ReadModels models)
     {
         if (models.View.Current.Host is { IsReplaced: true, Promotion: null })
         {
@@ -72,9 +72,9 @@ internal static class ClusterConditions
         }
 
         var cluster = models.Cluster.Current;
-        if (cluster.Trouble is { } trouble)
+        if (cluster.Problem is { } problem)
         {
-            yield return Error(HealthCodes.Cluster, trouble);
+            yield return Error(HealthCodes.Cluster, problem);
         }
         else if (cluster.Registry is null)
         {
@@ -87,12 +87,12 @@ internal static class ClusterConditions
             );
         }
 
-        foreach (var member in cluster.Members.Where(m => m is { Elder: not null, IsSelf: false }))
+        foreach (var member in cluster.Members.Where(m => m is { OlderDuplicate: not null, IsSelf: false }))
         {
             yield return Error(
                 HealthCodes.HostDuplicated,
                 $"the member at {member.Address} is ignored because it has the same host ID as "
-                    + $"{NodeProblems.Name(member, models)} at {member.Elder}. Its data directory was copied from that "
+                    + $"{NodeProblems.GetMemberName(member, models)} at {member.OlderDuplicate}. Its data directory was copied from that "
                     + "host",
                 $"Stop ipvland at {member.Address}."
             );
@@ -100,7 +100,7 @@ internal static class ClusterConditions
 
         foreach (var member in cluster.Members.Where(m => !m.Reachable))
         {
-            var name = NodeProblems.Name(member, models);
+            var name = NodeProblems.GetMemberName(member, models);
             yield return Error(
                 HealthCodes.HostUnreachable,
                 $"host {name} at {member.Address} is unreachable. Its routes are kept while its next hops respond",

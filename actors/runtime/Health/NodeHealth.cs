@@ -4,22 +4,22 @@ namespace IpvlanActors.Runtime.Health;
 public static class NodeHealth
 {
     /// <summary>Returns the current conditions, errors first.</summary>
-    public static IEnumerable<HealthCondition> Of(ReadModels models) =>
-        OfFence(models)
+    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+        CheckFence(models)
             .Concat(models.Reported.All)
-            .Concat(SafetyConditions.Of(models))
-            .Concat(ClusterConditions.Of(models))
-            .Concat(NetworkConditions.Of(models))
-            .Concat(RouteConditions.Of(models))
+            .Concat(SafetyConditions.Evaluate(models))
+            .Concat(ClusterConditions.Evaluate(models))
+            .Concat(NetworkConditions.Evaluate(models))
+            .Concat(RouteConditions.Evaluate(models))
             .OrderByDescending(c => c.Severity);
 
     /// <summary>Returns <c>fenced</c>, <c>degraded</c> or <c>ready</c>.</summary>
-    public static string StateOf(IReadOnlyCollection<HealthCondition> conditions) =>
+    public static string GetState(IReadOnlyCollection<HealthCondition> conditions) =>
         conditions.Any(c => c.Code == HealthCodes.Fenced) ? "fenced"
         : conditions.Any(c => c.IsError) ? "degraded"
         : "ready";
 
-    private static IEnumerable<HealthCondition> OfFence(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckFence(ReadModels models)
     {
         if (models.Fence is { } fence)
             yield return HealthCondition.Error(HealthCodes.Fenced, fence.Text);

@@ -11,9 +11,9 @@ public sealed class ReportedConditions
 
     public IEnumerable<HealthCondition> All => _bySource.Current.Values.SelectMany(c => c);
 
-    public ImmutableArray<HealthCondition> Of(string source) => _bySource.Current.GetValueOrDefault(source, []);
+    public ImmutableArray<HealthCondition> Get(string source) => _bySource.Current.GetValueOrDefault(source, []);
 
     /// <summary>Replaces the conditions of one source. An empty list clears them.</summary>
     public void Set(string source, ImmutableArray<HealthCondition> conditions) =>
-        _bySource.Change(all => conditions.IsEmpty ? all.Remove(source) : all.SetItem(source, conditions));
+        _bySource.Update(all => conditions.IsEmpty ? all.Remove(source) : all.SetItem(source, conditions));
 }

@@ -8,21 +8,24 @@ namespace IpvlanActors.Runtime.Health;
 /// <summary>Conditions of the routes between this host and its peers.</summary>
 internal static class RouteConditions
 {
-    public static IEnumerable<HealthCondition> Of(ReadModels models) => OfNextHops(models).Concat(OfRoutes(models));
+    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+        CheckNextHops(models).Concat(CheckRoutes(models));
 
-    private static IEnumerable<HealthCondition> OfNextHops(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckNextHops(ReadModels models)
     {
         var withdrawn = models
-            .Routes.Current.Told.Where(t => t.Verdict.IsAccepted && NodeProblems.IsWithdrawn(t.Verdict.Route, models))
-            .CountBy(t => (t.Owner, Hop: Hop.Of(t.Verdict.Route)!.Value));
+            .Routes.Current.Advertised.Where(t =>
+                t.Verdict.IsAccepted && NodeProblems.IsWithdrawn(t.Verdict.Route, models)
+            )
+            .CountBy(t => (t.Owner, Hop: Hop.FromRoute(t.Verdict.Route)!.Value));
         foreach (var ((owner, hop), count) in withdrawn)
         {
             yield return Error(
                 HealthCodes.NextHopDead,
                 $"next hop {hop.Address} of host {models.Catalogue.Current.HostName(owner)} "
-                    + $"{(hop.IsBeyond ? "via the tunnel" : $"on {hop.Link}")} is dead (neither its daemon nor its "
+                    + $"{(hop.IsTunnelled ? "via the tunnel" : $"on {hop.Link}")} is dead (neither its daemon nor its "
                     + $"kernel responds), so {count} routes are withdrawn",
-                $"Check that host, its link, and {(hop.IsBeyond ? "the routers" : "the switch")} in between."
+                $"Check that host, its link, and {(hop.IsTunnelled ? "the routers" : "the switch")} in between."
             );
         }
 
@@ -30,16 +33,16 @@ internal static class RouteConditions
             yield return Error(HealthCodes.PeerProbeFailed, problem);
         if (models.Cluster.Current.Members.Length > 1)
         {
-            foreach (var gap in RouteGaps.Of(models.View.Current, models.Kernel.Current.Observed))
+            foreach (var gap in MissingNextHops.Find(models.View.Current, models.Kernel.Current.Observed))
                 yield return Error(HealthCodes.RouteMissing, gap);
         }
     }
 
-    private static IEnumerable<HealthCondition> OfRoutes(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckRoutes(ReadModels models)
     {
-        foreach (var (block, other) in models.Kernel.Current.Overruled)
+        foreach (var (block, other) in models.Kernel.Current.ShadowedRoutes)
         {
-            if (other.Ours.Kind == RouteKind.Unreachable && !models.IsFenced)
+            if (other.OwnRoute.Kind == RouteKind.Unreachable && !models.IsFenced)
             {
                 yield return Error(
                     HealthCodes.RouteShadowed,
@@ -50,12 +53,14 @@ internal static class RouteConditions
             }
         }
 
-        var rejected = models.Routes.Current.Told.Where(t => t.Verdict is { IsAccepted: false, IsRouters: false });
+        var rejected = models.Routes.Current.Advertised.Where(t =>
+            t.Verdict is { IsAccepted: false, IsViaRouter: false }
+        );
         foreach (var (owner, block, verdict) in rejected)
         {
             yield return Error(
                 HealthCodes.RouteRejected,
-                $"route {block} to host {models.Catalogue.Current.HostName(owner)} was rejected: {verdict.Why!.Reason}"
+                $"route {block} to host {models.Catalogue.Current.HostName(owner)} was rejected: {verdict.Rejection!.Reason}"
             );
         }
     }

@@ -10,10 +10,10 @@ public sealed record ProbeFailure(Ip Address, string Cause);
 /// <summary>Conditions for checks against duplicate addresses that could not run.</summary>
 internal static class SafetyConditions
 {
-    public static IEnumerable<HealthCondition> Of(ReadModels models)
+    public static IEnumerable<HealthCondition> Evaluate(ReadModels models)
     {
         var report = models.Kernel.Current;
-        if (report.SurveyRefusal is { } refusal)
+        if (report.ScanRefusal is { } refusal)
         {
             yield return Error(HealthCodes.SurveyFailed, refusal.Text);
         }

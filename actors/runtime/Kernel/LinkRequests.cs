@@ -12,62 +12,62 @@ namespace IpvlanActors.Runtime.Kernel;
 /// Creates and deletes individual endpoint links without a full scan. Runs inside <see cref="ReconcilerActor"/>, which
 /// receives a <see cref="SlaveHandled"/> for each completed request.
 /// </summary>
-internal sealed class LinkRequests(NodeContext node, KernelLanes lanes, IActorRef reconciler)
+internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, IActorRef reconciler)
 {
-    private readonly Dictionary<EndpointId, IActorRef> _askers = [];
+    private readonly Dictionary<EndpointId, IActorRef> _callers = [];
 
     /// <summary>Endpoints whose link is deleted or being deleted, but whose leave is not yet persisted.</summary>
     private readonly HashSet<EndpointId> _leaving = [];
 
-    public bool AreUnderWay => _askers.Count > 0;
+    public bool HasPending => _callers.Count > 0;
 
-    public IEnumerable<IActorRef> Askers => _askers.Values;
+    public IEnumerable<IActorRef> Callers => _callers.Values;
 
-    public void Make(PlugEndpoint plug, IActorRef asker)
+    public void Create(PlugEndpoint plug, IActorRef replyTo)
     {
         var slave = plug.Slave;
         if (!IsJoined(slave))
         {
             var text = $"endpoint {slave.Endpoint.Short} is no longer joined to {slave.Sandbox.Path}";
-            asker.Tell(new SlaveHandled(slave.Endpoint, new(FaultClass.NotFound, 0, text)));
+            replyTo.Tell(new SlaveHandled(slave.Endpoint, new(FaultClass.NotFound, 0, text)));
             return;
         }
 
         _leaving.Remove(slave.Endpoint);
-        Begin(slave.Endpoint, asker, Make(slave, plug.Fresh, plug.Trace));
+        Track(slave.Endpoint, replyTo, Create(slave, plug.Fresh, plug.Trace));
     }
 
-    public void Make(MakeRuntimeLink make, IActorRef asker)
+    public void Create(PrepareRuntimeLink request, IActorRef replyTo)
     {
-        _leaving.Remove(make.Slave.Endpoint);
-        Begin(make.Slave.Endpoint, asker, RuntimeLinks.Make(lanes, make));
+        _leaving.Remove(request.Slave.Endpoint);
+        Track(request.Slave.Endpoint, replyTo, RuntimeLinks.Create(netlink, request));
     }
 
-    public void Delete(UnplugEndpoint unplug, IActorRef asker)
+    public void Delete(UnplugEndpoint unplug, IActorRef replyTo)
     {
         _leaving.Add(unplug.Endpoint);
-        Begin(
+        Track(
             unplug.Endpoint,
-            asker,
+            replyTo,
             unplug.IsHandedOver
-                ? RuntimeLinks.Delete(lanes, unplug)
-                : lanes.Unplug([new UnplugSlave(unplug.Network, unplug.Endpoint, unplug.Sandbox)])
+                ? RuntimeLinks.Delete(netlink, unplug)
+                : netlink.Unplug([new UnplugSlave(unplug.Network, unplug.Endpoint, unplug.Sandbox)])
         );
     }
 
     /// <returns>True if the link was or is being deleted, so a run must re-create it.</returns>
-    public bool Keep(EndpointId endpoint) => _leaving.Remove(endpoint);
+    public bool CancelDelete(EndpointId endpoint) => _leaving.Remove(endpoint);
 
-    public void Handled(SlaveHandled handled)
+    public void OnCompleted(SlaveHandled handled)
     {
         if (handled.Fault is { Class: not FaultClass.NotFound })
             // The request failed, so the journal still records the endpoint as joined.
             _leaving.Remove(handled.Endpoint);
-        if (_askers.Remove(handled.Endpoint, out var asker))
-            asker.Tell(handled);
+        if (_callers.Remove(handled.Endpoint, out var replyTo))
+            replyTo.Tell(handled);
     }
 
-    public ImmutableHashSet<EndpointId> Leaving()
+    public ImmutableHashSet<EndpointId> GetLeavingEndpoints()
     {
         _leaving.RemoveWhere(e => node.View.Current.Endpoints.GetValueOrDefault(e) is not { IsJoined: true });
         return [.. _leaving];
@@ -76,10 +76,10 @@ internal sealed class LinkRequests(NodeContext node, KernelLanes lanes, IActorRe
     /// <summary>
     /// Tracks a request. Runs wait for all active requests, so even a faulted task reports completion.
     /// </summary>
-    private void Begin(EndpointId endpoint, IActorRef asker, Task<OpsApplied> applying)
+    private void Track(EndpointId endpoint, IActorRef replyTo, Task<OpsApplied> operation)
     {
-        _askers[endpoint] = asker;
-        applying.PipeTo(
+        _callers[endpoint] = replyTo;
+        operation.PipeTo(
             reconciler,
             success: applied => new SlaveHandled(endpoint, applied.Faults.FirstOrDefault(f => f is not null)),
             failure: e => new SlaveHandled(
@@ -98,20 +98,20 @@ internal sealed class LinkRequests(NodeContext node, KernelLanes lanes, IActorRe
         node.View.Current.Endpoints.GetValueOrDefault(slave.Endpoint) is { IsJoined: true } endpoint
         && endpoint.Sandbox == slave.Sandbox;
 
-    private async Task<OpsApplied> Make(Slave slave, bool fresh, ActivityContext trace)
+    private async Task<OpsApplied> Create(Slave slave, bool fresh, ActivityContext trace)
     {
         using var span = Spans.Start("kernel", trace);
-        var applied = fresh ? await lanes.Apply([new PlugSlave(slave)]) : await LookAndMake(slave);
+        var applied = fresh ? await netlink.Apply([new PlugSlave(slave)]) : await CreateOrRepair(slave);
         if (fresh && applied.Faults is [{ Class: FaultClass.Exists }])
-            applied = await LookAndMake(slave); // a run created it after the join was persisted
+            applied = await CreateOrRepair(slave); // a run created it after the join was persisted
         if (!IsJoined(slave)) // the caller gave up while the link was being created
-            await lanes.Unplug([new UnplugSlave(slave.Network, slave.Endpoint, slave.Sandbox)]);
+            await netlink.Unplug([new UnplugSlave(slave.Network, slave.Endpoint, slave.Sandbox)]);
         return applied;
     }
 
-    private async Task<OpsApplied> LookAndMake(Slave slave)
+    private async Task<OpsApplied> CreateOrRepair(Slave slave)
     {
-        var ops = KernelDelta.ForSlave(slave, await lanes.Look(slave.Sandbox), []);
-        return await lanes.Apply([.. ops]);
+        var ops = KernelDelta.ForSlave(slave, await netlink.ReadSandbox(slave.Sandbox), []);
+        return await netlink.Apply([.. ops]);
     }
 }

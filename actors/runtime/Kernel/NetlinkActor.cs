@@ -31,42 +31,43 @@ public sealed record FindLink(LinkName Name) : INoSerializationVerificationNeede
 public sealed record LinkFound(ObservedLink? Link) : INoSerializationVerificationNeeded;
 
 /// <summary>Reads this sandbox alone. The reply is <see cref="ObservedSandbox"/>.</summary>
-public sealed record LookIntoSandbox(Sandbox Sandbox) : INoSerializationVerificationNeeded;
+public sealed record ObserveOneSandbox(Sandbox Sandbox) : INoSerializationVerificationNeeded;
 
-/// <summary>Reads these sandboxes. The reply is <see cref="SandboxesSeen"/>.</summary>
-public sealed record LookIntoSandboxes(ImmutableArray<Sandbox> Sandboxes) : INoSerializationVerificationNeeded;
+/// <summary>Reads these sandboxes. The reply is <see cref="SandboxesObserved"/>.</summary>
+public sealed record ObserveSandboxes(ImmutableArray<Sandbox> Sandboxes) : INoSerializationVerificationNeeded;
 
-public sealed record SandboxesSeen(ImmutableArray<ObservedSandbox> Sandboxes) : INoSerializationVerificationNeeded;
+public sealed record SandboxesObserved(ImmutableArray<ObservedSandbox> Sandboxes) : INoSerializationVerificationNeeded;
 
 /// <summary>Scans all namespaces for our slaves. The reply is <see cref="SandboxesFound"/>.</summary>
-public sealed record SurveySandboxes(ImmutableHashSet<ulong> But) : INoSerializationVerificationNeeded;
+public sealed record DiscoverSandboxes(ImmutableHashSet<ulong> ExcludedInodes) : INoSerializationVerificationNeeded;
 
 public sealed record SandboxesFound(ImmutableArray<ObservedSandbox> Sandboxes) : INoSerializationVerificationNeeded;
 
-/// <summary>Reads the neighbour state of next hops. The reply is <see cref="NeighboursSeen"/>.</summary>
-public sealed record LookAtNeighbours(ImmutableArray<Hop> Hops) : INoSerializationVerificationNeeded;
+/// <summary>Reads the neighbour state of next hops. The reply is <see cref="NeighboursObserved"/>.</summary>
+public sealed record ObserveNeighbours(ImmutableArray<Hop> Hops) : INoSerializationVerificationNeeded;
 
-public sealed record NeighboursSeen(ImmutableArray<(Hop Hop, NeighbourState State)> Neighbours)
+public sealed record NeighboursObserved(ImmutableArray<(Hop Hop, NeighbourState State)> Neighbours)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Probes a link for addresses in use. The reply is <see cref="AddressesAnswered"/>.</summary>
-public sealed record AskForAddresses(LinkName Link, IpvlanMode Mode, ImmutableArray<Ip> Addresses)
+/// <summary>Probes a link for addresses in use. The reply is <see cref="AddressProbeResult"/>.</summary>
+public sealed record AddressProbeRequest(LinkName Link, IpvlanMode Mode, ImmutableArray<Ip> Addresses)
     : INoSerializationVerificationNeeded;
 
-/// <param name="By">The MAC address that responded for each IP address.</param>
-public sealed record AddressesAnswered(ImmutableDictionary<Ip, string> By) : INoSerializationVerificationNeeded;
+/// <param name="Responders">The MAC address that responded for each IP address.</param>
+public sealed record AddressProbeResult(ImmutableDictionary<Ip, string> Responders)
+    : INoSerializationVerificationNeeded;
 
-/// <summary>Finds which of these routes are shadowed. The reply is <see cref="RoutesOverruled"/>.</summary>
-public sealed record LookForOverruled(ImmutableArray<Route> Ours) : INoSerializationVerificationNeeded;
+/// <summary>Finds which of these routes are shadowed. The reply is <see cref="ShadowedRoutesFound"/>.</summary>
+public sealed record ShadowedRoutesRequest(ImmutableArray<Route> Routes) : INoSerializationVerificationNeeded;
 
-public sealed record RoutesOverruled(ImmutableArray<RouteOverruled> Routes) : INoSerializationVerificationNeeded;
+public sealed record ShadowedRoutesFound(ImmutableArray<ShadowedRoute> Routes) : INoSerializationVerificationNeeded;
 
 /// <summary>Identifies the namespace at a path. The reply is <see cref="SandboxIdentified"/>.</summary>
 public sealed record IdentifySandbox(string Path) : INoSerializationVerificationNeeded;
 
 public sealed record SandboxIdentified(Sandbox? Sandbox, KernelFault? Fault) : INoSerializationVerificationNeeded;
 
-/// <summary>Probes for supported link types. The reply is <see cref="KernelAbilities"/>.</summary>
+/// <summary>Probes for supported link types. The reply is <see cref="KernelFeatures"/>.</summary>
 public sealed class ProbeKernel : INoSerializationVerificationNeeded
 {
     public static readonly ProbeKernel Instance = new();
@@ -76,10 +77,10 @@ public sealed class ProbeKernel : INoSerializationVerificationNeeded
 /// A netlink worker with a dedicated thread, and the only user of its <see cref="IKernel"/>. Applies all queued
 /// operations as one batch.
 /// </summary>
-public sealed class NetlinkActor(Func<IKernel> open) : UntypedActor
+public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
 {
-    private readonly List<(IActorRef Asker, ApplyOps Request)> _waiting = [];
-    private readonly IKernel _kernel = open();
+    private readonly List<(IActorRef Asker, ApplyOps Request)> _pending = [];
+    private readonly IKernel _kernel = openKernel();
 
     protected override void OnReceive(object message)
     {
@@ -87,48 +88,52 @@ public sealed class NetlinkActor(Func<IKernel> open) : UntypedActor
         {
             case ApplyOps apply:
                 // Requests already in the mailbox precede the Flush and so join this batch.
-                if (_waiting.Count == 0)
+                if (_pending.Count == 0)
                     Self.Tell(Flush.Instance);
-                _waiting.Add((Sender, apply));
+                _pending.Add((Sender, apply));
                 break;
             case Flush:
-                ApplyWaiting();
+                ApplyPending();
                 break;
             case ObserveKernel observe:
-                ApplyWaiting();
+                ApplyPending();
                 Sender.Tell(Read(() => _kernel.Observe(observe.Sandboxes)));
                 break;
             case ObserveLinks:
-                ApplyWaiting();
+                ApplyPending();
                 Sender.Tell(Read(_kernel.ObserveLinks));
                 break;
             case FindLink find:
-                ApplyWaiting();
+                ApplyPending();
                 Sender.Tell(Read(() => new LinkFound(_kernel.Find(find.Name))));
                 break;
-            case LookIntoSandbox look:
-                ApplyWaiting();
-                Sender.Tell(Read(() => _kernel.Look(look.Sandbox)));
+            case ObserveOneSandbox query:
+                ApplyPending();
+                Sender.Tell(Read(() => _kernel.ObserveSandbox(query.Sandbox)));
                 break;
-            case LookIntoSandboxes look:
-                ApplyWaiting();
-                Sender.Tell(Read(() => new SandboxesSeen([.. look.Sandboxes.Select(_kernel.Look)])));
+            case ObserveSandboxes query:
+                ApplyPending();
+                Sender.Tell(Read(() => new SandboxesObserved([.. query.Sandboxes.Select(_kernel.ObserveSandbox)])));
                 break;
-            case SurveySandboxes survey:
-                Sender.Tell(Read(() => new SandboxesFound(_kernel.Survey(survey.But))));
+            case DiscoverSandboxes survey:
+                Sender.Tell(Read(() => new SandboxesFound(_kernel.ScanNamespaces(survey.ExcludedInodes))));
                 break;
-            case LookAtNeighbours look:
-                Sender.Tell(Read(() => new NeighboursSeen([.. look.Hops.Zip(_kernel.Neighbours(look.Hops))])));
+            case ObserveNeighbours query:
+                Sender.Tell(
+                    Read(() => new NeighboursObserved([.. query.Hops.Zip(_kernel.CheckNeighbours(query.Hops))]))
+                );
                 break;
-            case AskForAddresses ask:
-                Sender.Tell(Read(() => new AddressesAnswered(_kernel.WhoHas(ask.Link, ask.Mode, ask.Addresses))));
+            case AddressProbeRequest probe:
+                Sender.Tell(
+                    Read(() => new AddressProbeResult(_kernel.ProbeAddresses(probe.Link, probe.Mode, probe.Addresses)))
+                );
                 break;
-            case LookForOverruled look:
-                ApplyWaiting();
-                Sender.Tell(Read(() => new RoutesOverruled(_kernel.Overruled(look.Ours))));
+            case ShadowedRoutesRequest query:
+                ApplyPending();
+                Sender.Tell(Read(() => new ShadowedRoutesFound(_kernel.FindShadowedRoutes(query.Routes))));
                 break;
             case IdentifySandbox identify:
-                var (sandbox, fault) = _kernel.Identify(identify.Path);
+                var (sandbox, fault) = _kernel.ResolveSandbox(identify.Path);
                 Sender.Tell(new SandboxIdentified(sandbox, fault));
                 break;
             case ProbeKernel:
@@ -143,8 +148,8 @@ public sealed class NetlinkActor(Func<IKernel> open) : UntypedActor
     /// <summary>Fails pending requests before a restart. The actor has no other state to preserve.</summary>
     protected override void PreRestart(Exception reason, object message)
     {
-        foreach (var asker in _waiting.Select(w => w.Asker).Append(Sender))
-            Unanswered.Tell(asker, Unanswered.InHost(Unanswered.Interrupted));
+        foreach (var replyTo in _pending.Select(w => w.Asker).Append(Sender))
+            FailureReplies.Tell(replyTo, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
         base.PreRestart(reason, message);
     }
 
@@ -163,20 +168,20 @@ public sealed class NetlinkActor(Func<IKernel> open) : UntypedActor
         }
     }
 
-    private void ApplyWaiting()
+    private void ApplyPending()
     {
-        if (_waiting.Count == 0)
+        if (_pending.Count == 0)
             return;
-        var batch = _waiting.ToImmutableArray();
+        var batch = _pending.ToImmutableArray();
         ImmutableArray<KernelOp> ops = [.. batch.SelectMany(b => b.Request.Ops)];
         var started = Stopwatch.GetTimestamp();
         var faults = _kernel.Apply(ops);
-        Instruments.Applied(ops, faults, Stopwatch.GetElapsedTime(started));
-        _waiting.Clear();
+        Instruments.RecordKernelBatch(ops, faults, Stopwatch.GetElapsedTime(started));
+        _pending.Clear();
         var next = 0;
-        foreach (var (asker, request) in batch)
+        foreach (var (replyTo, request) in batch)
         {
-            asker.Tell(new OpsApplied(request.Ops, faults.Slice(next, request.Ops.Length)));
+            replyTo.Tell(new OpsApplied(request.Ops, faults.Slice(next, request.Ops.Length)));
             next += request.Ops.Length;
         }
     }

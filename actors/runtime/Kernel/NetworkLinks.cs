@@ -11,21 +11,21 @@ namespace IpvlanActors.Runtime.Kernel;
 internal static class NetworkLinks
 {
     /// <returns>False if a full run is required.</returns>
-    public static async Task<bool> Make(KernelLanes lanes, HostNetworkState network, NodeContext node) =>
-        KernelDelta.ForNetwork(network, await lanes.Find(network.Parent!.Name), node.Fabric) is { } ops
-        && IsDone(await lanes.Apply(node.Announcements.Of(ops)));
+    public static async Task<bool> TryCreate(NetlinkWorkerPool netlink, HostNetworkState network, NodeContext node) =>
+        KernelDelta.ForNetwork(network, await netlink.Find(network.Parent!.Name), node.Fabric) is { } ops
+        && AllSucceeded(await netlink.Apply(node.Announcements.Apply(ops)));
 
     /// <summary>
     /// Deletes a detached network's routes. Not used if we own its parent, which other networks may share.
     /// </summary>
-    public static async Task<bool> Drop(KernelLanes lanes, HostNetworkState network, NodeContext node) =>
-        IsDone(
-            await lanes.Apply(
-                node.Announcements.Of(
-                    DesiredKernel.UnreachableRoutesOf(network, node.Fabric).Select(KernelOp (r) => new DeleteRoute(r))
+    public static async Task<bool> TryDelete(NetlinkWorkerPool netlink, HostNetworkState network, NodeContext node) =>
+        AllSucceeded(
+            await netlink.Apply(
+                node.Announcements.Apply(
+                    DesiredKernel.GetUnreachableRoutes(network, node.Fabric).Select(KernelOp (r) => new DeleteRoute(r))
                 )
             )
         );
 
-    private static bool IsDone(OpsApplied applied) => applied.Faults.All(f => f is null);
+    private static bool AllSucceeded(OpsApplied applied) => applied.Faults.All(f => f is null);
 }

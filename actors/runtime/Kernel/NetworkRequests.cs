@@ -5,33 +5,33 @@ namespace IpvlanActors.Runtime.Kernel;
 /// <summary>
 /// Updates the kernel when a single network is attached or detached. Runs inside <see cref="ReconcilerActor"/>.
 /// </summary>
-internal sealed class NetworkRequests(NodeContext node, KernelLanes lanes, KernelEcho echo)
+internal sealed class NetworkRequests(NodeContext node, NetlinkWorkerPool netlink, KernelEchoFilter echo)
 {
     /// <summary>
     /// Networks attached since the last run. Deduplicates the requests from the create command and the catalogue
     /// update.
     /// </summary>
-    private readonly Dictionary<NetworkId, Task<bool>> _come = [];
+    private readonly Dictionary<NetworkId, Task<bool>> _attached = [];
 
-    public void RunBegins() => _come.Clear();
+    public void OnRunStarted() => _attached.Clear();
 
     /// <returns>A task that reports whether the update succeeded, or null if a full run is required.</returns>
-    public Task<bool>? Follow(FollowNetwork follow)
+    public Task<bool>? Sync(SyncNetwork request)
     {
-        var network = follow.Gone ?? node.View.Current.Networks.GetValueOrDefault(follow.Network);
-        if (network?.Spec is not { } spec || follow.Gone is { OwnsParent: true })
+        var network = request.DetachedState ?? node.View.Current.Networks.GetValueOrDefault(request.Network);
+        if (network?.Spec is not { } spec || request.DetachedState is { OwnsParent: true })
             return null;
-        if (follow.Gone is not null)
-            _come.Remove(follow.Network);
-        else if (_come.TryGetValue(follow.Network, out var made))
-            return made;
+        if (request.DetachedState is not null)
+            _attached.Remove(request.Network);
+        else if (_attached.TryGetValue(request.Network, out var existing))
+            return existing;
 
         if (spec.IsRouted)
-            echo.OfRoutes();
+            echo.RecordRouteChange();
         if (network.OwnsParent)
-            echo.OfParent();
-        return follow.Gone is null
-            ? _come[follow.Network] = NetworkLinks.Make(lanes, network, node)
-            : NetworkLinks.Drop(lanes, network, node);
+            echo.RecordParentChange();
+        return request.DetachedState is null
+            ? _attached[request.Network] = NetworkLinks.TryCreate(netlink, network, node)
+            : NetworkLinks.TryDelete(netlink, network, node);
     }
 }

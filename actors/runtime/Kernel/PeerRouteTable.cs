@@ -20,10 +20,10 @@ internal sealed class PeerRouteTable(NodeContext node)
     private ImmutableHashSet<Hop> _dead = [];
 
     /// <summary>The routes to install, or null until they are known. Until then, installed routes are kept.</summary>
-    public IEnumerable<Route>? Standing => _routes?.Values.Where(Stands);
+    public IEnumerable<Route>? ActiveRoutes => _routes?.Values.Where(IsActive);
 
     /// <returns>Whether any hop has died or come back.</returns>
-    public bool Follow(ImmutableHashSet<Hop> dead)
+    public bool UpdateDeadHops(ImmutableHashSet<Hop> dead)
     {
         if (_dead.SetEquals(dead))
             return false;
@@ -37,13 +37,13 @@ internal sealed class PeerRouteTable(NodeContext node)
     public IEnumerable<Route>? All => _routes?.Values;
 
     /// <summary>Returns whether the change adds the first route through a tunnel.</summary>
-    public bool NeedTunnel(PeerRoutes change) =>
-        change.Adds.Any(r => TunnelHop.Of(r) is { } tunnel && !_tunnels.ContainsKey(tunnel));
+    public bool RequiresNewTunnel(PeerRoutes change) =>
+        change.Adds.Any(r => TunnelHop.FromRoute(r) is { } tunnel && !_tunnels.ContainsKey(tunnel));
 
     /// <returns>The kernel operations to apply, or null if a delta arrives before the full table.</returns>
-    public ImmutableArray<KernelOp>? Change(PeerRoutes change)
+    public ImmutableArray<KernelOp>? Apply(PeerRoutes change)
     {
-        if (change.IsWhole)
+        if (change.IsFullTable)
         {
             _routes = [];
             _hops.Clear();
@@ -54,12 +54,12 @@ internal sealed class PeerRouteTable(NodeContext node)
             return null;
         }
 
-        foreach (var gone in change.Removes.Where(r => _routes.Remove(r.Destination)))
-            Count(gone, -1);
+        foreach (var removed in change.Removes.Where(r => _routes.Remove(r.Destination)))
+            AdjustCount(removed, -1);
         foreach (var route in change.Adds)
         {
             _routes[route.Destination] = route;
-            Count(route, 1);
+            AdjustCount(route, 1);
         }
 
         if (!node.ReadModels.Hops.Current.SetEquals(_hops.Keys))
@@ -67,27 +67,27 @@ internal sealed class PeerRouteTable(NodeContext node)
         return
         [
             .. change.Removes.Select(r => new DeleteRoute(r)),
-            .. change.Adds.Where(Stands).Select(r => new AddRoute(r)),
+            .. change.Adds.Where(IsActive).Select(r => new AddRoute(r)),
         ];
     }
 
-    private bool Stands(Route route) => Hop.Of(route) is not { } hop || !_dead.Contains(hop);
+    private bool IsActive(Route route) => Hop.FromRoute(route) is not { } hop || !_dead.Contains(hop);
 
-    private void Count(Route route, int more)
+    private void AdjustCount(Route route, int delta)
     {
-        if (Hop.Of(route) is { } hop)
-            Count(_hops, hop, more);
-        if (TunnelHop.Of(route) is { } tunnel)
-            Count(_tunnels, tunnel, more);
+        if (Hop.FromRoute(route) is { } hop)
+            AdjustCount(_hops, hop, delta);
+        if (TunnelHop.FromRoute(route) is { } tunnel)
+            AdjustCount(_tunnels, tunnel, delta);
     }
 
-    private static void Count<T>(Dictionary<T, int> counts, T what, int more)
+    private static void AdjustCount<T>(Dictionary<T, int> counts, T key, int delta)
         where T : notnull
     {
-        var count = counts.GetValueOrDefault(what) + more;
+        var count = counts.GetValueOrDefault(key) + delta;
         if (count > 0)
-            counts[what] = count;
+            counts[key] = count;
         else
-            counts.Remove(what);
+            counts.Remove(key);
     }
 }

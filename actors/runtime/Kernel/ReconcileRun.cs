@@ -13,7 +13,7 @@ namespace IpvlanActors.Runtime.Kernel;
 /// <param name="peerRoutes">The routes to peers. Installed routes are kept until these are known.</param>
 /// <param name="leaving">Endpoints whose slaves are being deleted, but whose leave is not yet persisted.</param>
 internal sealed class ReconcileRun(
-    KernelLanes lanes,
+    NetlinkWorkerPool netlink,
     NodeContext node,
     ILoggingAdapter log,
     PeerRouteTable peerRoutes,
@@ -22,9 +22,9 @@ internal sealed class ReconcileRun(
 {
     public async Task<KernelReport> Run(bool withSandboxes)
     {
-        var since = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         var report = await Reconcile(withSandboxes);
-        Instruments.Reconciled(report.Writes, Stopwatch.GetElapsedTime(since));
+        Instruments.RecordReconcile(report.Writes, Stopwatch.GetElapsedTime(startedAt));
         if (report.Writes > 0)
             log.Info("reconciled: {Writes} kernel operations, {Failed} failed", report.Writes, report.Failed.Length);
         foreach (var (op, fault) in report.Failed.Except(node.ReadModels.Kernel.Current.Failed))
@@ -34,67 +34,77 @@ internal sealed class ReconcileRun(
 
     private async Task<KernelReport> Reconcile(bool withSandboxes)
     {
-        var (ended, stale, before) = (
-            node.ReadModels.Kernel.Current.Ended,
+        var (destroyed, stale, previous) = (
+            node.ReadModels.Kernel.Current.DestroyedSandboxes,
             node.ReadModels.Kernel.Current.Stale,
             node.View.Current
         );
-        var observed = await lanes.Observe(withSandboxes ? [.. Sandboxes(node.View.Current, ended)] : []);
+        var observed = await netlink.Observe(
+            withSandboxes ? [.. GetSandboxesToScan(node.View.Current, destroyed)] : []
+        );
 
         if (withSandboxes)
-            stale ??= before.Host.MustConfirm ? StaleEndpoints.Find(before, observed.Sandboxes) : [];
-        var found = await StraySearch.Look(lanes, node, observed.Sandboxes, withSandboxes);
+            stale ??= previous.Host.MustConfirm ? StaleEndpoints.Find(previous, observed.Sandboxes) : [];
+        var found = await OrphanScanner.Scan(netlink, node, observed.Sandboxes, withSandboxes);
 
         // Read the view after the kernel. Every observed slave then has its event in the view, so none is mistaken for
         // an orphan.
         var view = node.View.Current;
-        observed = observed with { Sandboxes = [.. observed.Sandboxes, .. StraySearch.Unexpected(found, view)] };
-        var standing = observed.Routes.Where(r => r.Metric == Ownership.PeerMetric);
-        var desired = DesiredKernel.From(view, peerRoutes.Standing ?? standing, node.Fabric);
+        observed = observed with
+        {
+            Sandboxes = [.. observed.Sandboxes, .. OrphanScanner.ExcludeKnownLinks(found, view)],
+        };
+        var installed = observed.Routes.Where(r => r.Metric == Ownership.PeerMetric);
+        var desired = DesiredKernel.From(view, peerRoutes.ActiveRoutes ?? installed, node.Fabric);
         desired = desired with
         {
-            Tunnels = DesiredKernel.TunnelsOf(node.Fabric, peerRoutes.All ?? standing, view),
+            Tunnels = DesiredKernel.GetTunnels(node.Fabric, peerRoutes.All ?? installed, view),
             Slaves =
             [
                 .. desired.Slaves.Where(s => !leaving.Contains(s.Endpoint) && stale?.Contains(s.Endpoint) != true),
             ],
-            Routes = node.Announcements.Of(desired.Routes),
+            Routes = node.Announcements.Apply(desired.Routes),
         };
-        desired = desired with { Strays = await StraySearch.Among(observed.Sandboxes, node, view, withSandboxes) };
+        desired = desired with
+        {
+            Orphans = await OrphanScanner.FindOrphans(observed.Sandboxes, node, view, withSandboxes),
+        };
         var delta = KernelDelta.Between(desired, observed);
 
         var failed = new List<(KernelOp, KernelFault)>();
-        await Apply(delta.Ops.Where(o => o is not (UnplugSlave or DeleteLink)), lanes.Apply, failed);
-        await Apply(delta.Ops.Where(o => o is UnplugSlave), lanes.Unplug, failed);
-        await Apply(delta.Ops.Where(o => o is DeleteLink), lanes.Unplug, failed);
+        await Apply(delta.Ops.Where(o => o is not (UnplugSlave or DeleteLink)), netlink.Apply, failed);
+        await Apply(delta.Ops.Where(o => o is UnplugSlave), netlink.Unplug, failed);
+        await Apply(delta.Ops.Where(o => o is DeleteLink), netlink.Unplug, failed);
         return new(
             observed,
-            withSandboxes ? delta.Problems : [.. delta.Problems, .. Kept(view)],
+            withSandboxes ? delta.Problems : [.. delta.Problems, .. GetRetainedProblems(view)],
             [.. failed],
             delta.Ops.Length
         )
         {
-            Gone = delta.Gone,
-            Strays = desired.Strays,
-            IsSurveyed = true,
+            VanishedEndpoints = delta.Gone,
+            Orphans = desired.Orphans,
+            IsScanComplete = true,
             Stale = stale,
-            Ended = withSandboxes ? Ended(view, ended, observed, delta) : ended,
-            Overruled = withSandboxes ? await Overruled(desired.Routes) : node.ReadModels.Kernel.Current.Overruled,
+            DestroyedSandboxes = withSandboxes ? GetDestroyedSandboxes(view, destroyed, observed, delta) : destroyed,
+            ShadowedRoutes = withSandboxes
+                ? await FindShadowedRoutes(desired.Routes)
+                : node.ReadModels.Kernel.Current.ShadowedRoutes,
         };
     }
 
     /// <summary>Finds shadowed routes to peers and to local blocks, which another host may also advertise.</summary>
-    private async Task<ImmutableDictionary<Prefix, RouteOverruled>> Overruled(IEnumerable<Route> desired) =>
+    private async Task<ImmutableDictionary<Prefix, ShadowedRoute>> FindShadowedRoutes(IEnumerable<Route> desired) =>
         (
-            await lanes.Overruled(
+            await netlink.FindShadowedRoutes(
                 desired.Where(r => r is { Table: 0, Metric: Ownership.PeerMetric or Ownership.BlockUnreachableMetric })
             )
         )
-            .DistinctBy(o => o.Ours.Destination) // a block changing owner may briefly have both routes
-            .ToImmutableDictionary(o => o.Ours.Destination);
+            .DistinctBy(o => o.OwnRoute.Destination) // a block changing owner may briefly have both routes
+            .ToImmutableDictionary(o => o.OwnRoute.Destination);
 
     /// <summary>Returns the problems from the last sandbox scan for endpoints that are still joined.</summary>
-    private IEnumerable<KernelProblem> Kept(HostView view) =>
+    private IEnumerable<KernelProblem> GetRetainedProblems(HostView view) =>
         node.ReadModels.Kernel.Current.Problems.Where(p =>
             p.Endpoint is { } endpoint && view.Endpoints.GetValueOrDefault(endpoint) is { IsJoined: true }
         );
@@ -104,10 +114,10 @@ internal sealed class ReconcileRun(
     /// known to be destroyed: searching for a destroyed namespace scans all of /proc, and the endpoint may exist for
     /// years.
     /// </summary>
-    private static IEnumerable<Sandbox> Sandboxes(HostView view, ImmutableHashSet<Sandbox> ended) =>
+    private static IEnumerable<Sandbox> GetSandboxesToScan(HostView view, ImmutableHashSet<Sandbox> destroyed) =>
         view
             .Endpoints.Values.Where(e =>
-                !e.IsHandedOver && e.Sandbox is { } sandbox && (e.IsJoined || !ended.Contains(sandbox))
+                !e.IsHandedOver && e.Sandbox is { } sandbox && (e.IsJoined || !destroyed.Contains(sandbox))
             )
             .Select(e => e.Sandbox!)
             .Distinct();
@@ -116,41 +126,41 @@ internal sealed class ReconcileRun(
     /// Returns the destroyed sandboxes: those already known and skipped, and those that this run did not find and that
     /// needed no cleanup.
     /// </summary>
-    private static ImmutableHashSet<Sandbox> Ended(
+    private static ImmutableHashSet<Sandbox> GetDestroyedSandboxes(
         HostView view,
-        ImmutableHashSet<Sandbox> before,
+        ImmutableHashSet<Sandbox> previous,
         ObservedKernel observed,
         KernelDelta delta
     )
     {
-        var looked = observed.Sandboxes.ToDictionary(s => s.Sandbox, s => s.Exists);
+        var scanned = observed.Sandboxes.ToDictionary(s => s.Sandbox, s => s.Exists);
         var unclean = delta.Ops.OfType<UnplugSlave>().Select(o => o.Sandbox).ToHashSet();
         return
         [
-            .. Sandboxes(view, [])
+            .. GetSandboxesToScan(view, [])
                 .Where(s =>
-                    looked.TryGetValue(s, out var exists) ? !exists && !unclean.Contains(s) : before.Contains(s)
+                    scanned.TryGetValue(s, out var exists) ? !exists && !unclean.Contains(s) : previous.Contains(s)
                 ),
         ];
     }
 
     private static async Task Apply(
         IEnumerable<KernelOp> ops,
-        Func<ImmutableArray<KernelOp>, Task<OpsApplied>> lane,
+        Func<ImmutableArray<KernelOp>, Task<OpsApplied>> apply,
         List<(KernelOp, KernelFault)> failed
     )
     {
         var batch = ops.ToImmutableArray();
         if (batch.IsEmpty)
             return;
-        var applied = await lane(batch);
+        var applied = await apply(batch);
         for (var n = 0; n < applied.Ops.Length; n++)
         {
-            if (applied.Faults[n] is { } fault && !IsDoneAnyway(applied.Ops[n], fault))
+            if (applied.Faults[n] is { } fault && !IsAlreadyDeleted(applied.Ops[n], fault))
                 failed.Add((applied.Ops[n], fault));
         }
     }
 
-    private static bool IsDoneAnyway(KernelOp op, KernelFault fault) =>
+    private static bool IsAlreadyDeleted(KernelOp op, KernelFault fault) =>
         op is DeleteLink or DeleteRoute or UnplugSlave && fault.Class == FaultClass.NotFound;
 }

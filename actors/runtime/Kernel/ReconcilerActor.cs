@@ -15,25 +15,25 @@ namespace IpvlanActors.Runtime.Kernel;
 /// Runs and individual requests never overlap, because a run that read the kernel before a link was created would
 /// consider it missing. Requests wait for the current run, and a run waits for active requests.
 /// </remarks>
-public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
+public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithStash
 {
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ResyncInterval = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan InitialRetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly NodeContext _node;
-    private readonly KernelLanes _lanes;
+    private readonly NetlinkWorkerPool _netlink;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly LinkRequests _links;
     private readonly PeerRouteTable _peerRoutes;
     private NetworkRequests _networks = null!;
-    private KernelEcho _echo = null!;
+    private KernelEchoFilter _echo = null!;
 
     /// <summary>The number of route and network requests in progress.</summary>
-    private int _underWay;
+    private int _activeRequests;
 
-    private List<(IActorRef Asker, bool WithSandboxes)> _wanted = [];
-    private List<(IActorRef Asker, bool WithSandboxes)> _served = [];
-    private TimeSpan _retry = FirstRetry;
+    private List<(IActorRef Asker, bool WithSandboxes)> _nextRunCallers = [];
+    private List<(IActorRef Asker, bool WithSandboxes)> _currentRunCallers = [];
+    private TimeSpan _retryDelay = InitialRetryDelay;
     private bool _isRunning;
 
     /// <summary>
@@ -41,17 +41,17 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
     /// </summary>
     private bool _requestsFirst;
 
-    public ReconcilerActor(NodeContext node, KernelLanes lanes)
+    public ReconcilerActor(NodeContext node, NetlinkWorkerPool netlink)
     {
-        (_node, _lanes) = (node, lanes);
-        _links = new(node, lanes, Self);
+        (_node, _netlink) = (node, netlink);
+        _links = new(node, netlink, Self);
         _peerRoutes = new(node);
     }
 
-    internal static Supervised Supervised(NodeContext node, KernelLanes lanes) =>
-        new(Props.Create<ReconcilerActor>(node, lanes))
+    internal static Supervised Supervised(NodeContext node, NetlinkWorkerPool netlink) =>
+        new(Props.Create<ReconcilerActor>(node, netlink))
         {
-            IsForAnyInstance = static message =>
+            ShouldRedeliver = static message =>
                 message is Reconcile or (IKernelRequest and not (PeerRoutes or OwnRoute)),
         };
 
@@ -62,18 +62,18 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
     protected override void PreStart()
     {
         _echo = new(Timers);
-        _networks = new(_node, _lanes, _echo);
-        Timers.StartPeriodicTimer("period", new WantRun(WithSandboxes: true), Period);
+        _networks = new(_node, _netlink, _echo);
+        Timers.StartPeriodicTimer("period", new RunRequested(WithSandboxes: true), ResyncInterval);
         Context.System.EventStream.Subscribe(Self, typeof(PeersChanged));
         Context.System.EventStream.Subscribe(Self, typeof(FenceChanged));
         // Read after subscribing, so that no update is missed.
-        _peerRoutes.Follow(_node.ReadModels.Peers.Current.Dead);
+        _peerRoutes.UpdateDeadHops(_node.ReadModels.Peers.Current.Dead);
         if (_node.ReadModels.Kernel.Current == KernelReport.Empty)
             return;
 
         // A previous instance failed, possibly in the middle of an operation.
-        Context.System.EventStream.Publish(AllPeerRoutes.Instance);
-        RunSoon(withSandboxes: true);
+        Context.System.EventStream.Publish(ResendPeerRoutes.Instance);
+        ScheduleRun(withSandboxes: true);
     }
 
     /// <summary>
@@ -81,93 +81,95 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
     /// </summary>
     protected override void PostStop()
     {
-        foreach (var asker in _links.Askers.Concat(_served.Concat(_wanted).Select(w => w.Asker)))
-            Unanswered.Tell(asker, Unanswered.InHost(Unanswered.Interrupted));
+        foreach (var replyTo in _links.Callers.Concat(_currentRunCallers.Concat(_nextRunCallers).Select(w => w.Asker)))
+            FailureReplies.Tell(replyTo, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
     }
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case IKernelRequest when _isRunning || (_wanted.Count > 0 && !_requestsFirst):
+            case IKernelRequest when _isRunning || (_nextRunCallers.Count > 0 && !_requestsFirst):
                 Stash.Stash();
                 break;
 
             case PlugEndpoint plug:
-                _links.Make(plug, Sender);
+                _links.Create(plug, Sender);
                 break;
-            case MakeRuntimeLink make:
-                _links.Make(make, Sender);
+            case PrepareRuntimeLink create:
+                _links.Create(create, Sender);
                 break;
             case UnplugEndpoint unplug:
                 _links.Delete(unplug, Sender);
                 break;
-            case KeepEndpoint keep:
-                if (_links.Keep(keep.Endpoint))
-                    RunSoon(withSandboxes: true); // the run waits for any deletion in progress
+            case CancelUnplug keep:
+                if (_links.CancelDelete(keep.Endpoint))
+                    ScheduleRun(withSandboxes: true); // the run waits for any deletion in progress
                 break;
             case SlaveHandled handled:
                 _node.CrashPoint("kernel-link.handled");
-                _echo.OfLink();
-                _links.Handled(handled);
-                RunIfWanted();
+                _echo.RecordLinkChange();
+                _links.OnCompleted(handled);
+                RunIfRequested();
                 break;
 
-            case FollowNetwork follow:
-                Follow(follow, Sender);
+            case SyncNetwork sync:
+                OnSyncNetwork(sync, Sender);
                 break;
             case PeerRoutes routes:
-                Change(routes, Sender);
+                OnPeerRoutes(routes, Sender);
                 break;
             case OwnRoute own:
-                Apply(_node.Announcements.Of([own.Stands ? new AddRoute(own.Route) : new DeleteRoute(own.Route)]));
+                Apply(
+                    _node.Announcements.Apply([own.IsDesired ? new AddRoute(own.Route) : new DeleteRoute(own.Route)])
+                );
                 break;
-            case Followed followed:
-                _underWay--;
-                followed.Asker.Tell(new NetworkFollowed(followed.IsDone));
-                RunIfWanted();
+            case SyncCompleted completed:
+                _activeRequests--;
+                completed.ReplyTo.Tell(new NetworkSynced(completed.IsDone));
+                RunIfRequested();
                 break;
             case Applied applied:
-                _underWay--;
+                _activeRequests--;
                 if (applied.HasFailed)
-                    RunSoon(withSandboxes: false); // the run retries and reports persistent errors
-                RunIfWanted();
+                    ScheduleRun(withSandboxes: false); // the run retries and reports persistent errors
+                RunIfRequested();
                 break;
 
             case PeersChanged changed:
-                if (_peerRoutes.Follow(changed.Peers.Dead))
-                    RunSoon(withSandboxes: false);
+                if (_peerRoutes.UpdateDeadHops(changed.Peers.Dead))
+                    ScheduleRun(withSandboxes: false);
                 break;
             case FenceChanged:
-                RunSoon(withSandboxes: false);
+                ScheduleRun(withSandboxes: false);
                 break;
             case KernelChanged changed:
-                var others = _echo.Unexplained(changed.Changes, _links.AreUnderWay);
-                if (others != 0)
-                    RunSoon(withSandboxes: (others & (KernelChanges.Links | KernelChanges.Slaves)) != 0);
+                var external = _echo.GetExternalChanges(changed.Changes, _links.HasPending);
+                if (external != 0)
+                    ScheduleRun(withSandboxes: (external & (KernelChanges.Links | KernelChanges.Slaves)) != 0);
                 break;
-            case KernelEcho.Ends:
+            case KernelEchoFilter.WindowElapsed:
                 break;
 
             case Reconcile reconcile:
-                _wanted.Add((Sender, reconcile.WithSandboxes));
-                RunIfWanted();
+                _nextRunCallers.Add((Sender, reconcile.WithSandboxes));
+                RunIfRequested();
                 break;
-            case WantRun want:
-                _wanted.Add((ActorRefs.Nobody, want.WithSandboxes));
-                RunIfWanted();
+            case RunRequested request:
+                _nextRunCallers.Add((ActorRefs.Nobody, request.WithSandboxes));
+                RunIfRequested();
                 break;
-            case RequestsTaken:
+            case StashDrained:
                 _requestsFirst = false;
-                RunIfWanted();
+                RunIfRequested();
                 break;
             case KernelReport report:
                 EndRun(report);
                 break;
             case Status.Failure failure:
                 _log.Error(failure.Cause, "reconcile failed");
-                EndRun(_node.ReadModels.Kernel.Current.Aborted(failure.Cause));
-                RunAgain();
+                EndRun(_node.ReadModels.Kernel.Current.WithFailure(failure.Cause));
+                ScheduleRetry();
                 break;
             default:
                 Unhandled(message);
@@ -175,38 +177,38 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
         }
     }
 
-    private void Follow(FollowNetwork follow, IActorRef asker)
+    private void OnSyncNetwork(SyncNetwork sync, IActorRef replyTo)
     {
-        if (_networks.Follow(follow) is not { } done)
+        if (_networks.Sync(sync) is not { } done)
         {
-            asker.Tell(new NetworkFollowed(IsDone: false));
+            replyTo.Tell(new NetworkSynced(IsDone: false));
             return;
         }
 
-        _underWay++;
+        _activeRequests++;
         done.PipeTo(
             Self,
-            success: isDone => new Followed(asker, isDone),
-            failure: _ => new Followed(asker, IsDone: false)
+            success: isDone => new SyncCompleted(replyTo, isDone),
+            failure: _ => new SyncCompleted(replyTo, IsDone: false)
         );
     }
 
-    private void Change(PeerRoutes routes, IActorRef asker)
+    private void OnPeerRoutes(PeerRoutes routes, IActorRef replyTo)
     {
-        var needTunnel = _peerRoutes.NeedTunnel(routes);
-        if (_peerRoutes.Change(routes) is not { } ops)
-            asker.Tell(AllPeerRoutes.Instance);
-        else if (routes.IsWhole || needTunnel)
-            RunSoon(withSandboxes: false); // only a scan finds what a previous instance left behind
+        var needTunnel = _peerRoutes.RequiresNewTunnel(routes);
+        if (_peerRoutes.Apply(routes) is not { } ops)
+            replyTo.Tell(ResendPeerRoutes.Instance);
+        else if (routes.IsFullTable || needTunnel)
+            ScheduleRun(withSandboxes: false); // only a scan finds what a previous instance left behind
         else if (!ops.IsEmpty)
             Apply(ops);
     }
 
     private void Apply(ImmutableArray<KernelOp> ops)
     {
-        _underWay++;
-        _echo.OfRoutes();
-        _lanes
+        _activeRequests++;
+        _echo.RecordRouteChange();
+        _netlink
             .Apply(ops)
             .PipeTo(
                 Self,
@@ -215,53 +217,53 @@ public sealed class ReconcilerActor : AskedActor, IWithTimers, IWithStash
             );
     }
 
-    private void RunSoon(bool withSandboxes)
+    private void ScheduleRun(bool withSandboxes)
     {
         if (!Timers.IsTimerActive(withSandboxes))
-            Timers.StartSingleTimer(withSandboxes, new WantRun(withSandboxes), _echo.RunDelay);
+            Timers.StartSingleTimer(withSandboxes, new RunRequested(withSandboxes), _echo.RunDelay);
     }
 
-    private void RunAgain()
+    private void ScheduleRetry()
     {
-        Timers.StartSingleTimer("retry", new WantRun(WithSandboxes: true), _retry);
-        _retry = _retry * 2 < Period ? _retry * 2 : Period;
+        Timers.StartSingleTimer("retry", new RunRequested(WithSandboxes: true), _retryDelay);
+        _retryDelay = _retryDelay * 2 < ResyncInterval ? _retryDelay * 2 : ResyncInterval;
     }
 
-    private void RunIfWanted()
+    private void RunIfRequested()
     {
-        if (_isRunning || _wanted.Count == 0 || _links.AreUnderWay || _underWay > 0)
+        if (_isRunning || _nextRunCallers.Count == 0 || _links.HasPending || _activeRequests > 0)
             return;
         _isRunning = true;
-        _networks.RunBegins();
-        (_served, _wanted) = (_wanted, []);
-        var run = new ReconcileRun(_lanes, _node, _log, _peerRoutes, _links.Leaving());
-        run.Run(_served.Any(s => s.WithSandboxes)).PipeTo(Self);
+        _networks.OnRunStarted();
+        (_currentRunCallers, _nextRunCallers) = (_nextRunCallers, []);
+        var run = new ReconcileRun(_netlink, _node, _log, _peerRoutes, _links.GetLeavingEndpoints());
+        run.Run(_currentRunCallers.Any(s => s.WithSandboxes)).PipeTo(Self);
     }
 
     private void EndRun(KernelReport report)
     {
         _isRunning = false;
-        _echo.OfRun();
+        _echo.RecordRun();
         if (report.Failed.IsEmpty)
-            _retry = FirstRetry;
+            _retryDelay = InitialRetryDelay;
         else
-            RunAgain();
+            ScheduleRetry();
         _node.ReadModels.Kernel.Current = report;
         Context.System.EventStream.Publish(report);
-        foreach (var (asker, _) in _served) // reply only after updating the read model
-            asker.Tell(report);
-        _served = [];
+        foreach (var (replyTo, _) in _currentRunCallers) // reply only after updating the read model
+            replyTo.Tell(report);
+        _currentRunCallers = [];
         _requestsFirst = true;
-        Stash.UnstashAll(); // prepends to the mailbox, so these precede RequestsTaken
-        Self.Tell(RequestsTaken.Instance);
+        Stash.UnstashAll(); // prepends to the mailbox, so these precede StashDrained
+        Self.Tell(StashDrained.Instance);
     }
 
-    private sealed record Followed(IActorRef Asker, bool IsDone) : INoSerializationVerificationNeeded;
+    private sealed record SyncCompleted(IActorRef ReplyTo, bool IsDone) : INoSerializationVerificationNeeded;
 
     private sealed record Applied(bool HasFailed) : INoSerializationVerificationNeeded;
 
-    private sealed class RequestsTaken
+    private sealed class StashDrained
     {
-        public static readonly RequestsTaken Instance = new();
+        public static readonly StashDrained Instance = new();
     }
 }

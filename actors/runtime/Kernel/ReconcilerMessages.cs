@@ -28,13 +28,13 @@ public sealed record UnplugEndpoint(NetworkId Network, EndpointId Endpoint, Sand
     : IKernelRequest;
 
 /// <summary>Cancels a leave and restores the link deleted by <see cref="UnplugEndpoint"/>. There is no reply.</summary>
-public sealed record KeepEndpoint(EndpointId Endpoint) : IKernelRequest;
+public sealed record CancelUnplug(EndpointId Endpoint) : IKernelRequest;
 
 /// <summary>
 /// Creates a slave for a container runtime after the handover is persisted. The reply is <see cref="SlaveHandled"/>.
 /// </summary>
 /// <param name="Fresh">True if the link cannot exist yet. Otherwise both namespaces are checked first.</param>
-public sealed record MakeRuntimeLink(RuntimeLink Slave, Sandbox Sandbox, bool Fresh) : IKernelRequest;
+public sealed record PrepareRuntimeLink(RuntimeLink Slave, Sandbox Sandbox, bool Fresh) : IKernelRequest;
 
 public sealed record SlaveHandled(EndpointId Endpoint, KernelFault? Fault) : INoSerializationVerificationNeeded;
 
@@ -46,33 +46,33 @@ public sealed record SlaveHandled(EndpointId Endpoint, KernelFault? Fault) : INo
 public sealed record Reconcile(bool WithSandboxes) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Updates the host namespace after a network is attached or detached. The reply is <see cref="NetworkFollowed"/>.
+/// Updates the host namespace after a network is attached or detached. The reply is <see cref="NetworkSynced"/>.
 /// </summary>
-/// <param name="Gone">The last state of a detached network, or null if the network was attached.</param>
-public sealed record FollowNetwork(NetworkId Network, HostNetworkState? Gone = null) : IKernelRequest;
+/// <param name="DetachedState">The last state of a detached network, or null if the network was attached.</param>
+public sealed record SyncNetwork(NetworkId Network, HostNetworkState? DetachedState = null) : IKernelRequest;
 
 /// <param name="IsDone">False if the caller must request a full run, which reports any problem.</param>
-public sealed record NetworkFollowed(bool IsDone) : INoSerializationVerificationNeeded;
+public sealed record NetworkSynced(bool IsDone) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// The desired routes to peers: either the full table, which triggers a run, or a delta, which is applied directly.
 /// </summary>
-public sealed record PeerRoutes(bool IsWhole, ImmutableArray<Route> Adds, ImmutableArray<Route> Removes)
+public sealed record PeerRoutes(bool IsFullTable, ImmutableArray<Route> Adds, ImmutableArray<Route> Removes)
     : IKernelRequest;
 
 /// <summary>
 /// Requests the full peer route table. A restarted reconciler publishes this on start, and sends it in reply to deltas
 /// until it has the table.
 /// </summary>
-public sealed class AllPeerRoutes : INoSerializationVerificationNeeded
+public sealed class ResendPeerRoutes : INoSerializationVerificationNeeded
 {
-    private AllPeerRoutes() { }
+    private ResendPeerRoutes() { }
 
-    public static AllPeerRoutes Instance { get; } = new();
+    public static ResendPeerRoutes Instance { get; } = new();
 }
 
 /// <summary>Adds or removes one local route after a journal event, without scanning the routing table.</summary>
-public sealed record OwnRoute(Route Route, bool Stands = true) : IKernelRequest;
+public sealed record OwnRoute(Route Route, bool IsDesired = true) : IKernelRequest;
 
 /// <summary>Published when the host is fenced or unfenced, so that its announcements to routers are updated.</summary>
 public sealed class FenceChanged : INoSerializationVerificationNeeded
@@ -97,18 +97,18 @@ public sealed record KernelReport(
 ) : INoSerializationVerificationNeeded
 {
     /// <summary>Endpoints whose namespace no longer exists.</summary>
-    public ImmutableArray<EndpointId> Gone { get; init; } = [];
+    public ImmutableArray<EndpointId> VanishedEndpoints { get; init; } = [];
 
     /// <summary>
     /// Destroyed namespaces that need no cleanup. They are scanned again only if an endpoint is joined to them.
     /// </summary>
-    public ImmutableHashSet<Sandbox> Ended { get; init; } = [];
+    public ImmutableHashSet<Sandbox> DestroyedSandboxes { get; init; } = [];
 
     /// <summary>Container links that are not recorded in the journal.</summary>
-    public StrayLinks Strays { get; init; } = StrayLinks.None;
+    public OrphanedLinks Orphans { get; init; } = OrphanedLinks.None;
 
     /// <summary>Whether all namespaces on the machine have been scanned since the node started.</summary>
-    public bool IsSurveyed { get; init; }
+    public bool IsScanComplete { get; init; }
 
     /// <summary>See <see cref="StaleEndpoints"/>. Null until the first scan of the containers.</summary>
     public ImmutableHashSet<EndpointId>? Stale { get; init; }
@@ -116,9 +116,9 @@ public sealed record KernelReport(
     /// <summary>Why the last run was aborted, or null if it completed.</summary>
     public string? Failure { get; init; }
 
-    /// <summary>The refusal for new addresses while the search for <see cref="Strays"/> fails, or null.</summary>
-    public Refusal? SurveyRefusal =>
-        IsSurveyed || Failure is null
+    /// <summary>The refusal for new addresses while the search for <see cref="Orphans"/> fails, or null.</summary>
+    public Refusal? ScanRefusal =>
+        IsScanComplete || Failure is null
             ? null
             : new(
                 RefusalCodes.KernelRefused,
@@ -127,18 +127,18 @@ public sealed record KernelReport(
             );
 
     /// <summary>Our routes to peers or local blocks that are shadowed by another route.</summary>
-    public ImmutableDictionary<Prefix, RouteOverruled> Overruled { get; init; } = [];
+    public ImmutableDictionary<Prefix, ShadowedRoute> ShadowedRoutes { get; init; } = [];
 
     /// <summary>Returns a problem that affects the whole network on this host, or null if there is none.</summary>
-    public KernelProblem? Of(NetworkId network) =>
+    public KernelProblem? GetNetworkProblem(NetworkId network) =>
         Problems.FirstOrDefault(p => p.Endpoint is null && p.Networks.Contains(network));
 
     /// <summary>Returns the report of a run that failed, which keeps the findings of this one.</summary>
-    public KernelReport Aborted(Exception cause) =>
+    public KernelReport WithFailure(Exception cause) =>
         this with
         {
             Writes = 0,
-            Gone = [],
+            VanishedEndpoints = [],
             Failure = cause.GetBaseException().Message,
         };
 

@@ -9,36 +9,39 @@ namespace IpvlanActors.Runtime.Kernel;
 /// </summary>
 internal static class RuntimeLinks
 {
-    public static async Task<OpsApplied> Make(KernelLanes lanes, MakeRuntimeLink lend)
+    public static async Task<OpsApplied> Create(NetlinkWorkerPool netlink, PrepareRuntimeLink request)
     {
-        if (!lend.Fresh && (await InHost(lanes, lend.Slave.Alias) is not null || await IsTaken(lanes, lend)))
+        if (
+            !request.Fresh
+            && (await FindOnHost(netlink, request.Slave.Alias) is not null || await IsInSandbox(netlink, request))
+        )
             return new([], []);
-        return await lanes.Apply([new CreateRuntimeLink(lend.Slave)]);
+        return await netlink.Apply([new CreateRuntimeLink(request.Slave)]);
     }
 
     /// <summary>
     /// Deletes the link by name, which saves a scan. Falls back to the alias, because a runtime that crashed may have
     /// left the link renamed.
     /// </summary>
-    public static async Task<OpsApplied> Delete(KernelLanes lanes, UnplugEndpoint unplug)
+    public static async Task<OpsApplied> Delete(NetlinkWorkerPool netlink, UnplugEndpoint unplug)
     {
         var alias = Ownership.SlaveAlias(unplug.Network, unplug.Endpoint);
-        var deleted = await lanes.Unplug([new DeleteLink(Ownership.TemporaryName(unplug.Endpoint), alias)]);
+        var deleted = await netlink.Unplug([new DeleteLink(Ownership.TemporaryName(unplug.Endpoint), alias)]);
         if (deleted.Faults is [null])
             return deleted;
-        if (await InHost(lanes, alias) is { } name)
-            return await lanes.Unplug([new DeleteLink(name, alias)]);
-        var found = await lanes.Identify(unplug.Sandbox.Path);
+        if (await FindOnHost(netlink, alias) is { } name)
+            return await netlink.Unplug([new DeleteLink(name, alias)]);
+        var found = await netlink.Identify(unplug.Sandbox.Path);
         if (found.Sandbox is { } sandbox)
-            return await lanes.Unplug([new UnplugSlave(unplug.Network, unplug.Endpoint, sandbox)]);
+            return await netlink.Unplug([new UnplugSlave(unplug.Network, unplug.Endpoint, sandbox)]);
         // A transient failure does not prove that the namespace is gone.
         return found.Fault is { Class: FaultClass.Transient } fault ? new([], [fault]) : new([], []);
     }
 
-    private static async Task<LinkName?> InHost(KernelLanes lanes, string alias) =>
-        (await lanes.Observe([])).Links.FirstOrDefault(l => l.Alias == alias)?.Name;
+    private static async Task<LinkName?> FindOnHost(NetlinkWorkerPool netlink, string alias) =>
+        (await netlink.Observe([])).Links.FirstOrDefault(l => l.Alias == alias)?.Name;
 
-    private static async Task<bool> IsTaken(KernelLanes lanes, MakeRuntimeLink lend) =>
-        (await lanes.Identify(lend.Sandbox.Path)).Sandbox is { } sandbox
-        && (await lanes.Look(sandbox)).Slaves.Any(s => s.Link.Alias == lend.Slave.Alias);
+    private static async Task<bool> IsInSandbox(NetlinkWorkerPool netlink, PrepareRuntimeLink request) =>
+        (await netlink.Identify(request.Sandbox.Path)).Sandbox is { } sandbox
+        && (await netlink.ReadSandbox(sandbox)).Slaves.Any(s => s.Link.Alias == request.Slave.Alias);
 }

@@ -10,7 +10,7 @@ namespace IpvlanActors.Runtime.Kernel;
 public sealed class ThreadPerActor(Config config, IDispatcherPrerequisites prerequisites)
     : MessageDispatcherConfigurator(config, prerequisites)
 {
-    private static readonly TimeSpan ShutdownPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
     public override MessageDispatcher Dispatcher() =>
         new Dispatcher(
@@ -18,54 +18,54 @@ public sealed class ThreadPerActor(Config config, IDispatcherPrerequisites prere
             Config.GetString("id"),
             Config.GetInt("throughput", 100),
             null,
-            new OneThreadFactory(),
-            ShutdownPatience
+            new SingleThreadExecutorFactory(),
+            ShutdownTimeout
         );
 
-    private sealed class OneThreadFactory : ExecutorServiceFactory
+    private sealed class SingleThreadExecutorFactory : ExecutorServiceFactory
     {
-        public override ExecutorService Produce(string id) => new OneThread(id);
+        public override ExecutorService Produce(string id) => new SingleThreadExecutor(id);
     }
 
-    private sealed class OneThread : ExecutorService
+    private sealed class SingleThreadExecutor : ExecutorService
     {
-        private readonly Queue<IRunnable> _waiting = [];
-        private bool _ended;
+        private readonly Queue<IRunnable> _queue = [];
+        private bool _isShutDown;
 
-        public OneThread(string id)
-            : base(id) => new Thread(Live) { IsBackground = true, Name = id }.Start();
+        public SingleThreadExecutor(string id)
+            : base(id) => new Thread(RunLoop) { IsBackground = true, Name = id }.Start();
 
         public override void Execute(IRunnable run)
         {
-            lock (_waiting)
+            lock (_queue)
             {
-                _waiting.Enqueue(run);
-                Monitor.Pulse(_waiting);
+                _queue.Enqueue(run);
+                Monitor.Pulse(_queue);
             }
         }
 
         public override void Shutdown()
         {
-            lock (_waiting)
+            lock (_queue)
             {
-                _ended = true;
-                Monitor.Pulse(_waiting);
+                _isShutDown = true;
+                Monitor.Pulse(_queue);
             }
         }
 
-        private void Live()
+        private void RunLoop()
         {
-            while (Next() is { } run)
+            while (Dequeue() is { } run)
                 run.Run();
         }
 
-        private IRunnable? Next()
+        private IRunnable? Dequeue()
         {
-            lock (_waiting)
+            lock (_queue)
             {
-                while (_waiting.Count == 0 && !_ended)
-                    Monitor.Wait(_waiting);
-                return _waiting.TryDequeue(out var run) ? run : null;
+                while (_queue.Count == 0 && !_isShutDown)
+                    Monitor.Wait(_queue);
+                return _queue.TryDequeue(out var run) ? run : null;
             }
         }
     }

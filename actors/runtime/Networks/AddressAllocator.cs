@@ -28,27 +28,27 @@ internal sealed class AddressAllocator(
         );
 
     /// <param name="command">Builds the command. Called for each attempt, because state may change in between.</param>
-    /// <param name="then">
-    /// Called with the holder once its addresses are persisted. On failure, <paramref name="asker"/> receives the
+    /// <param name="callback">
+    /// Called with the holder once its addresses are persisted. On failure, <paramref name="replyTo"/> receives the
     /// refusal instead.
     /// </param>
-    public void Allocate(Func<AllocateAddresses> command, Action<EndpointId> then, IActorRef asker) =>
-        Try(new(command, Shortage.None, then, asker));
+    public void Allocate(Func<AllocateAddresses> command, Action<EndpointId> callback, IActorRef replyTo) =>
+        TryAllocate(new(command, AllocationRetryState.None, callback, replyTo));
 
-    /// <param name="wishes">One address for each: see <see cref="RequestedAddresses"/>.</param>
-    /// <param name="asker">See <see cref="Stamp.Asker"/>.</param>
-    public AllocateAddresses CommandFor(
+    /// <param name="requested">One address for each: see <see cref="RequestedAddresses"/>.</param>
+    /// <param name="caller">See <see cref="Stamp.Asker"/>.</param>
+    public AllocateAddresses CreateCommand(
         EndpointId endpoint,
         string name,
-        ImmutableArray<Prefix> wishes,
-        string asker = Stamp.Node
-    ) => new(node.Now(asker), endpoint, name, wishes, node.ReadModels.OwnAddresses, [], node.AddressCooldown);
+        ImmutableArray<Prefix> requested,
+        string caller = Stamp.Node
+    ) => new(node.Now(caller), endpoint, name, requested, node.ReadModels.OwnAddresses, [], node.AddressCooldown);
 
-    private void Try(Allocation allocation)
+    private void TryAllocate(Allocation allocation)
     {
-        if (!network.Decided.IsAttached)
+        if (!network.PendingState.IsAttached)
         {
-            allocation.Asker.Tell(NotAttached);
+            allocation.ReplyTo.Tell(NotAttached);
             return;
         }
 
@@ -58,27 +58,31 @@ internal sealed class AddressAllocator(
         var command = allocation.Command();
         command = command with
         {
-            Exhausted = allocation.Shortage.Exhausted,
+            ExhaustedSubnets = allocation.Shortage.Exhausted,
             Lendable = allocation.Shortage.Lendable,
             Conflicts = conflicts,
             OtherHosts = node.ReadModels.OtherHosts.Current,
-            Held = node.ReadModels.Kernel.Current.Strays.AddressesOfOthers(command.Endpoint),
+            Held = node.ReadModels.Kernel.Current.Orphans.GetAddressesExcept(command.Endpoint),
         };
-        var isKnown = network.Decided.Holders.ContainsKey(command.Endpoint);
+        var isKnown = network.PendingState.Holders.ContainsKey(command.Endpoint);
         if (
             !isKnown
-            && (node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.SurveyRefusal ?? WhyRemoved()) is { } fence
+            && (node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.ScanRefusal ?? CheckNotRemoved()) is { } fence
         )
         {
-            allocation.Asker.Tell(fence);
+            allocation.ReplyTo.Tell(fence);
         }
         else if (!isKnown && node.ReadModels.Confirmation.Current is { IsCompleted: false } confirmation)
         {
-            network.Then(confirmation, _ => Try(allocation), e => allocation.Asker.Tell(NetworkServices.NoAnswer(e)));
+            network.ContinueWith(
+                confirmation,
+                _ => TryAllocate(allocation),
+                e => allocation.ReplyTo.Tell(NetworkServices.KernelTimeoutRefusal(e))
+            );
         }
-        else if (AddressChoice.Need(command, network.Decided) is { } need)
+        else if (AddressSelector.FindBlockToClaim(command, network.PendingState) is { } need)
         {
-            claims.Claim(need, refusal => Claimed(need, refusal, allocation));
+            claims.Claim(need, refusal => OnClaimCompleted(need, refusal, allocation));
         }
         else
         {
@@ -86,11 +90,11 @@ internal sealed class AddressAllocator(
         }
     }
 
-    private Refusal? WhyRemoved() =>
+    private Refusal? CheckNotRemoved() =>
         node.ReadModels.Catalogue.Current.Tombstones.IsRemoved(network.Id)
             ? new(
                 RefusalCodes.NetworkUnknown,
-                $"network {network.Decided.Spec!.Name} has been removed from the cluster. "
+                $"network {network.PendingState.Spec!.Name} has been removed from the cluster. "
                     + $"Restore it with 'ipvlanctl network recover {network.Id.Short}'."
             )
             : null;
@@ -103,9 +107,9 @@ internal sealed class AddressAllocator(
         {
             node.CrashPoint("endpoint-join.allocated");
             if (refusal is null)
-                allocation.Then(command.Endpoint);
+                allocation.OnAllocated(command.Endpoint);
             else
-                allocation.Asker.Tell(refusal);
+                allocation.ReplyTo.Tell(refusal);
             if (isNew && refusal is not null)
                 endpoints.Stop(command.Endpoint);
             if (!RefusalCodes.HasStopped(refusal?.Code)) // the network's actor is about to stop
@@ -113,28 +117,34 @@ internal sealed class AddressAllocator(
         });
     }
 
-    private void Claimed(BlockNeed need, Refusal? refusal, Allocation allocation)
+    private void OnClaimCompleted(BlockNeed need, Refusal? refusal, Allocation allocation)
     {
         if (refusal is null)
-            Try(allocation);
-        else if (allocation.Shortage.After(need, refusal, LendableIn) is { } shortage)
-            Try(allocation with { Shortage = shortage });
+            TryAllocate(allocation);
+        else if (allocation.Shortage.NextAttempt(need, refusal, GetLendableAddresses) is { } shortage)
+            TryAllocate(allocation with { Shortage = shortage });
         else
-            allocation.Asker.Tell(refusal);
+            allocation.ReplyTo.Tell(refusal);
     }
 
-    private ImmutableArray<Ip> LendableIn(Prefix subnet)
+    private ImmutableArray<Ip> GetLendableAddresses(Prefix subnet)
     {
         var peers = node.ReadModels.Peers.Current;
         return network.Entry is { } entry && entry.Spec.Subnets.FirstOrDefault(s => s.Prefix == subnet) is { } spec
-            ? Lendable.In(spec, entry, node.Host, host => peers.StateOf(host) == PeerState.Live, Random.Shared.Next())
+            ? LoanCandidates.Find(
+                spec,
+                entry,
+                node.Host,
+                host => peers.GetState(host) == PeerState.Live,
+                Random.Shared.Next()
+            )
             : [];
     }
 
     private sealed record Allocation(
         Func<AllocateAddresses> Command,
-        Shortage Shortage,
-        Action<EndpointId> Then,
-        IActorRef Asker
+        AllocationRetryState Shortage,
+        Action<EndpointId> OnAllocated,
+        IActorRef ReplyTo
     );
 }

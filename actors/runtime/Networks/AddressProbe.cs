@@ -15,60 +15,68 @@ namespace IpvlanActors.Runtime.Networks;
 /// directory may still have running containers, so the addresses of its former blocks are probed when those are granted
 /// to this host.
 /// </summary>
-internal sealed class AddressProbe(IHostNetwork network, NodeContext node, KernelLanes lanes)
+internal sealed class AddressProbe(IHostNetwork network, NodeContext node, NetlinkWorkerPool netlink)
 {
     private int _running;
 
-    /// <param name="wanted">The address that the block was claimed for, if any.</param>
-    /// <param name="then">Called with the addresses in use and the MAC address that responded for each.</param>
-    /// <param name="failed">Called instead if the probe cannot run. The block must not be used then.</param>
+    /// <param name="requested">The address that the block was claimed for, if any.</param>
+    /// <param name="callback">Called with the addresses in use and the MAC address that responded for each.</param>
+    /// <param name="onError">Called instead if the probe cannot run. The block must not be used then.</param>
     public void FindInUse(
         BlockGranted granted,
-        Ip? wanted,
-        Action<ImmutableDictionary<Ip, string>> then,
-        Action<Refusal> failed
+        Ip? requested,
+        Action<ImmutableDictionary<Ip, string>> callback,
+        Action<Refusal> onError
     )
     {
         if (
-            granted.Before is null
-            || network.Decided is not { Spec: { IsIsolated: false } spec, Parent: { } parent }
+            granted.PreviousOwner is null
+            || network.PendingState is not { Spec: { IsIsolated: false } spec, Parent: { } parent }
             || parent.Made == ParentKind.Container
         )
         {
-            then([]);
+            callback([]);
             return;
         }
 
-        var strays = node.ReadModels.Kernel.Current.Strays.Addresses;
+        var orphans = node.ReadModels.Kernel.Current.Orphans.Addresses;
         ImmutableArray<Ip> addresses =
         [
             .. BlockProbe
-                .Addresses(granted.Block, wanted, spec)
-                .Where(a => network.Decided.BlockOf(a)?.Value.Used.ContainsKey(a) != true && !strays.ContainsKey(a)),
+                .SelectAddresses(granted.Block, requested, spec)
+                .Where(a =>
+                    network.PendingState.FindBlock(a)?.Value.Used.ContainsKey(a) != true && !orphans.ContainsKey(a)
+                ),
         ];
         if (addresses.IsEmpty)
-            then([]);
+            callback([]);
         else
-            Probe(parent.Name, spec, addresses, answers => then(BlockProbe.InUse(answers, addresses.Length)), failed);
+            Probe(
+                parent.Name,
+                spec,
+                addresses,
+                responders => callback(BlockProbe.GetAddressesInUse(responders, addresses.Length)),
+                onError
+            );
     }
 
-    /// <param name="before">The previous owner of the block.</param>
-    public void Keep(ImmutableDictionary<Ip, string> inUse, HostId? before)
+    /// <param name="previousOwner">The previous owner of the block.</param>
+    public void ReserveInUse(ImmutableDictionary<Ip, string> inUse, HostId? previousOwner)
     {
         foreach (var (address, mac) in inUse)
         {
             // Gateway and host addresses may respond too. They are never allocated, so the refusal is harmless.
-            var keep = new LendOutAddress(
+            var command = new LendOutAddress(
                 node.Now(),
                 address,
-                before!.Value,
-                LentAddress.InUse,
+                previousOwner!.Value,
+                LentAddress.InUseEpoch,
                 node.ReadModels.OwnAddresses
             )
             {
                 OtherHosts = node.ReadModels.OtherHosts.Current,
             };
-            network.Decide(keep, refusal =>
+            network.Decide(command, refusal =>
             {
                 if (refusal is not null)
                     return;
@@ -78,26 +86,32 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Kerne
                     mac,
                     address,
                     network.State.Spec?.Name,
-                    before
+                    previousOwner
                 );
-                Show(address, mac);
+                RecordResponder(address, mac);
             });
         }
     }
 
     /// <summary>Frees reserved addresses that no longer respond, and retries probes that could not run.</summary>
-    public void AskAgain()
+    public void Reprobe()
     {
-        if (_running > 0 || network.Decided is not { Spec: { } spec, Parent: { } parent })
+        if (_running > 0 || network.PendingState is not { Spec: { } spec, Parent: { } parent })
             return;
-        var kept = network
-            .Decided.Blocks.SelectMany(b => b.Value.Lent)
+        var reserved = network
+            .PendingState.Blocks.SelectMany(b => b.Value.Lent)
             .Where(l => l.Value.IsInUse)
             .Select(l => l.Key)
             .ToHashSet();
         var retries = node.ReadModels.ProbeFailures.Current.Where(f => f.Key.Network == network.Id);
-        foreach (var family in kept.Union(retries.Select(f => f.Value.Address)).GroupBy(a => a.Family))
-            Probe(parent.Name, spec, [.. family], by => Update(family.Where(kept.Contains), by), static _ => { });
+        foreach (var family in reserved.Union(retries.Select(f => f.Value.Address)).GroupBy(a => a.Family))
+            Probe(
+                parent.Name,
+                spec,
+                [.. family],
+                responders => Update(family.Where(reserved.Contains), responders),
+                static _ => { }
+            );
     }
 
     /// <summary>Probes addresses of one family, and records whether the probe could run.</summary>
@@ -105,19 +119,19 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Kerne
         LinkName parent,
         NetworkSpec spec,
         ImmutableArray<Ip> addresses,
-        Action<ImmutableDictionary<Ip, string>> then,
-        Action<Refusal> failed
+        Action<ImmutableDictionary<Ip, string>> callback,
+        Action<Refusal> onError
     )
     {
         var (failures, key) = (node.ReadModels.ProbeFailures, (network.Id, addresses[0].Family));
         _running++;
-        network.Then(
-            lanes.WhoHas(parent, spec.Mode, addresses),
-            answered =>
+        network.ContinueWith(
+            netlink.ProbeAddresses(parent, spec.Mode, addresses),
+            result =>
             {
                 _running--;
-                failures.Change(all => all.Remove(key));
-                then(answered.By);
+                failures.Update(all => all.Remove(key));
+                callback(result.Responders);
             },
             e =>
             {
@@ -126,28 +140,28 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Kerne
                 var message = SafetyConditions.ProbeFailed(spec.Name, cause).Message;
                 if (!failures.Current.ContainsKey(key))
                     network.Log.Error("{Failure}", message);
-                failures.Change(all => all.SetItem(key, new(addresses[0], cause)));
-                failed(new(RefusalCodes.KernelRefused, message));
+                failures.Update(all => all.SetItem(key, new(addresses[0], cause)));
+                onError(new(RefusalCodes.KernelRefused, message));
             }
         );
     }
 
-    private void Update(IEnumerable<Ip> kept, ImmutableDictionary<Ip, string> answers)
+    private void Update(IEnumerable<Ip> reserved, ImmutableDictionary<Ip, string> responders)
     {
-        foreach (var address in kept)
+        foreach (var address in reserved)
         {
-            if (answers.TryGetValue(address, out var mac))
-                Show(address, mac);
+            if (responders.TryGetValue(address, out var mac))
+                RecordResponder(address, mac);
             else
                 Free(address);
         }
     }
 
     private void Free(Ip address) =>
-        network.Decide(new TakeBackAddress(node.Now(), address, LentAddress.InUse), _ =>
-            node.ReadModels.Answering.Change(answering => answering.Remove((network.Id, address)))
+        network.Decide(new TakeBackAddress(node.Now(), address, LentAddress.InUseEpoch), _ =>
+            node.ReadModels.AddressResponders.Update(current => current.Remove((network.Id, address)))
         );
 
-    private void Show(Ip address, string mac) =>
-        node.ReadModels.Answering.Change(answering => answering.SetItem((network.Id, address), mac));
+    private void RecordResponder(Ip address, string mac) =>
+        node.ReadModels.AddressResponders.Update(current => current.SetItem((network.Id, address), mac));
 }

@@ -9,7 +9,7 @@ namespace IpvlanActors.Runtime.Networks;
 /// <summary>Releases the addresses of endpoints that were removed or whose creation failed.</summary>
 internal sealed class AddressRelease(IHostNetwork network, NodeContext node, EndpointActors endpoints)
 {
-    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan CooldownMargin = TimeSpan.FromMilliseconds(50);
 
     public void Release(EndpointEnded ended)
     {
@@ -17,7 +17,7 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
         {
             node.CrashPoint("endpoint-rm.released");
             CheckAfterCooldown();
-            ended.Asker.Tell((object?)refusal ?? ended.Answer);
+            ended.ReplyTo.Tell((object?)refusal ?? ended.Reply);
         });
         endpoints.Stop(ended.Endpoint);
     }
@@ -29,7 +29,7 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
     /// </summary>
     public void ReleaseOrphans()
     {
-        if (!ReferenceEquals(network.State, network.Decided))
+        if (!ReferenceEquals(network.State, network.PendingState))
             return;
         var known = node.View.Current.Endpoints;
         foreach (var (endpoint, holder) in network.State.Holders.Where(h => IsOrphan(h.Key)).ToList())
@@ -43,7 +43,7 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
         }
 
         bool IsOrphan(EndpointId endpoint) =>
-            !known.ContainsKey(endpoint) && !endpoints.Has(endpoint) && !network.Timers.IsTimerActive(endpoint);
+            !known.ContainsKey(endpoint) && !endpoints.Contains(endpoint) && !network.Timers.IsTimerActive(endpoint);
     }
 
     /// <summary>Schedules a check that returns a borrowed address to its owner as soon as its cooldown ends.</summary>
@@ -51,6 +51,6 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
         network.Timers.StartSingleTimer(
             nameof(CheckAfterCooldown),
             PeriodicCheck.Instance,
-            node.AddressCooldown + Moment
+            node.AddressCooldown + CooldownMargin
         );
 }

@@ -23,30 +23,30 @@ internal sealed class AddressReservations(
     /// </summary>
     private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
-    public void Reserve(Reserve reserve, IActorRef asker)
+    public void Reserve(Reserve reserve, IActorRef replyTo)
     {
         var reservation = EndpointId.From(Guid.NewGuid());
-        var wish = RequestedAddresses.Of(reserve.Family, reserve.Wanted);
+        var requested = RequestedAddresses.ForFamily(reserve.Family, reserve.RequestedAddress);
         addresses.Allocate(
             () =>
-                addresses.CommandFor(reservation, "reserved-" + reservation.Short, [wish], reserve.Asker) with
+                addresses.CreateCommand(reservation, "reserved-" + reservation.Short, [requested], reserve.Caller) with
                 {
                     IsReservation = true,
                 },
-            _ => Reserved(reserve, reservation, asker),
-            asker
+            _ => OnReserved(reserve, reservation, replyTo),
+            replyTo
         );
     }
 
-    public void Release(FreeReservation free, IActorRef asker) =>
-        network.Decide(new ReleaseReservation(node.Now(free.Asker), free.Address), refusal =>
-            asker.Tell((object?)refusal ?? Done.Instance)
+    public void Release(FreeReservation free, IActorRef replyTo) =>
+        network.Decide(new ReleaseReservation(node.Now(free.Caller), free.Address), refusal =>
+            replyTo.Tell((object?)refusal ?? Done.Instance)
         );
 
     /// <summary>Releases a reservation that no endpoint has used.</summary>
     public void Expire(Expired expired)
     {
-        if (network.Decided.Holders.GetValueOrDefault(expired.Reservation) is not { } holder)
+        if (network.PendingState.Holders.GetValueOrDefault(expired.Reservation) is not { } holder)
             return;
         network.Log.Warning(
             "releasing {Addresses} of network {Network}: the reservation expired before an endpoint was created",
@@ -57,27 +57,31 @@ internal sealed class AddressReservations(
     }
 
     /// <summary>Creates an endpoint that takes over its reserved addresses.</summary>
-    public void Create(Create create, IActorRef asker)
+    public void Create(Create create, IActorRef replyTo)
     {
         var name = create.Endpoint.Short;
-        ImmutableArray<Prefix> wishes = [.. new[] { create.Ip4, create.Ip6 }.OfType<Ip>().Select(Prefix.Single)];
+        ImmutableArray<Prefix> requested = [.. new[] { create.Ip4, create.Ip6 }.OfType<Ip>().Select(Prefix.Single)];
         addresses.Allocate(
-            () => addresses.CommandFor(create.Endpoint, name, wishes, create.Asker) with { TakesOver = true },
+            () =>
+                addresses.CreateCommand(create.Endpoint, name, requested, create.Caller) with
+                {
+                    ConsumesReservation = true,
+                },
             endpoint =>
             {
-                var held = network.State.AddressesOf(endpoint);
+                var allocated = network.State.GetAddresses(endpoint);
                 var command = new CreateEndpoint(
-                    node.Now(create.Asker),
+                    node.Now(create.Caller),
                     endpoint,
                     network.Id,
                     name,
-                    held,
+                    allocated,
                     create.BringsDefault
                 )
                 {
                     Ports = create.Ports,
                 };
-                if (PublishedPorts.Note(create.Ports, held) is { } note)
+                if (PublishedPorts.GetNotice(create.Ports, allocated) is { } note)
                 {
                     network.Log.Warning(
                         "endpoint {Endpoint} of network {Network}: {Note}",
@@ -87,23 +91,23 @@ internal sealed class AddressReservations(
                     );
                 }
 
-                endpoints.Tell(endpoint, new CreateAt(command), asker);
+                endpoints.Tell(endpoint, new CreateWithAddresses(command), replyTo);
             },
-            asker
+            replyTo
         );
     }
 
-    private void Reserved(Reserve reserve, EndpointId reservation, IActorRef asker)
+    private void OnReserved(Reserve reserve, EndpointId reservation, IActorRef replyTo)
     {
         node.CrashPoint("address-reserve.journaled");
         network.Timers.StartSingleTimer(reservation, new Expired(reservation), Lifetime);
-        if (network.State.AddressesOf(reservation) is [var address])
+        if (network.State.GetAddresses(reservation) is [var address])
         {
-            asker.Tell(address);
+            replyTo.Tell(address);
             return;
         }
 
-        asker.Tell(
+        replyTo.Tell(
             new Refusal(
                 RefusalCodes.NoFamily,
                 $"network {network.State.Spec!.Name} has no {reserve.Family.Name()} subnet. Disable that address "

@@ -15,18 +15,18 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
     : UntypedActor,
         IWithTimers
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan Again = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan AdoptTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
 
     /// <summary>One queue per network, so that the first adoption claims the block and the rest reuse it.</summary>
-    private readonly Dictionary<NetworkId, Queue<StrayLink>> _waiting = [];
+    private readonly Dictionary<NetworkId, Queue<OrphanedLink>> _waiting = [];
     private readonly HashSet<EndpointId> _adopted = [];
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart()
     {
-        Context.FollowReports(node);
+        Context.SubscribeToReports(node);
         Context.System.EventStream.Subscribe(Self, typeof(CatalogueCompared));
     }
 
@@ -34,12 +34,12 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
     {
         switch (message)
         {
-            case KernelReport or CatalogueCompared or TryAgain:
-                Begin();
+            case KernelReport or CatalogueCompared or RetryAdoptions:
+                StartAdoptions();
                 break;
-            case Answered answered:
-                Take(answered);
-                Next(answered.Link.Network);
+            case AdoptionResult result:
+                OnResult(result);
+                AdoptNext(result.Link.Network);
                 break;
             default:
                 Unhandled(message);
@@ -47,32 +47,32 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
         }
     }
 
-    private void Begin()
+    private void StartAdoptions()
     {
-        var (strays, attached) = (node.ReadModels.Kernel.Current.Strays.All, node.View.Current.Networks);
+        var (orphans, attached) = (node.ReadModels.Kernel.Current.Orphans.All, node.View.Current.Networks);
         // The reconciler stops reporting a link as orphaned once it sees the endpoint in the journal.
-        _adopted.IntersectWith(strays.Select(s => s.Endpoint));
-        Tell(refusals => refusals.RemoveRange(refusals.Keys.Except(strays.Select(s => s.Endpoint))));
-        var left = strays.Where(s => !_adopted.Contains(s.Endpoint)).ToList();
-        if (left.Count > 0)
-            Timers.StartSingleTimer(nameof(TryAgain), TryAgain.Instance, Again);
-        foreach (var network in left.GroupBy(s => s.Network).Where(n => attached.ContainsKey(n.Key)))
+        _adopted.IntersectWith(orphans.Select(s => s.Endpoint));
+        UpdateRefusals(refusals => refusals.RemoveRange(refusals.Keys.Except(orphans.Select(s => s.Endpoint))));
+        var remaining = orphans.Where(s => !_adopted.Contains(s.Endpoint)).ToList();
+        if (remaining.Count > 0)
+            Timers.StartSingleTimer(nameof(RetryAdoptions), RetryAdoptions.Instance, RetryInterval);
+        foreach (var network in remaining.GroupBy(s => s.Network).Where(n => attached.ContainsKey(n.Key)))
         {
             if (_waiting.TryAdd(network.Key, new(network)))
-                Next(network.Key);
+                AdoptNext(network.Key);
         }
     }
 
-    private void Next(NetworkId network)
+    private void AdoptNext(NetworkId network)
     {
         if (_waiting[network].TryDequeue(out var link))
         {
             networks
-                .Ask<object>(new Adopt(link), Patience)
+                .Ask<object>(new Adopt(link), AdoptTimeout)
                 .PipeTo(
                     Self,
-                    success: answer => new Answered(link, answer as Refusal),
-                    failure: e => new Answered(link, new(RefusalCodes.NotReady, e.Message))
+                    success: reply => new AdoptionResult(link, reply as Refusal),
+                    failure: e => new AdoptionResult(link, new(RefusalCodes.NotReady, e.Message))
                 );
             return;
         }
@@ -82,27 +82,27 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
             reconciler.Tell(new Reconcile(WithSandboxes: true)); // Releases what was held for these links.
     }
 
-    private void Take(Answered answered)
+    private void OnResult(AdoptionResult result)
     {
-        var endpoint = answered.Link.Endpoint;
-        if (answered.Refusal is { } refusal)
+        var endpoint = result.Link.Endpoint;
+        if (result.Refusal is { } refusal)
         {
-            Tell(refusals => refusals.SetItem(endpoint, refusal));
+            UpdateRefusals(refusals => refusals.SetItem(endpoint, refusal));
             return;
         }
 
         _adopted.Add(endpoint);
-        Tell(refusals => refusals.Remove(endpoint));
+        UpdateRefusals(refusals => refusals.Remove(endpoint));
     }
 
-    private void Tell(
+    private void UpdateRefusals(
         Func<ImmutableDictionary<EndpointId, Refusal>, ImmutableDictionary<EndpointId, Refusal>> change
     ) => node.ReadModels.Adoptions.Current = change(node.ReadModels.Adoptions.Current);
 
-    private sealed class TryAgain : INoSerializationVerificationNeeded
+    private sealed class RetryAdoptions : INoSerializationVerificationNeeded
     {
-        public static readonly TryAgain Instance = new();
+        public static readonly RetryAdoptions Instance = new();
     }
 
-    private sealed record Answered(StrayLink Link, Refusal? Refusal) : INoSerializationVerificationNeeded;
+    private sealed record AdoptionResult(OrphanedLink Link, Refusal? Refusal) : INoSerializationVerificationNeeded;
 }

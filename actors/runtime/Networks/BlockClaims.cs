@@ -13,28 +13,28 @@ namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>Claims blocks of addresses from the registry, and releases those that this host has given up.</summary>
 /// <param name="probe">Finds out which addresses of a new block are in use.</param>
-/// <param name="received">Runs after each block that was granted.</param>
+/// <param name="onBlockReceived">Runs after each block that was granted.</param>
 internal sealed class BlockClaims(
     IHostNetwork network,
     NodeContext node,
     NetworkServices services,
     AddressProbe probe,
-    Action received
+    Action onBlockReceived
 )
 {
     private static readonly TimeSpan RegistryTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Claims in progress and the callbacks waiting for each.</summary>
-    private readonly Dictionary<BlockNeed, List<Action<Refusal?>>> _underWay = [];
+    private readonly Dictionary<BlockNeed, List<Action<Refusal?>>> _pending = [];
 
-    public bool AreUnderWay => _underWay.Count > 0;
+    public bool HasPending => _pending.Count > 0;
 
     /// <summary>
     /// The reason this host cannot surrender its blocks now, or null. A pending claim could be granted after the host
     /// has reported that it owns no blocks.
     /// </summary>
-    public Refusal? WhyNotGivenUp =>
-        !AreUnderWay
+    public Refusal? SurrenderRefusal =>
+        !HasPending
             ? null
             : new(
                 RefusalCodes.NetworkInUse,
@@ -42,37 +42,37 @@ internal sealed class BlockClaims(
                     + "seconds."
             );
 
-    public bool IsUnderWay(BlockNeed need) => _underWay.ContainsKey(need);
+    public bool IsPending(BlockNeed need) => _pending.ContainsKey(need);
 
     /// <summary>Claims a block. Concurrent callers with the same need share one claim.</summary>
-    /// <param name="then">Called with null once this host owns the block, or with the refusal.</param>
-    public void Claim(BlockNeed need, Action<Refusal?> then)
+    /// <param name="callback">Called with null once this host owns the block, or with the refusal.</param>
+    public void Claim(BlockNeed need, Action<Refusal?> callback)
     {
-        if (_underWay.TryGetValue(need, out var waiting))
+        if (_pending.TryGetValue(need, out var callbacks))
         {
-            waiting.Add(then);
+            callbacks.Add(callback);
             return;
         }
 
-        _underWay[need] = [then];
+        _pending[need] = [callback];
         var request = new ClaimBlockRequest(
             node.Now(),
             network.Id,
             need.Subnet,
-            need.Wanted,
-            network.Decided.LastEpoch
+            need.RequestedAddress,
+            network.PendingState.LastEpoch
         );
-        var asked = node.Clock.GetTimestamp();
-        network.Then(
+        var sentAt = node.Clock.GetTimestamp();
+        network.ContinueWith(
             services.Registry.Ask<object>(request, RegistryTimeout),
-            answer =>
+            reply =>
             {
-                if (node.Clock.GetElapsedTime(asked) < BlockCooldown.AnswerLifetime)
-                    Answered(need, answer);
+                if (node.Clock.GetElapsedTime(sentAt) < BlockCooldown.ReplyLifetime)
+                    OnReply(need, reply);
                 else // The block may have been reassigned since.
-                    End(need, Unreachable("the reply arrived too late"));
+                    Complete(need, Unreachable("the reply arrived too late"));
             },
-            e => End(need, Unreachable(e.Message))
+            e => Complete(need, Unreachable(e.Message))
         );
     }
 
@@ -82,78 +82,78 @@ internal sealed class BlockClaims(
     /// </summary>
     public void Release(ImmutableArray<Claim> claims)
     {
-        foreach (var some in claims.Chunk(ReleaseBlocksRequest.MostClaims))
+        foreach (var chunk in claims.Chunk(ReleaseBlocksRequest.MaxClaims))
         {
             network.Log.Info(
                 "releasing {Count} blocks of network {Network}, from {First} to {Last}",
-                some.Length,
+                chunk.Length,
                 network.State.Spec?.Name,
-                some[0].Block,
-                some[^1].Block
+                chunk[0].Block,
+                chunk[^1].Block
             );
-            services.Registry.Tell(new ReleaseBlocksRequest(node.Now(), network.Id, [.. some]), ActorRefs.Nobody);
+            services.Registry.Tell(new ReleaseBlocksRequest(node.Now(), network.Id, [.. chunk]), ActorRefs.Nobody);
         }
     }
 
     /// <summary>Fails all pending claims when the network actor stops.</summary>
-    public void Interrupt()
+    public void FailPending()
     {
-        foreach (var need in _underWay.Keys.ToList())
-            End(need, Unanswered.Interrupted);
+        foreach (var need in _pending.Keys.ToList())
+            Complete(need, FailureReplies.Interrupted);
     }
 
-    private void Answered(BlockNeed need, object answer)
+    private void OnReply(BlockNeed need, object reply)
     {
-        switch (answer)
+        switch (reply)
         {
             case BlockGranted granted:
                 node.CrashPoint("endpoint-join.granted");
                 probe.FindInUse(
                     granted,
-                    need.Wanted,
-                    inUse => network.Together(() => Receive(need, granted, inUse)),
-                    refusal => End(need, refusal)
+                    need.RequestedAddress,
+                    inUse => network.PersistAsBatch(() => PersistBlock(need, granted, inUse)),
+                    refusal => Complete(need, refusal)
                 );
                 break;
             case RegistryRefused refused:
-                End(need, refused.Reason);
+                Complete(need, refused.Reason);
                 break;
             default:
-                End(need, Unreachable($"unexpected {answer.GetType().Name}"));
+                Complete(need, Unreachable($"unexpected {reply.GetType().Name}"));
                 break;
         }
     }
 
-    private void Receive(BlockNeed need, BlockGranted granted, ImmutableDictionary<Ip, string> inUse)
+    private void PersistBlock(BlockNeed need, BlockGranted granted, ImmutableDictionary<Ip, string> inUse)
     {
         var receive = new ReceiveBlock(node.Now(), granted.Block, granted.Epoch);
-        if (!network.Decide(receive, refusal => Received(need, granted, refusal)))
+        if (!network.Decide(receive, refusal => OnBlockPersisted(need, granted, refusal)))
             return;
-        probe.Keep(inUse, granted.Before);
-        End(need, null); // Waiting allocations join the same journal batch.
+        probe.ReserveInUse(inUse, granted.PreviousOwner);
+        Complete(need, null); // Waiting allocations join the same journal batch.
     }
 
-    private void Received(BlockNeed need, BlockGranted granted, Refusal? refusal)
+    private void OnBlockPersisted(BlockNeed need, BlockGranted granted, Refusal? refusal)
     {
         if (refusal is not null)
-            End(need, refusal);
-        received();
-        if (refusal is null && network.Decided.Spec is { IsRouted: true })
-            services.Reconciler.Tell(new OwnRoute(DesiredKernel.UnreachableRouteOf(granted.Block)));
+            Complete(need, refusal);
+        onBlockReceived();
+        if (refusal is null && network.PendingState.Spec is { IsRouted: true })
+            services.Reconciler.Tell(new OwnRoute(DesiredKernel.GetUnreachableRoute(granted.Block)));
     }
 
-    private void End(BlockNeed need, Refusal? refusal)
+    private void Complete(BlockNeed need, Refusal? refusal)
     {
-        if (!_underWay.Remove(need, out var waiting))
+        if (!_pending.Remove(need, out var callbacks))
             return;
-        foreach (var then in waiting)
-            then(refusal);
+        foreach (var callback in callbacks)
+            callback(refusal);
     }
 
-    private static Refusal Unreachable(string why) =>
+    private static Refusal Unreachable(string reason) =>
         new(
             RefusalCodes.RegistryUnreachable,
             "this host has no free addresses, and its request to the registry timed out after "
-                + $"{RegistryTimeout.TotalSeconds} s ({why}). Check 'ipvlanctl cluster status', then retry."
+                + $"{RegistryTimeout.TotalSeconds} s ({reason}). Check 'ipvlanctl cluster status', then retry."
         );
 }

@@ -25,10 +25,10 @@ internal sealed class BlockOwnership(
     /// How long to wait for the blocks that this machine held under another host ID. The registry returns them when the
     /// host registers, which takes seconds.
     /// </summary>
-    private static readonly TimeSpan InheritsWithin = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan InheritanceGracePeriod = TimeSpan.FromSeconds(30);
 
     private long? _firstCompared;
-    private ComparedBlocks _compared = ComparedBlocks.Never;
+    private ComparedBlocks _compared = ComparedBlocks.Empty;
 
     private CatalogueEntry? _comparedEntry;
 
@@ -41,25 +41,25 @@ internal sealed class BlockOwnership(
 
     public void Compare()
     {
-        if (!network.Decided.IsAttached || network.Entry is not { } entry)
+        if (!network.PendingState.IsAttached || network.Entry is not { } entry)
             return;
         _comparedEntry = entry;
         _firstCompared ??= node.Clock.GetTimestamp();
-        var doubtful = _compared.Doubtful(network.Decided, entry);
-        _compared = ComparedBlocks.After(node.Host, network.Decided, entry, doubtful);
-        var unjournaled = node.ReadModels.UnjournaledIn(network.Id);
-        foreach (var command in node.CheckBlocks(node.Now(), network.Decided, entry, doubtful, unjournaled))
+        var unverified = _compared.GetBlocksToCheck(network.PendingState, entry);
+        _compared = ComparedBlocks.Create(node.Host, network.PendingState, entry, unverified);
+        var unjournaled = node.ReadModels.GetUnjournaledAddresses(network.Id);
+        foreach (var command in node.CheckBlocks(node.Now(), network.PendingState, entry, unverified, unjournaled))
         {
             if (command is ReceiveBlock { IsRecovered: true })
                 network.Decide(command, _ => services.Reconciler.Tell(new Reconcile(WithSandboxes: false)));
             else if (command is not LoseBlock lose)
                 network.Decide(command, static _ => { });
-            else if (!IsToComeBack(lose.Block, entry))
-                network.Decide(lose, refusal => Lost(lose, refusal));
+            else if (!IsAwaitingReturn(lose.Block, entry))
+                network.Decide(lose, refusal => OnBlockLost(lose, refusal));
         }
 
         FenceEndpoints();
-        ReleaseUnheld(entry, doubtful);
+        ReleaseUnheld(entry, unverified);
     }
 
     /// <summary>
@@ -71,7 +71,7 @@ internal sealed class BlockOwnership(
         if (network.State.Lost.IsEmpty)
             return;
         var fenced = node
-            .View.Current.EndpointsOf(network.Id)
+            .View.Current.GetEndpoints(network.Id)
             .Where(e => e.IsJoined && !network.State.Owns(e.Addresses))
             .Select(e => e.Endpoint)
             .ToList();
@@ -83,13 +83,13 @@ internal sealed class BlockOwnership(
     /// Returns whether the block is about to be returned to this host. While its data directory was missing, this
     /// machine ran under another ID with the same name and containers, and that ID still owns the block.
     /// </summary>
-    private bool IsToComeBack(Prefix block, CatalogueEntry entry) =>
-        node.Clock.GetElapsedTime(_firstCompared!.Value) < InheritsWithin
+    private bool IsAwaitingReturn(Prefix block, CatalogueEntry entry) =>
+        node.Clock.GetElapsedTime(_firstCompared!.Value) < InheritanceGracePeriod
         && entry.Blocks.TryGetValue(block, out var owner)
         && node.ReadModels.Catalogue.Current.Hosts.GetValueOrDefault(owner.Host)?.Name == node.HostName
         && !node.ReadModels.Cluster.Current.Members.Any(m => m.Host == owner.Host && m.Reachable);
 
-    private void Lost(LoseBlock lose, Refusal? refusal)
+    private void OnBlockLost(LoseBlock lose, Refusal? refusal)
     {
         if (refusal is not null)
             return; // The journal failed. The next actor instance compares again.
@@ -121,12 +121,14 @@ internal sealed class BlockOwnership(
     /// may account for such a block, and while fenced, because a copied journal may be stale or another host's. Blocks
     /// used by containers that are missing from the journal are kept.
     /// </summary>
-    private void ReleaseUnheld(CatalogueEntry entry, IEnumerable<Prefix> doubtful)
+    private void ReleaseUnheld(CatalogueEntry entry, IEnumerable<Prefix> unverified)
     {
         var kernel = node.ReadModels.Kernel.Current;
-        if (claims.AreUnderWay || node.ReadModels.Fence is not null || !kernel.IsSurveyed)
+        if (claims.HasPending || node.ReadModels.Fence is not null || !kernel.IsScanComplete)
             return;
-        var unheld = BlockCheck.Unheld(node.Host, network.Decided, entry, doubtful);
-        claims.Release([.. unheld.Where(c => !node.ReadModels.UnjournaledIn(network.Id).Any(c.Block.Contains))]);
+        var unheld = BlockCheck.FindOrphanedClaims(node.Host, network.PendingState, entry, unverified);
+        claims.Release([
+            .. unheld.Where(c => !node.ReadModels.GetUnjournaledAddresses(network.Id).Any(c.Block.Contains)),
+        ]);
     }
 }

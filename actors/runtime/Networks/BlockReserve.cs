@@ -12,8 +12,8 @@ namespace IpvlanActors.Runtime.Networks;
 /// <summary>Keeps spare addresses by claiming the next block early, and releases idle blocks.</summary>
 internal sealed class BlockReserve(IHostNetwork network, NodeContext node, NetworkServices services, BlockClaims claims)
 {
-    private static readonly TimeSpan IdleFor = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan RefusedFor = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<Prefix, DateTimeOffset> _idleSince = [];
     private readonly Dictionary<Prefix, long> _refusedAt = [];
@@ -24,16 +24,21 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
     /// </summary>
     public void ClaimAhead()
     {
-        foreach (var subnet in network.Decided.Spec?.Subnets.Where(s => IdleBlocks.IsShort(s, network.Decided)) ?? [])
+        foreach (
+            var subnet in network.PendingState.Spec?.Subnets.Where(s =>
+                IdleBlocks.IsLowOnAddresses(s, network.PendingState)
+            )
+                ?? []
+        )
         {
             var (need, prefix) = (new BlockNeed(subnet.Prefix, null), subnet.Prefix);
-            var refused = _refusedAt.TryGetValue(prefix, out var at) && node.Clock.GetElapsedTime(at) < RefusedFor;
-            if (refused || claims.IsUnderWay(need))
+            var refused = _refusedAt.TryGetValue(prefix, out var at) && node.Clock.GetElapsedTime(at) < RetryDelay;
+            if (refused || claims.IsPending(need))
                 continue;
-            if (network.Entry is { } entry && !FreeBlocks.AreToSpare(subnet, entry, HostCount))
-                Refused(prefix, "the last free blocks are reserved for hosts that have run out of addresses");
+            if (network.Entry is { } entry && !FreeBlocks.CanPreallocate(subnet, entry, HostCount))
+                RecordRefusal(prefix, "the last free blocks are reserved for hosts that have run out of addresses");
             else
-                claims.Claim(need, refusal => Refused(prefix, refusal?.Text));
+                claims.Claim(need, refusal => RecordRefusal(prefix, refusal?.Text));
         }
     }
 
@@ -41,15 +46,15 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
     /// Releases blocks that have been idle for several minutes. Borrowed addresses and blocks that other hosts may be
     /// waiting for are released without that delay.
     /// </summary>
-    public void GiveBackIdle()
+    public void ReleaseIdle()
     {
-        if (!network.Decided.IsAttached || claims.AreUnderWay || node.ReadModels.Fence is not null)
+        if (!network.PendingState.IsAttached || claims.HasPending || node.ReadModels.Fence is not null)
             return;
         var now = node.Now();
-        var exhausted = ExhaustedSubnets();
+        var exhausted = GetExhaustedSubnets();
         var idle = IdleBlocks
-            .Of(network.Decided, now.At, node.AddressCooldown, exhausted)
-            .Where(b => !node.ReadModels.UnjournaledIn(network.Id).Any(b.Contains))
+            .FindReleasable(network.PendingState, now.At, node.AddressCooldown, exhausted)
+            .Where(b => !node.ReadModels.GetUnjournaledAddresses(network.Id).Any(b.Contains))
             .ToHashSet();
         foreach (var busy in _idleSince.Keys.Where(b => !idle.Contains(b)).ToList())
             _idleSince.Remove(busy);
@@ -57,42 +62,47 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
             _idleSince.TryAdd(block, now.At);
         ImmutableArray<Prefix> unneeded = [.. idle.Where(IsUnneeded)];
         if (!unneeded.IsEmpty)
-            GiveBack(unneeded, exhausted);
+            Release(unneeded, exhausted);
 
         bool IsUnneeded(Prefix block) =>
-            BlockPlan.IsLoan(block, network.Decided.Spec!)
+            BlockPlan.IsLoan(block, network.PendingState.Spec!)
             || exhausted.Any(s => s.Contains(block))
-            || now.At - _idleSince[block] >= IdleFor;
+            || now.At - _idleSince[block] >= IdleTimeout;
     }
 
     private int HostCount => node.ReadModels.Catalogue.Current.Hosts.Count;
 
-    private void Refused(Prefix subnet, string? why)
+    private void RecordRefusal(Prefix subnet, string? reason)
     {
-        if (why is null)
+        if (reason is null)
             return;
         _refusedAt[subnet] = node.Clock.GetTimestamp();
         network.Log.Warning(
             "subnet {Subnet} of network {Network} is low on free addresses on this host: {Why}",
             subnet,
-            network.Decided.Spec?.Name,
-            why
+            network.PendingState.Spec?.Name,
+            reason
         );
     }
 
     /// <summary>Returns the subnets without a free block, or none if no other host could need one.</summary>
-    private ImmutableArray<Prefix> ExhaustedSubnets() =>
+    private ImmutableArray<Prefix> GetExhaustedSubnets() =>
         network.Entry is { } entry && HostCount > 1
-            ? [.. network.Decided.Spec!.Subnets.Where(s => FreeBlocks.AreGone(s, entry)).Select(s => s.Prefix)]
+            ?
+            [
+                .. network
+                    .PendingState.Spec!.Subnets.Where(s => FreeBlocks.AreExhausted(s, entry))
+                    .Select(s => s.Prefix),
+            ]
             : [];
 
-    private void GiveBack(ImmutableArray<Prefix> blocks, ImmutableArray<Prefix> exhausted)
+    private void Release(ImmutableArray<Prefix> blocks, ImmutableArray<Prefix> exhausted)
     {
-        ImmutableArray<Claim> given = [.. blocks.Select(b => new Claim(b, network.Decided.Blocks[b].Epoch))];
+        ImmutableArray<Claim> released = [.. blocks.Select(b => new Claim(b, network.PendingState.Blocks[b].Epoch))];
         network.Decide(new SurrenderIdle(node.Now(), blocks, node.AddressCooldown, exhausted), _ =>
         {
             node.CrashPoint("block-release.surrendered");
-            claims.Release([.. given.Where(c => !network.State.Blocks.ContainsKey(c.Block))]);
+            claims.Release([.. released.Where(c => !network.State.Blocks.ContainsKey(c.Block))]);
             services.Reconciler.Tell(new Reconcile(WithSandboxes: false)); // Removes the unreachable route.
         });
     }

@@ -21,41 +21,38 @@ internal sealed class LeaveAll : INoSerializationVerificationNeeded
 /// Detaches all networks when this host leaves the cluster, and blocks further attachments and joins. Once all are
 /// detached, only a restart reverses this, because it is unknown which requests the registry has received.
 /// </summary>
-internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggingAdapter log)
+internal sealed class ClusterLeave(NodeContext node, RecentNetworkChanges changes, ILoggingAdapter log)
 {
-    private const int ShownEndpoints = 5;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private const int MaxListedEndpoints = 5;
+    private static readonly TimeSpan DetachTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>The catalogue to apply if leaving fails.</summary>
     private Catalogue _newest = Catalogue.Empty;
 
-    public static Refusal IsLeaving { get; } =
-        new(
-            RefusalCodes.NotReady,
-            "this host is leaving or has left the cluster. Restart ipvland to use it again."
-        );
+    public static Refusal LeavingRefusal { get; } =
+        new(RefusalCodes.NotReady, "this host is leaving or has left the cluster. Restart ipvland to use it again.");
 
     /// <param name="networks">Receives <see cref="Ended"/> when all networks have replied.</param>
-    /// <param name="actorOf">Returns the actor of a network.</param>
-    public void Begin(IActorRef asker, IActorRef networks, Func<NetworkId, IActorRef> actorOf)
+    /// <param name="getActor">Returns the actor of a network.</param>
+    public void Begin(IActorRef replyTo, IActorRef networks, Func<NetworkId, IActorRef> getActor)
     {
-        if ((node.ReadModels.Fence ?? WhyInUse()) is { } refusal)
+        if ((node.ReadModels.Fence ?? CheckNoEndpoints()) is { } refusal)
         {
-            asker.Tell(refusal);
+            replyTo.Tell(refusal);
             return;
         }
 
-        (heard.IsLeaving, _newest) = (true, node.ReadModels.Catalogue.Current);
-        Task.WhenAll(node.View.Current.Networks.Keys.Select(id => Depart(id, actorOf(id))).ToList())
-            .PipeTo(networks, success: refusals => new Ended(asker, refusals.FirstOrDefault(r => r is not null)));
+        (changes.IsLeaving, _newest) = (true, node.ReadModels.Catalogue.Current);
+        Task.WhenAll(node.View.Current.Networks.Keys.Select(id => Depart(id, getActor(id))).ToList())
+            .PipeTo(networks, success: refusals => new Ended(replyTo, refusals.FirstOrDefault(r => r is not null)));
     }
 
-    public void Remember(Catalogue catalogue) => _newest = catalogue.IsOlderThan(_newest) ? _newest : catalogue;
+    public void DeferCatalogue(Catalogue catalogue) => _newest = catalogue.IsOlderThan(_newest) ? _newest : catalogue;
 
     /// <returns>The catalogue to apply if the host stays, or null if it has left.</returns>
     public Catalogue? End(Ended ended)
     {
-        heard.IsLeaving = ended.Refusal is null;
+        changes.IsLeaving = ended.Refusal is null;
         if (ended.Refusal is not { } refusal)
         {
             log.Info("detached all networks from this host to leave the cluster");
@@ -70,18 +67,18 @@ internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggi
     {
         try
         {
-            return await network.Ask<object>(new Depart(id), Patience) as Refusal;
+            return await network.Ask<object>(new Depart(id), DetachTimeout) as Refusal;
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {
             return new(
                 RefusalCodes.NotReady,
-                $"detaching network {id} timed out after {Patience.TotalSeconds} s. Retry the command."
+                $"detaching network {id} timed out after {DetachTimeout.TotalSeconds} s. Retry the command."
             );
         }
     }
 
-    private Refusal? WhyInUse()
+    private Refusal? CheckNoEndpoints()
     {
         var endpoints = node
             .View.Current.Endpoints.Values.OrderBy(e => e.Name, StringComparer.Ordinal)
@@ -89,14 +86,14 @@ internal sealed class ClusterLeave(NodeContext node, NetworksHeard heard, ILoggi
             .ToList();
         if (endpoints.Count == 0)
             return null;
-        var more = endpoints.Count > ShownEndpoints ? $" and {endpoints.Count - ShownEndpoints} more" : "";
+        var more = endpoints.Count > MaxListedEndpoints ? $" and {endpoints.Count - MaxListedEndpoints} more" : "";
         return new(
             RefusalCodes.NetworkInUse,
-            $"this host has endpoints ({string.Join(", ", endpoints.Take(ShownEndpoints))}{more}) whose addresses "
+            $"this host has endpoints ({string.Join(", ", endpoints.Take(MaxListedEndpoints))}{more}) whose addresses "
                 + "would be reassigned. Remove them before leaving the cluster."
         );
     }
 
     /// <param name="Refusal">The reason a network is still attached, or null if all were detached.</param>
-    internal sealed record Ended(IActorRef Asker, Refusal? Refusal) : INoSerializationVerificationNeeded;
+    internal sealed record Ended(IActorRef ReplyTo, Refusal? Refusal) : INoSerializationVerificationNeeded;
 }

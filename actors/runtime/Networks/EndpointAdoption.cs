@@ -19,45 +19,47 @@ internal sealed class EndpointAdoption(
     /// <summary>
     /// Requests each of the link's addresses through normal allocation, so that the registry decides ownership.
     /// </summary>
-    public void Adopt(StrayLink link, IActorRef asker)
+    public void Adopt(OrphanedLink link, IActorRef replyTo)
     {
-        if (network.Decided.Spec is not { } spec)
+        if (network.PendingState.Spec is not { } spec)
         {
-            asker.Tell(AddressAllocator.NotAttached);
+            replyTo.Tell(AddressAllocator.NotAttached);
             return;
         }
 
-        ImmutableArray<Prefix> wishes =
+        ImmutableArray<Prefix> requested =
         [
-            .. link.Addresses.Where(a => spec.SubnetOf(a) is not null).Select(Prefix.Single),
+            .. link.Addresses.Where(a => spec.FindSubnet(a) is not null).Select(Prefix.Single),
         ];
-        if (wishes.IsEmpty)
+        if (requested.IsEmpty)
         {
-            asker.Tell(new Refusal(RefusalCodes.AddressInvalid, $"the link has no address in network {spec.Name}"));
+            replyTo.Tell(new Refusal(RefusalCodes.AddressInvalid, $"the link has no address in network {spec.Name}"));
             return;
         }
 
-        var name = link.NameFor(n => network.Decided.HolderNamed(n) is { } holder && holder != link.Endpoint);
+        var name = link.ChooseName(n =>
+            network.PendingState.FindHolderByName(n) is { } holder && holder != link.Endpoint
+        );
         addresses.Allocate(
-            () => addresses.CommandFor(link.Endpoint, name, wishes),
-            _ => AdoptAs(name, link, asker),
-            asker
+            () => addresses.CreateCommand(link.Endpoint, name, requested),
+            _ => AdoptAs(name, link, replyTo),
+            replyTo
         );
     }
 
-    private void AdoptAs(string name, StrayLink link, IActorRef asker)
+    private void AdoptAs(string name, OrphanedLink link, IActorRef replyTo)
     {
         node.CrashPoint("endpoint-adopt.allocated");
-        var held = network.State.AddressesOf(link.Endpoint);
+        var allocated = network.State.GetAddresses(link.Endpoint);
         network.Log.Warning(
             "the container at {Path} has link {Link} with {Addresses}, which is missing from the journal. Adopting "
                 + "it as endpoint {Name}",
             link.Sandbox.Path,
             link.Slave.Link.Name,
-            string.Join(", ", held),
+            string.Join(", ", allocated),
             name
         );
-        var adoption = link.Adoption(node.Now(), name, held, network.State.Spec!);
-        endpoints.Tell(link.Endpoint, new AdoptAt(adoption), asker);
+        var adoption = link.CreateAdoptionCommands(node.Now(), name, allocated, network.State.Spec!);
+        endpoints.Tell(link.Endpoint, new AdoptWithAddresses(adoption), replyTo);
     }
 }

@@ -24,87 +24,88 @@ internal sealed class EndpointJoin(
     EndpointActors endpoints
 )
 {
-    public void Join(Join join, IActorRef asker)
+    public void Join(Join join, IActorRef replyTo)
     {
-        var endpoint = EndpointOf(join);
+        var endpoint = ResolveEndpointId(join);
         var isShared =
-            !join.Sandbox.IsHost && node.View.Current.EndpointsIn(join.Sandbox).Any(e => e.Endpoint != endpoint);
-        if (!isShared && network.Decided.Parent is not { Made: ParentKind.Container })
+            !join.Sandbox.IsHost && node.View.Current.GetEndpointsIn(join.Sandbox).Any(e => e.Endpoint != endpoint);
+        if (!isShared && network.PendingState.Parent is not { Made: ParentKind.Container })
         {
-            Allocate(join, asker);
+            Allocate(join, replyTo);
             return;
         }
 
-        network.Then(
-            services.Lanes.Look(join.Sandbox),
-            sandbox => JoinTo(sandbox, join, endpoint, asker),
-            e => asker.Tell(NetworkServices.NoAnswer(e))
+        network.ContinueWith(
+            services.Netlink.ReadSandbox(join.Sandbox),
+            sandbox => ValidateAndAllocate(sandbox, join, endpoint, replyTo),
+            e => replyTo.Tell(NetworkServices.KernelTimeoutRefusal(e))
         );
     }
 
     /// <summary>An endpoint of that name keeps its id and addresses.</summary>
-    private EndpointId EndpointOf(Join join) => network.Decided.HolderNamed(join.Name) ?? join.Endpoint;
+    private EndpointId ResolveEndpointId(Join join) =>
+        network.PendingState.FindHolderByName(join.Name) ?? join.Endpoint;
 
     /// <summary>
     /// Validates the join against the namespace before changing anything. A parent inside the container must exist.
     /// Earlier endpoints are checked too, because a dead container's endpoints may still be recorded and namespace
     /// inode numbers are quickly reused.
     /// </summary>
-    private void JoinTo(ObservedSandbox sandbox, Join join, EndpointId endpoint, IActorRef asker)
+    private void ValidateAndAllocate(ObservedSandbox sandbox, Join join, EndpointId endpoint, IActorRef replyTo)
     {
-        if (network.Decided.Spec is not { } spec)
+        if (network.PendingState.Spec is not { } spec)
         {
-            asker.Tell(AddressAllocator.NotAttached);
+            replyTo.Tell(AddressAllocator.NotAttached);
             return;
         }
 
         var view = node.View.Current;
-        if (network.Decided.Parent is { Made: ParentKind.Container } parent)
+        if (network.PendingState.Parent is { Made: ParentKind.Container } parent)
         {
-            var (link, refusal) = ParentRules.ChooseIn(sandbox, spec, parent.Name, view);
+            var (link, refusal) = ParentRules.ResolveInSandbox(sandbox, spec, parent.Name, view);
             if (link is null)
             {
-                asker.Tell(refusal!);
+                replyTo.Tell(refusal!);
                 return;
             }
 
             join = join with { Parent = link };
         }
 
-        var others = ContainerRoutes.DefaultsOfOthers(endpoint, join.BringsDefault, sandbox, view);
-        Allocate(join with { OtherDefaults = others }, asker);
+        var others = ContainerRoutes.GetOtherDefaultFamilies(endpoint, join.BringsDefault, sandbox, view);
+        Allocate(join with { OtherDefaults = others }, replyTo);
     }
 
     /// <summary>Allocates addresses. If the endpoint already has them, only waits for pending writes.</summary>
-    private void Allocate(Join join, IActorRef asker)
+    private void Allocate(Join join, IActorRef replyTo)
     {
         var span = Spans.Start("allocate addresses", join.Trace);
         addresses.Allocate(
             () =>
-                addresses.CommandFor(EndpointOf(join), join.Name, join.Wishes, join.Asker) with
+                addresses.CreateCommand(ResolveEndpointId(join), join.Name, join.RequestedAddresses, join.Caller) with
                 {
                     MustBeNew = join.MustBeNew,
                 },
             endpoint =>
             {
                 span?.Dispose();
-                HandToEndpoint(join, endpoint, asker);
+                ForwardToEndpoint(join, endpoint, replyTo);
             },
-            asker
+            replyTo
         );
     }
 
-    private void HandToEndpoint(Join join, EndpointId endpoint, IActorRef asker)
+    private void ForwardToEndpoint(Join join, EndpointId endpoint, IActorRef replyTo)
     {
-        var held = network.State.AddressesOf(endpoint);
-        var unmet = RequestedAddresses.Unmet(join.Wishes, held);
+        var allocated = network.State.GetAddresses(endpoint);
+        var unmet = RequestedAddresses.GetUnsatisfied(join.RequestedAddresses, allocated);
         if (!unmet.IsEmpty)
         {
-            asker.Tell(
+            replyTo.Tell(
                 new Refusal(
                     RefusalCodes.EndpointExists,
-                    $"endpoint {join.Name} already exists with {string.Join(", ", held)}, not "
-                        + $"{string.Join(", ", unmet.Select(RequestedAddresses.Words))}. Remove it first, or use "
+                    $"endpoint {join.Name} already exists with {string.Join(", ", allocated)}, not "
+                        + $"{string.Join(", ", unmet.Select(RequestedAddresses.Format))}. Remove it first, or use "
                         + "another name."
                 )
             );
@@ -112,11 +113,11 @@ internal sealed class EndpointJoin(
         }
 
         var command = new JoinEndpoint(
-            node.Now(join.Asker),
+            node.Now(join.Caller),
             endpoint,
             network.Id,
             join.Name,
-            held,
+            allocated,
             join.Sandbox,
             join.Interface
         )
@@ -127,6 +128,6 @@ internal sealed class EndpointJoin(
             OtherDefaults = join.OtherDefaults,
             Bandwidth = join.Bandwidth,
         };
-        endpoints.Tell(endpoint, new JoinAt(command) { Trace = join.Trace }, asker);
+        endpoints.Tell(endpoint, new JoinWithAddresses(command) { Trace = join.Trace }, replyTo);
     }
 }

@@ -21,97 +21,102 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
     /// <summary>
     /// Adds the host's endpoint after the first container joins and removes it after the last leaves.
     /// </summary>
-    public void Follow()
+    public void Sync()
     {
         if (
             _isChanging
-            || network.Decided.Spec is not { HasHostAccess: true }
-            || HostEndpoint.IsAsItShouldBe(network.Decided, node.View.Current)
+            || network.PendingState.Spec is not { HasHostAccess: true }
+            || HostEndpoint.IsInDesiredState(network.PendingState, node.View.Current)
         )
         {
             return;
         }
 
         _isChanging = true;
-        var change = network.Decided.HolderNamed(HostEndpoint.Name) is { } own ? Remove(own) : Join(network.Self);
-        network.Then(
+        var change = network.PendingState.FindHolderByName(HostEndpoint.Name) is { } hostEndpoint
+            ? Remove(hostEndpoint)
+            : Join(network.Self);
+        network.ContinueWith(
             change,
-            answer =>
+            reply =>
             {
                 _isChanging = false;
-                if (answer is Refusal refusal)
-                    Refused(refusal);
+                if (reply is Refusal refusal)
+                    OnRefused(refusal);
                 else
-                    Changed();
+                    OnChanged();
             },
             e =>
             {
                 _isChanging = false;
-                Refused(NetworkServices.NoAnswer(e));
+                OnRefused(NetworkServices.KernelTimeoutRefusal(e));
             }
         );
     }
 
     /// <summary>Adds or removes the host's route to an address that was allocated or released.</summary>
-    public void Happened(HostNetworkEvent @event)
+    public void OnEventPersisted(HostNetworkEvent @event)
     {
         if (network.State.Spec is not { HasHostAccess: true } || @event is not (AddressAllocated or AddressReleased))
             return;
         if (HostEndpoint.IsJoined(network.State, node.View.Current))
         {
-            var (address, stands) = @event is AddressAllocated e
+            var (address, isDesired) = @event is AddressAllocated e
                 ? (e.Address, e.Kind != AddressKind.Reserved && e.EndpointName != HostEndpoint.Name)
                 : (((AddressReleased)@event).Address, false);
-            services.Reconciler.Tell(new OwnRoute(HostEndpoint.RouteTo(network.Id, address), stands));
+            services.Reconciler.Tell(new OwnRoute(HostEndpoint.RouteTo(network.Id, address), isDesired));
         }
 
         network.Self.Tell(HoldersChanged.Instance);
     }
 
     /// <summary>Removes the host's endpoint if it is the last one, so that it does not block detaching.</summary>
-    public void LeaveFirst(Action then)
+    public void RemoveIfLast(Action callback)
     {
-        if (network.Decided.HolderNamed(HostEndpoint.Name) is { } own && network.Decided.Holders.Count == 1)
-            network.Then(Remove(own), _ => then(), _ => then());
+        if (
+            network.PendingState.FindHolderByName(HostEndpoint.Name) is { } hostEndpoint
+            && network.PendingState.Holders.Count == 1
+        )
+            network.ContinueWith(Remove(hostEndpoint), _ => callback(), _ => callback());
         else
-            then();
+            callback();
     }
 
-    private Task<object> Remove(EndpointId own) =>
-        network.Self.Ask<object>(new Remove(network.Id, own), NetworkServices.KernelTimeout);
+    private Task<object> Remove(EndpointId hostEndpoint) =>
+        network.Self.Ask<object>(new Remove(network.Id, hostEndpoint), NetworkServices.KernelTimeout);
 
     private async Task<object> Join(IActorRef self)
     {
-        var host = await services.Lanes.IdentifyHost();
+        var host = await services.Netlink.IdentifyHost();
         if (host.Sandbox is null)
             return new Refusal(RefusalCodes.KernelRefused, host.Fault!.Text);
         var join = new Join(
             network.Id,
             EndpointId.From(Guid.NewGuid()),
             HostEndpoint.Name,
-            RequestedAddresses.OfEachFamily(null, null),
+            RequestedAddresses.OnePerFamily(null, null),
             host.Sandbox,
             Ownership.HostSlaveName(network.Id)
         );
         return await self.Ask<object>(join, NetworkServices.KernelTimeout);
     }
 
-    private void Changed()
+    private void OnChanged()
     {
         _lastRefusal = "";
         services.Reconciler.Tell(new Reconcile(WithSandboxes: false)); // Adds routes to all local containers.
-        Follow();
+        Sync();
     }
 
     /// <summary>Logs a new failure. Container links are unaffected, and the change is retried periodically.</summary>
-    private void Refused(Refusal refusal)
+    private void OnRefused(Refusal refusal)
     {
         if (_lastRefusal != refusal.Text)
         {
             network.Log.Warning(
                 "failed to configure host_access for network {Network}, so this host cannot reach its containers: "
                     + "{Refusal}",
-                network.Decided.Spec?.Name,
+                network.PendingState.Spec?.Name,
                 refusal.Text
             );
         }
@@ -119,7 +124,7 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
         _lastRefusal = refusal.Text;
     }
 
-    /// <summary>Makes the network actor call <see cref="Follow"/> after it has handled the current event.</summary>
+    /// <summary>Makes the network actor call <see cref="Sync"/> after it has handled the current event.</summary>
     internal sealed class HoldersChanged : INoSerializationVerificationNeeded
     {
         public static readonly HoldersChanged Instance = new();

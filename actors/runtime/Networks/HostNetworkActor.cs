@@ -21,7 +21,7 @@ internal sealed class HostNetworkActor
         IHostNetwork,
         IWithTimers
 {
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(30);
 
     private readonly NodeContext _node;
     private readonly NetworkId _network;
@@ -35,7 +35,7 @@ internal sealed class HostNetworkActor
     private readonly BlockClaims _claims;
     private readonly BlockOwnership _ownership;
     private readonly BlockReserve _reserve;
-    private readonly AddressLending _lending;
+    private readonly AddressLender _lender;
     private readonly AddressRelease _release;
 
     private readonly EndpointActors _endpoints;
@@ -49,11 +49,11 @@ internal sealed class HostNetworkActor
         (_node, _network, _services) = (node, network, services);
         _endpoints = new(this, Context, node, services.Reconciler);
 
-        _probe = new(this, node, services.Lanes);
+        _probe = new(this, node, services.Netlink);
         _claims = new(this, node, services, _probe, () => _ownership!.Compare());
         _ownership = new(this, node, services, _claims, _endpoints);
         _reserve = new(this, node, services, _claims);
-        _lending = new(this, node, _ownership);
+        _lender = new(this, node, _ownership);
         _release = new(this, node, _endpoints);
 
         var addresses = new AddressAllocator(this, node, _claims, _reserve, _ownership, _endpoints);
@@ -69,13 +69,13 @@ internal sealed class HostNetworkActor
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>Each container adds two events, so the journal keeps growing over the years.</summary>
-    protected override int SnapshotEvery => 2_000;
+    protected override int SnapshotInterval => 2_000;
 
     NetworkId IHostNetwork.Id => _network;
 
     HostNetworkState IHostNetwork.State => State;
 
-    HostNetworkState IHostNetwork.Decided => Decided;
+    HostNetworkState IHostNetwork.PendingState => PendingState;
 
     CatalogueEntry? IHostNetwork.Entry => _node.ReadModels.Catalogue.Current.Networks.GetValueOrDefault(_network);
 
@@ -83,15 +83,15 @@ internal sealed class HostNetworkActor
 
     ILoggingAdapter IHostNetwork.Log => Log;
 
-    bool IHostNetwork.Decide(HostNetworkCommand command, Action<Refusal?> then) => Decide(command, then);
+    bool IHostNetwork.Decide(HostNetworkCommand command, Action<Refusal?> callback) => Decide(command, callback);
 
-    void IHostNetwork.Together(Action decide) => Together(decide);
+    void IHostNetwork.PersistAsBatch(Action decide) => PersistAsBatch(decide);
 
-    void IHostNetwork.Then<T>(Task<T> task, Action<T> next, Action<Exception> failed) =>
-        Step.After(task, Self, Asker, next, failed);
+    void IHostNetwork.ContinueWith<T>(Task<T> task, Action<T> next, Action<Exception> failed) =>
+        ActorContinuation.Schedule(task, Self, ReplyTo, next, failed);
 
     protected override void PreStart() =>
-        Timers.StartPeriodicTimer(nameof(PeriodicCheck), PeriodicCheck.Instance, CheckEvery);
+        Timers.StartPeriodicTimer(nameof(PeriodicCheck), PeriodicCheck.Instance, CheckInterval);
 
     protected override void OnRecover(object message)
     {
@@ -103,12 +103,12 @@ internal sealed class HostNetworkActor
         _ownership.FenceEndpoints();
     }
 
-    protected override void Happened(HostNetworkEvent @event)
+    protected override void OnEventPersisted(HostNetworkEvent @event)
     {
         _node.View.Update(view => view.With(_network, State));
         if (State.Spec?.IsRouted != false)
             _services.Routes.Tell(OwnRoutesChanged.Instance);
-        _hostAccess.Happened(@event);
+        _hostAccess.OnEventPersisted(@event);
     }
 
     /// <summary>Triggers a reconciliation, which applies the journaled state and re-creates this actor.</summary>
@@ -116,7 +116,7 @@ internal sealed class HostNetworkActor
 
     protected override void PostStop()
     {
-        _claims.Interrupt();
+        _claims.FailPending();
         base.PostStop();
     }
 
@@ -124,18 +124,18 @@ internal sealed class HostNetworkActor
     {
         switch (message)
         {
-            case Step step:
-                step.Next();
+            case ActorContinuation step:
+                step.Run();
                 break;
             case PeriodicCheck:
-                Check();
+                OnPeriodicCheck();
                 break;
 
             case Attach attach:
                 _attachment.Attach(attach, Sender);
                 break;
             case Surrender:
-                _removal.GiveUpBlocks(Sender);
+                _removal.Surrender(Sender);
                 break;
             case Detach:
                 _removal.Detach(Sender);
@@ -150,14 +150,14 @@ internal sealed class HostNetworkActor
                 UnbindNetwork(unbind, Sender);
                 break;
             case HostAccess.HoldersChanged:
-                _hostAccess.Follow();
+                _hostAccess.Sync();
                 break;
 
             case CompareBlocks:
                 _ownership.Compare();
                 break;
             case Lend lend:
-                _lending.Lend(lend, Sender);
+                _lender.Lend(lend, Sender);
                 break;
 
             case Join join:
@@ -180,8 +180,8 @@ internal sealed class HostNetworkActor
                 _reservations.Create(create, Sender);
                 break;
 
-            case IToEndpoint to:
-                _endpoints.Tell(to.Endpoint, to, Sender);
+            case IEndpointMessage request:
+                _endpoints.Tell(request.Endpoint, request, Sender);
                 break;
             case EndpointEnded ended:
                 _release.Release(ended);
@@ -190,7 +190,7 @@ internal sealed class HostNetworkActor
                 _endpoints.Stop(passivate.Endpoint);
                 break;
             case Terminated terminated:
-                if (!_endpoints.Stopped(EndpointId.Parse(terminated.ActorRef.Path.Name)))
+                if (!_endpoints.OnStopped(EndpointId.Parse(terminated.ActorRef.Path.Name)))
                     _release.ReleaseOrphans(); // The endpoint actor failed, possibly after a removal.
                 break;
             default:
@@ -199,23 +199,23 @@ internal sealed class HostNetworkActor
         }
     }
 
-    private void BindNetwork(Bind bind, IActorRef asker) =>
-        Decide(new BindNetwork(_node.Now(bind.Asker), bind.Key, bind.IsMaker), refusal =>
+    private void BindNetwork(Bind bind, IActorRef replyTo) =>
+        Decide(new BindNetwork(_node.Now(bind.Caller), bind.Key, bind.IsCreator), refusal =>
         {
             _node.CrashPoint("network-bind.journaled");
-            asker.Tell((object?)refusal ?? Done.Instance);
+            replyTo.Tell((object?)refusal ?? Done.Instance);
         });
 
-    private void UnbindNetwork(Unbind unbind, IActorRef asker) =>
-        Decide(new UnbindNetwork(_node.Now(unbind.Asker)), refusal => asker.Tell((object?)refusal ?? Done.Instance));
+    private void UnbindNetwork(Unbind unbind, IActorRef replyTo) =>
+        Decide(new UnbindNetwork(_node.Now(unbind.Caller)), refusal => replyTo.Tell((object?)refusal ?? Done.Instance));
 
     /// <summary>Retries refused or lost operations and releases idle resources.</summary>
-    private void Check()
+    private void OnPeriodicCheck()
     {
         _ownership.Compare();
-        _reserve.GiveBackIdle();
+        _reserve.ReleaseIdle();
         _release.ReleaseOrphans();
-        _hostAccess.Follow();
-        _probe.AskAgain();
+        _hostAccess.Sync();
+        _probe.Reprobe();
     }
 }

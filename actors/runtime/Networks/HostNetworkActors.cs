@@ -11,15 +11,15 @@ internal sealed class HostNetworkActors(IActorContext context, NodeContext node,
 {
     private readonly HashSet<NetworkId> _stopping = [];
 
-    public bool Has(NetworkId network) => !context.Child(network.Value).IsNobody();
+    public bool Contains(NetworkId network) => !context.Child(network.Value).IsNobody();
 
     /// <summary>Returns whether the actor still exists but no longer processes messages.</summary>
     public bool IsStopping(NetworkId network) => _stopping.Contains(network);
 
     /// <summary>Returns the network's actor, starting it if necessary.</summary>
-    public IActorRef Get(NetworkId network)
+    public IActorRef GetOrStart(NetworkId network)
     {
-        if (Has(network))
+        if (Contains(network))
             return context.Child(network.Value);
         var child = context.ActorOf(Props.Create<HostNetworkActor>(node, network, services), network.Value);
         child.Tell(new CompareBlocks(network)); // A previous instance may have stopped before comparing.
@@ -34,5 +34,5 @@ internal sealed class HostNetworkActors(IActorContext context, NodeContext node,
         context.Stop(child);
     }
 
-    public void Stopped(HostNetworkStopped stopped) => _stopping.Remove(stopped.Network);
+    public void OnStopped(HostNetworkStopped stopped) => _stopping.Remove(stopped.Network);
 }

@@ -12,22 +12,22 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>A message for the local actor of one network.</summary>
-public interface IToNetwork : INoSerializationVerificationNeeded
+public interface INetworkMessage : INoSerializationVerificationNeeded
 {
     NetworkId Network { get; }
 }
 
 /// <summary>A request whose caller is recorded in the journal.</summary>
-public abstract record AskedOfNetwork(NetworkId Network) : IToNetwork
+public abstract record AuditedNetworkRequest(NetworkId Network) : INetworkMessage
 {
     /// <inheritdoc cref="Stamp.Asker"/>
-    public string Asker { get; init; } = Stamp.Node;
+    public string Caller { get; init; } = Stamp.Node;
 }
 
 /// <summary>
 /// A request for an endpoint. The reply is an <see cref="EndpointState"/> or a <see cref="Refusal"/>.
 /// </summary>
-public interface IToEndpoint : IToNetwork
+public interface IEndpointMessage : INetworkMessage
 {
     EndpointId Endpoint { get; }
 }
@@ -47,50 +47,50 @@ public sealed record CatalogueCompared(long Version) : INoSerializationVerificat
 /// <summary>
 /// Attaches the network to this host. The reply is <see cref="AttachResult"/> once the parent link exists.
 /// </summary>
-public sealed record Attach(NetworkId Network, NetworkSpec Spec, DateTimeOffset Created) : IToNetwork;
+public sealed record Attach(NetworkId Network, NetworkSpec Spec, DateTimeOffset Created) : INetworkMessage;
 
 /// <param name="Refusal">The failure, or null if the network is attached and configured in the kernel.</param>
 public sealed record AttachResult(NetworkId Network, Refusal? Refusal) : INoSerializationVerificationNeeded;
 
 /// <summary>Detaches a network that was removed from the cluster. The reply is <see cref="DetachResult"/>.</summary>
-public sealed record Detach(NetworkId Network) : IToNetwork;
+public sealed record Detach(NetworkId Network) : INetworkMessage;
 
 /// <summary>Nothing of the network is left in this host's kernel.</summary>
 public sealed record DetachResult(NetworkId Network) : INoSerializationVerificationNeeded;
 
-/// <summary>Surrenders all blocks. The reply is <see cref="BlocksGivenUp"/> or a <see cref="Refusal"/>.</summary>
-public sealed record Surrender(NetworkId Network) : IToNetwork;
+/// <summary>Surrenders all blocks. The reply is <see cref="SurrenderResult"/> or a <see cref="Refusal"/>.</summary>
+public sealed record Surrender(NetworkId Network) : INetworkMessage;
 
-public sealed record BlocksGivenUp(ImmutableArray<Claim> Claims) : INoSerializationVerificationNeeded;
+public sealed record SurrenderResult(ImmutableArray<Claim> Claims) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Lends an address from a local block to another host. The reply is <see cref="Done"/> or a <see cref="Refusal"/>.
 /// </summary>
-public sealed record Lend(NetworkId Network, Ip Address, HostId To, long Epoch) : IToNetwork;
+public sealed record Lend(NetworkId Network, Ip Address, HostId To, long Epoch) : INetworkMessage;
 
 /// <summary>Compares this host's blocks with the new catalogue in the read model. There is no reply.</summary>
-public sealed record CompareBlocks(NetworkId Network) : IToNetwork;
+public sealed record CompareBlocks(NetworkId Network) : INetworkMessage;
 
 /// <summary>
 /// Surrenders all blocks and detaches the network because this host is leaving the cluster. The reply is
 /// <see cref="Done"/> or a <see cref="Refusal"/>.
 /// </summary>
-public sealed record Depart(NetworkId Network) : IToNetwork;
+public sealed record Depart(NetworkId Network) : INetworkMessage;
 
 /// <summary>Deletes the link of an endpoint whose address this host no longer owns. There is no reply.</summary>
-public sealed record FenceEndpoint(NetworkId Network, EndpointId Endpoint) : IToNetwork;
+public sealed record FenceEndpoint(NetworkId Network, EndpointId Endpoint) : INetworkMessage;
 
 /// <summary>Joins a container. The reply is an <see cref="EndpointState"/> or a <see cref="Refusal"/>.</summary>
 /// <param name="Endpoint">A new ID, used if no endpoint has that name.</param>
-/// <param name="Wishes">One prefix per address. See <see cref="Domain.Ipam.RequestedAddresses"/>.</param>
+/// <param name="RequestedAddresses">One prefix per address. See <see cref="Domain.Ipam.RequestedAddresses"/>.</param>
 public sealed record Join(
     NetworkId Network,
     EndpointId Endpoint,
     string Name,
-    ImmutableArray<Prefix> Wishes,
+    ImmutableArray<Prefix> RequestedAddresses,
     Sandbox Sandbox,
     LinkName Interface
-) : AskedOfNetwork(Network)
+) : AuditedNetworkRequest(Network)
 {
     public GivenRoutes? Routes { get; init; }
 
@@ -116,40 +116,40 @@ public sealed record Join(
 /// Creates an endpoint for a container link that is missing from the journal. The reply is an
 /// <see cref="EndpointState"/> or a <see cref="Refusal"/>.
 /// </summary>
-public sealed record Adopt(StrayLink Link) : IToNetwork
+public sealed record Adopt(OrphanedLink Link) : INetworkMessage
 {
     public NetworkId Network => Link.Network;
 }
 
 /// <summary>Deletes the endpoint's link but keeps its addresses.</summary>
-public sealed record Leave(NetworkId Network, EndpointId Endpoint) : AskedOfNetwork(Network), IToEndpoint;
+public sealed record Leave(NetworkId Network, EndpointId Endpoint) : AuditedNetworkRequest(Network), IEndpointMessage;
 
 /// <summary>Deletes the endpoint's link and releases its addresses.</summary>
-public sealed record Remove(NetworkId Network, EndpointId Endpoint) : AskedOfNetwork(Network), IToEndpoint;
+public sealed record Remove(NetworkId Network, EndpointId Endpoint) : AuditedNetworkRequest(Network), IEndpointMessage;
 
 /// <summary>
 /// Records a local container runtime's key for the network. The reply is <see cref="Done"/> or a <see cref="Refusal"/>.
 /// </summary>
-public sealed record Bind(NetworkId Network, string Key, bool IsMaker) : AskedOfNetwork(Network);
+public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : AuditedNetworkRequest(Network);
 
 /// <summary>Removes the container runtime's binding. The reply is <see cref="Done"/>.</summary>
-public sealed record Unbind(NetworkId Network) : AskedOfNetwork(Network);
+public sealed record Unbind(NetworkId Network) : AuditedNetworkRequest(Network);
 
 /// <summary>
 /// Reserves an address for a future endpoint. The reply is an <see cref="InterfaceAddress"/> or a
 /// <see cref="Refusal"/>.
 /// </summary>
-public sealed record Reserve(NetworkId Network, IpFamily Family, Ip? Wanted) : AskedOfNetwork(Network);
+public sealed record Reserve(NetworkId Network, IpFamily Family, Ip? RequestedAddress) : AuditedNetworkRequest(Network);
 
 /// <summary>Releases a reserved address. The reply is <see cref="Done"/>.</summary>
-public sealed record FreeReservation(NetworkId Network, Ip Address) : AskedOfNetwork(Network);
+public sealed record FreeReservation(NetworkId Network, Ip Address) : AuditedNetworkRequest(Network);
 
 /// <summary>
 /// Creates an endpoint with exactly these addresses. The reply is an <see cref="EndpointState"/> or a
 /// <see cref="Refusal"/>.
 /// </summary>
 public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip? Ip6, bool? BringsDefault)
-    : AskedOfNetwork(Network)
+    : AuditedNetworkRequest(Network)
 {
     /// <inheritdoc cref="Domain.Endpoints.EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
@@ -158,14 +158,14 @@ public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip?
 /// <summary>Creates the endpoint's link for a container runtime to move into the sandbox.</summary>
 /// <param name="PicksDefault">See <see cref="HandOverEndpointCommand.PicksDefault"/>.</param>
 public sealed record HandOver(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool PicksDefault = false)
-    : AskedOfNetwork(Network),
-        IToEndpoint;
+    : AuditedNetworkRequest(Network),
+        IEndpointMessage;
 
 /// <summary>Removes an endpoint that no longer exists in its container runtime.</summary>
-public sealed record Forget(NetworkId Network, EndpointId Endpoint) : AskedOfNetwork(Network), IToEndpoint;
+public sealed record Forget(NetworkId Network, EndpointId Endpoint) : AuditedNetworkRequest(Network), IEndpointMessage;
 
 /// <summary>Reports that the endpoint's namespace no longer exists. There is no reply.</summary>
-public sealed record SandboxGone(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox) : IToEndpoint;
+public sealed record SandboxGone(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox) : IEndpointMessage;
 
 /// <summary>The timer message on which a network retries failed operations and releases idle resources.</summary>
 internal sealed class PeriodicCheck : INoSerializationVerificationNeeded

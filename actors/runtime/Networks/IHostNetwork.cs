@@ -19,7 +19,7 @@ internal interface IHostNetwork
     HostNetworkState State { get; }
 
     /// <summary>The state including pending writes. Commands are decided against this state.</summary>
-    HostNetworkState Decided { get; }
+    HostNetworkState PendingState { get; }
 
     /// <summary>The network's entry in the latest catalogue that this host has received.</summary>
     CatalogueEntry? Entry { get; }
@@ -31,14 +31,14 @@ internal interface IHostNetwork
     ILoggingAdapter Log { get; }
 
     /// <summary>
-    /// Decides a command. <paramref name="then"/> runs once the events are on disk, with null or the refusal.
+    /// Decides a command. <paramref name="callback"/> runs once the events are on disk, with null or the refusal.
     /// </summary>
     /// <returns>Whether it was accepted.</returns>
-    bool Decide(HostNetworkCommand command, Action<Refusal?> then);
+    bool Decide(HostNetworkCommand command, Action<Refusal?> callback);
 
     /// <summary>Persists the events of all decisions made in the callback as one batch.</summary>
-    void Together(Action decide);
+    void PersistAsBatch(Action decide);
 
     /// <summary>Runs a continuation inside the actor when the task completes, without blocking.</summary>
-    void Then<T>(Task<T> task, Action<T> next, Action<Exception> failed);
+    void ContinueWith<T>(Task<T> task, Action<T> next, Action<Exception> failed);
 }

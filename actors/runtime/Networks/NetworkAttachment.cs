@@ -11,39 +11,43 @@ namespace IpvlanActors.Runtime.Networks;
 /// <summary>Attaches a network: chooses its parent link, journals the choice and waits for the link to exist.</summary>
 internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, NetworkServices services)
 {
-    public void Attach(Attach attach, IActorRef asker)
+    public void Attach(Attach attach, IActorRef replyTo)
     {
-        if (network.Decided.IsAttached)
+        if (network.PendingState.IsAttached)
         {
-            network.Decide(CommandFor(attach, network.Decided.Parent!), _ => WaitForKernel(asker));
+            network.Decide(CreateCommand(attach, network.PendingState.Parent!), _ => WaitForKernel(replyTo));
             return;
         }
 
-        network.Then(services.Lanes.Links(), kernel => AttachTo(kernel, attach, asker), e => NoAnswer(e, asker));
+        network.ContinueWith(
+            services.Netlink.GetLinks(),
+            kernel => AttachTo(kernel, attach, replyTo),
+            e => ReplyTimedOut(e, replyTo)
+        );
     }
 
-    private void AttachTo(ObservedKernel kernel, Attach attach, IActorRef asker)
+    private void AttachTo(ObservedKernel kernel, Attach attach, IActorRef replyTo)
     {
         var (parent, refusal) = ChooseParent(attach.Spec, kernel);
         if (parent is null)
         {
-            asker.Tell(new AttachResult(network.Id, refusal));
+            replyTo.Tell(new AttachResult(network.Id, refusal));
             return;
         }
 
-        network.Decide(CommandFor(attach, parent), refused =>
+        network.Decide(CreateCommand(attach, parent), refused =>
         {
             node.CrashPoint("network-create.attached");
             // This releases the reserved parent if the attachment was refused.
             node.View.Update(view => view.With(network.Id, network.State, events: 0));
             if (refused is null)
-                WaitForKernel(asker);
+                WaitForKernel(replyTo);
             else
-                asker.Tell(new AttachResult(network.Id, refused));
+                replyTo.Tell(new AttachResult(network.Id, refused));
         });
     }
 
-    private AttachNetwork CommandFor(Attach attach, ParentLink parent) =>
+    private AttachNetwork CreateCommand(Attach attach, ParentLink parent) =>
         new(node.Now(), network.Id, attach.Spec, parent, attach.Created);
 
     /// <summary>
@@ -52,7 +56,7 @@ internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, 
     /// </summary>
     private (ParentLink? Link, Refusal? Refusal) ChooseParent(NetworkSpec spec, ObservedKernel kernel)
     {
-        var auto = services.AutoLink(spec, node.HostName);
+        var auto = services.GetAutoParent(spec, node.HostName);
         (ParentLink? Link, Refusal? Refusal) choice = default;
         node.View.Update(view =>
         {
@@ -63,25 +67,25 @@ internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, 
     }
 
     /// <summary>Replies only when the parent link exists in the kernel. The journal entry is not enough.</summary>
-    private void WaitForKernel(IActorRef asker) =>
-        network.Then(
-            services.FollowInKernel(new(network.Id)),
+    private void WaitForKernel(IActorRef replyTo) =>
+        network.ContinueWith(
+            services.SyncKernel(new(network.Id)),
             report =>
             {
                 node.CrashPoint("network-create.linked");
-                asker.Tell(new AttachResult(network.Id, report is null ? null : WhyNotLinked(report)));
+                replyTo.Tell(new AttachResult(network.Id, report is null ? null : GetLinkFailure(report)));
             },
-            e => NoAnswer(e, asker)
+            e => ReplyTimedOut(e, replyTo)
         );
 
-    private void NoAnswer(Exception e, IActorRef asker) =>
-        asker.Tell(new AttachResult(network.Id, NetworkServices.NoAnswer(e)));
+    private void ReplyTimedOut(Exception e, IActorRef replyTo) =>
+        replyTo.Tell(new AttachResult(network.Id, NetworkServices.KernelTimeoutRefusal(e)));
 
-    private Refusal? WhyNotLinked(KernelReport report)
+    private Refusal? GetLinkFailure(KernelReport report)
     {
-        if (report.Of(network.Id) is { } problem)
+        if (report.GetNetworkProblem(network.Id) is { } problem)
             return new(RefusalCodes.NetworkDegraded, problem.Text);
-        return report.Failed.FirstOrDefault(f => IsOfNetwork(f.Op)).Fault switch
+        return report.Failed.FirstOrDefault(f => AffectsNetwork(f.Op)).Fault switch
         {
             null => null,
             { Class: FaultClass.Unsupported } fault => new(
@@ -92,7 +96,7 @@ internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, 
         };
     }
 
-    private bool IsOfNetwork(KernelOp operation) =>
+    private bool AffectsNetwork(KernelOp operation) =>
         operation switch
         {
             CreateDummy op => op.Name == network.State.Parent?.Name,

@@ -9,48 +9,48 @@ namespace IpvlanActors.Runtime.Networks;
 /// </summary>
 internal sealed class NetworkDetachments(NodeContext node, HostNetworkActors networks)
 {
-    private readonly Dictionary<NetworkId, List<IActorRef>> _askers = [];
+    private readonly Dictionary<NetworkId, List<IActorRef>> _callers = [];
 
-    public IEnumerable<IActorRef> Askers => _askers.Values.SelectMany(askers => askers);
+    public IEnumerable<IActorRef> Callers => _callers.Values.SelectMany(callers => callers);
 
-    public bool Has(NetworkId network) => _askers.ContainsKey(network);
+    public bool IsPending(NetworkId network) => _callers.ContainsKey(network);
 
-    public void Detach(Detach detach, IActorRef asker)
+    public void Detach(Detach detach, IActorRef replyTo)
     {
         var network = detach.Network;
         if (networks.IsStopping(network))
         {
-            asker.Tell(new DetachResult(network));
+            replyTo.Tell(new DetachResult(network));
         }
-        else if (_askers.TryGetValue(network, out var askers))
+        else if (_callers.TryGetValue(network, out var callers))
         {
-            askers.Add(asker);
+            callers.Add(replyTo);
         }
-        else if (networks.Has(network) || node.View.Current.Networks.ContainsKey(network))
+        else if (networks.Contains(network) || node.View.Current.Networks.ContainsKey(network))
         {
-            _askers[network] = [asker];
-            networks.Get(network).Tell(detach);
+            _callers[network] = [replyTo];
+            networks.GetOrStart(network).Tell(detach);
         }
         else
         {
-            asker.Tell(new DetachResult(network));
+            replyTo.Tell(new DetachResult(network));
         }
     }
 
-    public void Detached(DetachResult result)
+    public void OnDetached(DetachResult result)
     {
-        if (!_askers.Remove(result.Network, out var askers))
+        if (!_callers.Remove(result.Network, out var callers))
             return;
-        foreach (var asker in askers)
-            asker.Tell(result);
+        foreach (var replyTo in callers)
+            replyTo.Tell(result);
         if (!node.View.Current.Networks.ContainsKey(result.Network))
             networks.Stop(result.Network);
     }
 
     /// <summary>Resends detach requests whose actor has stopped, for example after a journal failure.</summary>
-    public void TryAgain()
+    public void Retry()
     {
-        foreach (var id in _askers.Keys.Where(id => !networks.Has(id)))
-            networks.Get(id).Tell(new Detach(id));
+        foreach (var id in _callers.Keys.Where(id => !networks.Contains(id)))
+            networks.GetOrStart(id).Tell(new Detach(id));
     }
 }

@@ -19,60 +19,60 @@ internal sealed class NetworkRemoval(
     HostAccess hostAccess
 )
 {
-    public void GiveUpBlocks(IActorRef asker) => hostAccess.LeaveFirst(() => GiveUp(asker));
+    public void Surrender(IActorRef replyTo) => hostAccess.RemoveIfLast(() => SurrenderNow(replyTo));
 
-    public void Detach(IActorRef asker) => hostAccess.LeaveFirst(() => DetachNow(asker));
+    public void Detach(IActorRef replyTo) => hostAccess.RemoveIfLast(() => DetachNow(replyTo));
 
-    public void LeaveCluster(IActorRef asker) => hostAccess.LeaveFirst(() => Leave(asker));
+    public void LeaveCluster(IActorRef replyTo) => hostAccess.RemoveIfLast(() => Leave(replyTo));
 
-    private void GiveUp(IActorRef asker)
+    private void SurrenderNow(IActorRef replyTo)
     {
-        if (claims.WhyNotGivenUp is { } busy)
+        if (claims.SurrenderRefusal is { } busy)
         {
-            asker.Tell(busy);
+            replyTo.Tell(busy);
             return;
         }
 
         // If the removal fails, blocks beyond this limit are released when the next catalogue still lists them.
-        ImmutableArray<Claim> given =
+        ImmutableArray<Claim> released =
         [
             .. network
-                .Decided.Blocks.Take(ReleaseBlocksRequest.MostClaims)
+                .PendingState.Blocks.Take(ReleaseBlocksRequest.MaxClaims)
                 .Select(b => new Claim(b.Key, b.Value.Epoch)),
         ];
         network.Decide(new SurrenderBlocks(node.Now()), refusal =>
         {
             node.CrashPoint("network-rm.surrendered");
-            asker.Tell((object?)refusal ?? new BlocksGivenUp(given));
+            replyTo.Tell((object?)refusal ?? new SurrenderResult(released));
         });
     }
 
-    private void DetachNow(IActorRef asker)
+    private void DetachNow(IActorRef replyTo)
     {
-        var before = network.State;
+        var previous = network.State;
         network.Decide(new DetachNetwork(node.Now()), refusal =>
         {
             node.CrashPoint("network-rm.detached");
             if (refusal is null)
             {
-                network.Then(
-                    services.FollowInKernel(new(network.Id, before)),
-                    _ => Detached(asker),
-                    _ => Detached(asker)
+                network.ContinueWith(
+                    services.SyncKernel(new(network.Id, previous)),
+                    _ => OnDetached(replyTo),
+                    _ => OnDetached(replyTo)
                 );
                 return;
             }
 
             network.Log.Error("failed to detach removed network {Network}: {Refusal}", network.Id, refusal.Text);
-            asker.Tell(new DetachResult(network.Id));
+            replyTo.Tell(new DetachResult(network.Id));
         });
     }
 
-    private void Leave(IActorRef asker)
+    private void Leave(IActorRef replyTo)
     {
-        if (claims.WhyNotGivenUp is { } busy)
+        if (claims.SurrenderRefusal is { } busy)
         {
-            asker.Tell(busy);
+            replyTo.Tell(busy);
             return;
         }
 
@@ -80,15 +80,19 @@ internal sealed class NetworkRemoval(
         {
             node.CrashPoint("cluster-leave.surrendered");
             if (refusal is not null)
-                asker.Tell(refusal);
+                replyTo.Tell(refusal);
             else
-                network.Then(services.Reconcile(), _ => asker.Tell(Done.Instance), _ => asker.Tell(Done.Instance));
+                network.ContinueWith(
+                    services.Reconcile(),
+                    _ => replyTo.Tell(Done.Instance),
+                    _ => replyTo.Tell(Done.Instance)
+                );
         });
     }
 
-    private void Detached(IActorRef asker)
+    private void OnDetached(IActorRef replyTo)
     {
         node.CrashPoint("network-rm.unlinked");
-        asker.Tell(new DetachResult(network.Id));
+        replyTo.Tell(new DetachResult(network.Id));
     }
 }

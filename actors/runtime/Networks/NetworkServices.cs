@@ -11,7 +11,7 @@ namespace IpvlanActors.Runtime.Networks;
 /// <param name="Routes">Notified when this host's own routes may have changed.</param>
 /// <param name="DefaultLink">Looks up the link of the current default route.</param>
 public sealed record NetworkServices(
-    KernelLanes Lanes,
+    NetlinkWorkerPool Netlink,
     IActorRef Reconciler,
     IActorRef Registry,
     IActorRef Routes,
@@ -24,18 +24,18 @@ public sealed record NetworkServices(
     /// Returns the default route's link if the network selects its parent automatically, otherwise null. The lookup is
     /// avoided where possible because it scans all routes, and every routed network adds some.
     /// </summary>
-    public LinkName? AutoLink(NetworkSpec spec, string hostName) =>
-        spec.Parents.For(hostName) == ParentChoice.Auto ? DefaultLink() : null;
+    public LinkName? GetAutoParent(NetworkSpec spec, string hostName) =>
+        spec.Parents.ForHost(hostName) == ParentChoice.Auto ? DefaultLink() : null;
 
     /// <summary>Applies one network's journaled state to the kernel.</summary>
     /// <returns>The reconciler's report, or null if no full reconciliation was needed.</returns>
-    internal async Task<KernelReport?> FollowInKernel(FollowNetwork network) =>
-        await Reconciler.Ask<NetworkFollowed>(network, KernelTimeout) is { IsDone: true } ? null : await Reconcile();
+    internal async Task<KernelReport?> SyncKernel(SyncNetwork network) =>
+        await Reconciler.Ask<NetworkSynced>(network, KernelTimeout) is { IsDone: true } ? null : await Reconcile();
 
     internal Task<KernelReport> Reconcile() =>
         Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false), KernelTimeout);
 
-    internal static Refusal NoAnswer(Exception e) =>
+    internal static Refusal KernelTimeoutRefusal(Exception e) =>
         new(
             RefusalCodes.KernelRefused,
             $"kernel request timed out after {KernelTimeout.TotalSeconds} s ({e.Message}). Check the ipvland log."

@@ -13,13 +13,14 @@ namespace IpvlanActors.Runtime.Networks;
 /// Attaches the networks in the catalogue, detaches removed ones, and retries when a parent link may have reappeared.
 /// Has one <see cref="HostNetworkActor"/> child per network.
 /// </summary>
-/// <param name="heard">State that survives restarts of this actor.</param>
-internal sealed class NetworksActor(NodeContext node, NetworkServices services, NetworksHeard heard) : AskedActor
+/// <param name="changes">State that survives restarts of this actor.</param>
+internal sealed class NetworksActor(NodeContext node, NetworkServices services, RecentNetworkChanges changes)
+    : ReplyOnFailureActor
 {
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<NetworkId, Attach> _waiting = [];
     private readonly HostNetworkActors _networks = new(Context, node, services);
-    private readonly ClusterLeave _leave = new(node, heard, Context.GetLogger());
+    private readonly ClusterLeave _leave = new(node, changes, Context.GetLogger());
 
     private NetworkDetachments _detachments = null!;
 
@@ -31,10 +32,10 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
 
     /// <summary>Replays the latest catalogue to each new instance, because the registry sends it only once.</summary>
     public static Supervised Supervised(NodeContext node, NetworkServices services) =>
-        new(Props.Create<NetworksActor>(node, services, new NetworksHeard()))
+        new(Props.Create<NetworksActor>(node, services, new RecentNetworkChanges()))
         {
-            Remembered = [typeof(CatalogueUpdate)],
-            IsForAnyInstance = static message => message is IToNetwork or NetworkGranted or LeaveAll,
+            ReplayedTypes = [typeof(CatalogueUpdate)],
+            ShouldRedeliver = static message => message is INetworkMessage or NetworkGranted or LeaveAll,
         };
 
     /// <summary>Stops a failed child instead of restarting it, as decider actors do.</summary>
@@ -43,68 +44,70 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     protected override void PreStart()
     {
         _detachments = new(node, _networks);
-        Context.FollowReports(node);
+        Context.SubscribeToReports(node);
         foreach (var network in node.View.Current.Networks.Keys)
-            _networks.Get(network);
+            _networks.GetOrStart(network);
     }
 
     protected override void PostStop()
     {
-        foreach (var asker in _detachments.Askers)
-            Unanswered.Tell(asker, Unanswered.InHost(Unanswered.Interrupted));
+        foreach (var replyTo in _detachments.Callers)
+            FailureReplies.Tell(replyTo, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
     }
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case CatalogueUpdate update when heard.IsLeaving:
-                _leave.Remember(update.Catalogue);
+            case CatalogueUpdate update when changes.IsLeaving:
+                _leave.DeferCatalogue(update.Catalogue);
                 break;
             case CatalogueUpdate update:
-                Follow(update.Catalogue);
+                ApplyCatalogue(update.Catalogue);
                 break;
             case LeaveAll:
-                _leave.Begin(Sender, Self, _networks.Get);
+                _leave.Begin(Sender, Self, _networks.GetOrStart);
                 break;
             case ClusterLeave.Ended ended:
-                LeaveEnded(ended);
+                OnLeaveEnded(ended);
                 break;
-            case NetworkGranted or Join or Create or Reserve or Bind when heard.IsLeaving:
+            case NetworkGranted or Join or Create or Reserve or Bind when changes.IsLeaving:
                 Sender.Tell(
                     message is NetworkGranted late
-                        ? new AttachResult(late.Network, ClusterLeave.IsLeaving)
-                        : ClusterLeave.IsLeaving
+                        ? new AttachResult(late.Network, ClusterLeave.LeavingRefusal)
+                        : ClusterLeave.LeavingRefusal
                 );
                 break;
             case NetworkGranted granted:
-                heard.Granted[granted.Network] = granted.Version;
+                changes.Granted[granted.Network] = granted.Version;
                 node.CrashPoint("network-create.granted");
-                _networks.Get(granted.Network).Forward(new Attach(granted.Network, granted.Spec, granted.Created));
+                _networks
+                    .GetOrStart(granted.Network)
+                    .Forward(new Attach(granted.Network, granted.Spec, granted.Created));
                 break;
             case Detach detach:
-                DetachFrom(detach, Sender);
+                OnDetach(detach, Sender);
                 break;
             case DetachResult result:
-                _detachments.Detached(result);
+                _detachments.OnDetached(result);
                 break;
             case HostNetworkStopped stopped:
-                _networks.Stopped(stopped);
+                _networks.OnStopped(stopped);
                 break;
             case AttachResult result:
-                Attached(result);
+                OnAttachResult(result);
                 break;
             case KernelReport report:
-                Look(report);
+                OnKernelReport(report);
                 break;
             case Surrender surrender when !node.View.Current.Networks.ContainsKey(surrender.Network):
-                Sender.Tell(new BlocksGivenUp([]));
+                Sender.Tell(new SurrenderResult([]));
                 break;
-            case IToNetwork to when node.View.Current.Networks.ContainsKey(to.Network):
-                _networks.Get(to.Network).Forward(to);
+            case INetworkMessage request when node.View.Current.Networks.ContainsKey(request.Network):
+                _networks.GetOrStart(request.Network).Forward(request);
                 break;
-            case IToNetwork to:
-                Sender.Tell(NotHere(to.Network));
+            case INetworkMessage request:
+                Sender.Tell(NotAttachedRefusal(request.Network));
                 break;
             default:
                 Unhandled(message);
@@ -112,49 +115,49 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         }
     }
 
-    private void LeaveEnded(ClusterLeave.Ended ended)
+    private void OnLeaveEnded(ClusterLeave.Ended ended)
     {
         if (_leave.End(ended) is { } newest)
         {
             _compared = Catalogue.Empty;
-            Follow(newest); // Reattaches the networks that were already detached.
+            ApplyCatalogue(newest); // Reattaches the networks that were already detached.
         }
 
-        ended.Asker.Tell((object?)ended.Refusal ?? Done.Instance);
+        ended.ReplyTo.Tell((object?)ended.Refusal ?? Done.Instance);
     }
 
-    private void Follow(Catalogue catalogue)
+    private void ApplyCatalogue(Catalogue catalogue)
     {
         if (catalogue.IsOlderThan(node.ReadModels.Catalogue.Current))
             return;
-        node.ReadModels.Catalogue.Current = heard.Shown(catalogue);
+        node.ReadModels.Catalogue.Current = changes.Filter(catalogue);
         var attached = node.View.Current.Networks;
-        foreach (var id in Doubtful(catalogue, attached))
+        foreach (var id in GetNetworksToCheck(catalogue, attached))
         {
-            var isHere = attached.ContainsKey(id);
+            var isAttached = attached.ContainsKey(id);
             if (!catalogue.Networks.TryGetValue(id, out var entry))
             {
                 if (
-                    (isHere ? catalogue.HasRemoved(id) : _waiting.ContainsKey(id))
-                    && heard.Granted.GetValueOrDefault(id) <= catalogue.Version
+                    (isAttached ? catalogue.HasRemoved(id) : _waiting.ContainsKey(id))
+                    && changes.Granted.GetValueOrDefault(id) <= catalogue.Version
                 )
                 {
                     Self.Tell(new Detach(id));
                 }
             }
-            else if (isHere)
+            else if (isAttached)
             {
-                _networks.Get(id).Tell(new CompareBlocks(id));
+                _networks.GetOrStart(id).Tell(new CompareBlocks(id));
             }
-            else if (!heard.IsRemoved(id) && !_waiting.ContainsKey(id))
+            else if (!changes.IsRemoved(id) && !_waiting.ContainsKey(id))
             {
                 TryAttach(new(id, entry.Spec, entry.Created));
             }
         }
 
         _compared = catalogue;
-        foreach (var known in heard.Granted.Where(s => s.Value <= catalogue.Version).ToList())
-            heard.Granted.Remove(known.Key);
+        foreach (var known in changes.Granted.Where(s => s.Value <= catalogue.Version).ToList())
+            changes.Granted.Remove(known.Key);
         node.ReadModels.Compared.Current = new(catalogue.Version) { Cluster = catalogue.Cluster };
         Context.System.EventStream.Publish(node.ReadModels.Compared.Current);
     }
@@ -163,60 +166,66 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     /// Returns the networks to recheck: all for the first catalogue, then only changed ones, since every block claim
     /// produces a catalogue. Newly granted networks are included because they may already have been removed again.
     /// </summary>
-    private IEnumerable<NetworkId> Doubtful(Catalogue catalogue, SortedMap<NetworkId, HostNetworkState> attached)
+    private IEnumerable<NetworkId> GetNetworksToCheck(
+        Catalogue catalogue,
+        SortedMap<NetworkId, HostNetworkState> attached
+    )
     {
-        var differ = catalogue.Networks.ChangedSince(_compared.Networks).Union(heard.Granted.Keys);
+        var changed = catalogue.Networks.ChangedSince(_compared.Networks).Union(changes.Granted.Keys);
         var isFirst =
             ReferenceEquals(_compared, Catalogue.Empty)
             || _compared.Cluster != catalogue.Cluster
             || !_compared.Conflicts.SequenceEqual(catalogue.Conflicts);
-        return [.. isFirst ? differ.Union(attached.Keys).Union(_waiting.Keys) : differ];
+        return [.. isFirst ? changed.Union(attached.Keys).Union(_waiting.Keys) : changed];
     }
 
     private void TryAttach(Attach attach)
     {
         _waiting[attach.Network] = attach;
-        _networks.Get(attach.Network).Tell(attach);
+        _networks.GetOrStart(attach.Network).Tell(attach);
     }
 
-    private void Attached(AttachResult result)
+    private void OnAttachResult(AttachResult result)
     {
         if (!_waiting.TryGetValue(result.Network, out var attach))
             return;
         if (node.View.Current.Networks.ContainsKey(result.Network))
         {
-            NoLongerWaits(result.Network);
+            ClearWaiting(result.Network);
         }
         else if (
             result.Refusal is { } refusal
-            && node.ReadModels.Waiting.Current.GetValueOrDefault(result.Network) != refusal
+            && node.ReadModels.AttachFailures.Current.GetValueOrDefault(result.Network) != refusal
         )
         {
             _log.Warning("cannot attach network {Name} yet: {Refusal}", attach.Spec.Name, refusal.Text);
-            node.ReadModels.Waiting.Current = node.ReadModels.Waiting.Current.SetItem(result.Network, refusal);
+            node.ReadModels.AttachFailures.Current = node.ReadModels.AttachFailures.Current.SetItem(
+                result.Network,
+                refusal
+            );
         }
     }
 
-    private void NoLongerWaits(NetworkId network)
+    private void ClearWaiting(NetworkId network)
     {
         _waiting.Remove(network);
-        node.ReadModels.Waiting.Current = node.ReadModels.Waiting.Current.Remove(network);
+        node.ReadModels.AttachFailures.Current = node.ReadModels.AttachFailures.Current.Remove(network);
     }
 
-    private void DetachFrom(Detach detach, IActorRef asker)
+    private void OnDetach(Detach detach, IActorRef replyTo)
     {
-        if (!asker.Equals(Self)) // A network missing from one catalogue may reappear in a later one.
-            heard.Remove(detach.Network, node.ReadModels.Catalogue);
-        NoLongerWaits(detach.Network);
-        _detachments.Detach(detach, asker);
+        if (!replyTo.Equals(Self)) // A network missing from one catalogue may reappear in a later one.
+            changes.Remove(detach.Network, node.ReadModels.Catalogue);
+        ClearWaiting(detach.Network);
+        _detachments.Detach(detach, replyTo);
     }
 
-    private void Look(KernelReport report)
+    private void OnKernelReport(KernelReport report)
     {
-        if (heard.IsLeaving)
+        if (changes.IsLeaving)
             return;
-        TryAgain();
-        foreach (var gone in VanishedSandboxes.In(report, node))
+        RetryPending();
+        foreach (var gone in VanishedSandboxes.Find(report, node))
             Self.Tell(gone);
     }
 
@@ -224,38 +233,40 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     /// Retries failed attachments and the work of actors that stopped, for example after a journal failure. Runs after
     /// each reconciliation, because no event signals that a disk has recovered.
     /// </summary>
-    private void TryAgain()
+    private void RetryPending()
     {
         foreach (
             var waiting in _waiting
-                .Values.Where(w => node.ReadModels.Waiting.Current.ContainsKey(w.Network) || !_networks.Has(w.Network))
+                .Values.Where(w =>
+                    node.ReadModels.AttachFailures.Current.ContainsKey(w.Network) || !_networks.Contains(w.Network)
+                )
                 .ToList()
         )
         {
             TryAttach(waiting);
         }
 
-        _detachments.TryAgain();
-        foreach (var (id, here) in node.View.Current.Networks)
+        _detachments.Retry();
+        foreach (var (id, state) in node.View.Current.Networks)
         {
             var isGone =
                 !node.ReadModels.Catalogue.Current.Networks.ContainsKey(id)
-                && (heard.IsRemoved(id) || (IsCompared(id) && _compared.HasRemoved(id)));
-            if (isGone && here.Holders.IsEmpty && !_detachments.Has(id))
+                && (changes.IsRemoved(id) || (IsCompared(id) && _compared.HasRemoved(id)));
+            if (isGone && state.Holders.IsEmpty && !_detachments.IsPending(id))
                 Self.Tell(new Detach(id));
             else
-                _networks.Get(id); // Re-create a stopped actor, because it has periodic work.
+                _networks.GetOrStart(id); // Re-create a stopped actor, because it has periodic work.
         }
     }
 
     /// <summary>Returns whether the last compared catalogue is recent enough to list the network.</summary>
     private bool IsCompared(NetworkId id) =>
-        !ReferenceEquals(_compared, Catalogue.Empty) && heard.Granted.GetValueOrDefault(id) <= _compared.Version;
+        !ReferenceEquals(_compared, Catalogue.Empty) && changes.Granted.GetValueOrDefault(id) <= _compared.Version;
 
-    private Refusal NotHere(NetworkId network)
+    private Refusal NotAttachedRefusal(NetworkId network)
     {
-        if (node.ReadModels.Waiting.Current.TryGetValue(network, out var why))
-            return new(RefusalCodes.NetworkDegraded, $"the network is not attached on this host: {why.Text}");
+        if (node.ReadModels.AttachFailures.Current.TryGetValue(network, out var reason))
+            return new(RefusalCodes.NetworkDegraded, $"the network is not attached on this host: {reason.Text}");
         return _waiting.ContainsKey(network)
             ? new(RefusalCodes.NotReady, "this host is still attaching the network. Retry shortly.")
             : new(RefusalCodes.NetworkUnknown, $"network {network} not found on this host.");

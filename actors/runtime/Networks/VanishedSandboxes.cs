@@ -5,7 +5,7 @@ namespace IpvlanActors.Runtime.Networks;
 /// <summary>Finds the endpoints whose namespace is gone, or that exist only in a restored journal.</summary>
 internal static class VanishedSandboxes
 {
-    public static IEnumerable<SandboxGone> In(KernelReport report, NodeContext node)
+    public static IEnumerable<SandboxGone> Find(KernelReport report, NodeContext node)
     {
         var endpoints = node.View.Current.Endpoints;
 
@@ -16,7 +16,7 @@ internal static class VanishedSandboxes
 
         // An endpoint may have moved to another namespace since the kernel was scanned.
         var missing = report.Observed.Sandboxes.Where(s => !s.Exists).Select(s => s.Sandbox).ToHashSet();
-        var gone = report.Gone.Where(e =>
+        var gone = report.VanishedEndpoints.Where(e =>
             endpoints.GetValueOrDefault(e)?.Sandbox is { } sandbox && missing.Contains(sandbox)
         );
         var stale = (report.Stale ?? []).Where(e => endpoints.GetValueOrDefault(e) is { IsJoined: true });

@@ -26,31 +26,31 @@ public sealed record ProbeSettings(TimeSpan Interval, int Count, Func<Action<ulo
 public sealed record PeersChanged(PeerReadModel Peers) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Monitors peer liveness. Runs the probes and neighbour queries that PeerWatch requests, and publishes changes.
+/// Monitors peer liveness. Runs the probes and neighbour queries that the tracker requests, and publishes changes.
 /// </summary>
-internal sealed class PeerWatchActor(NodeContext node, KernelLanes lanes, ProbeSettings settings)
+internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers, ProbeSettings settings)
     : UntypedActor,
         IWithTimers
 {
     /// <summary>The probe timeout, in ticks. Later replies are ignored.</summary>
-    private const int AnswerWithin = 8;
+    private const int ProbeTimeoutTicks = 8;
 
-    private const int OpenEvery = 40;
+    private const int OpenRetryTicks = 40;
 
     /// <summary>
     /// The ticks between pings to hosts behind routers, even healthy ones. A lost ping indicates failure only if the
     /// host has responded to one before.
     /// </summary>
-    private const int AskBeyondEvery = 150;
+    private const int RoutedPingIntervalTicks = 150;
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly Dictionary<ulong, (Hop Hop, long Tick)> _asked = [];
-    private PeerWatch _watch = PeerWatch.Of(settings.Count);
+    private readonly Dictionary<ulong, (Hop Hop, long Tick)> _pendingProbes = [];
+    private PeerLivenessTracker _watch = PeerLivenessTracker.Create(settings.Count);
     private IEcho? _echo;
     private ImmutableHashSet<Hop>? _hops;
     private string _problem = "";
     private long _tick;
-    private bool _looking;
+    private bool _isQueryingNeighbours;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -63,19 +63,19 @@ internal sealed class PeerWatchActor(NodeContext node, KernelLanes lanes, ProbeS
         switch (message)
         {
             case Tick:
-                Step();
+                OnTick();
                 break;
-            case EchoAnswered answered when _asked.Remove(answered.Number, out var asked):
-                Change(_watch.Answered(asked.Hop));
+            case EchoReplyReceived reply when _pendingProbes.Remove(reply.ProbeId, out var probe):
+                UpdateState(_watch.OnProbeReply(probe.Hop));
                 break;
-            case EchoAnswered:
+            case EchoReplyReceived:
                 break;
-            case NeighboursSeen seen:
-                _looking = false;
-                Change(seen.Neighbours.Aggregate(_watch, (watch, n) => watch.Seen(n.Hop, n.State)));
+            case NeighboursObserved seen:
+                _isQueryingNeighbours = false;
+                UpdateState(seen.Neighbours.Aggregate(_watch, (watch, n) => watch.OnNeighbourState(n.Hop, n.State)));
                 break;
             case Status.Failure failure:
-                _looking = false;
+                _isQueryingNeighbours = false;
                 _log.Warning(failure.Cause, "failed to read the kernel's neighbour table");
                 break;
             default:
@@ -84,64 +84,66 @@ internal sealed class PeerWatchActor(NodeContext node, KernelLanes lanes, ProbeS
         }
     }
 
-    private void Step()
+    private void OnTick()
     {
         var members = node
-            .ReadModels.Cluster.Current.Members.Where(m => m is { IsSelf: false, Host: not null, Elder: null })
+            .ReadModels.Cluster.Current.Members.Where(m => m is { IsSelf: false, Host: not null, OlderDuplicate: null })
             .GroupBy(m => m.Host!.Value)
             .ToDictionary(g => g.Key, g => g.Any(m => m.Reachable));
-        var watch = _watch.Members(
+        var watch = _watch.WithMembers(
             members,
             node.ReadModels.Catalogue.Current.Hosts.ContainsKey,
             node.Clock.GetUtcNow()
         );
-        if (IsOpen(_tick++))
+        if (TryOpenSocket(_tick++))
             watch = Probe(watch);
-        Change(watch);
+        UpdateState(watch);
     }
 
-    private PeerWatch Probe(PeerWatch watch)
+    private PeerLivenessTracker Probe(PeerLivenessTracker watch)
     {
-        var isNew = _tick % PeerWatch.TicksPerTurn == 0 && !ReferenceEquals(_hops, node.ReadModels.Hops.Current);
-        if (isNew)
+        var hopsChanged =
+            _tick % PeerLivenessTracker.MaxProbeIntervalTicks == 0
+            && !ReferenceEquals(_hops, node.ReadModels.Hops.Current);
+        if (hopsChanged)
         {
             _hops = node.ReadModels.Hops.Current;
-            watch = watch.Watch(_hops);
+            watch = watch.WithHops(_hops);
         }
 
-        foreach (var (number, _) in _asked.Where(a => _tick - a.Value.Tick > AnswerWithin).ToArray())
-            _asked.Remove(number);
-        var (next, ask, look) = watch.Tick(_tick);
-        foreach (var hop in ask)
-            Ask(hop);
-        if (isNew || _tick % AskBeyondEvery == 0)
-            look = [.. look.Concat(next.Hops.Keys.Where(h => h.IsBeyond)).Distinct()];
-        if (!look.IsEmpty && !_looking)
+        foreach (var (probeId, _) in _pendingProbes.Where(a => _tick - a.Value.Tick > ProbeTimeoutTicks).ToArray())
+            _pendingProbes.Remove(probeId);
+        var (next, toProbe, toQuery) = watch.Tick(_tick);
+        foreach (var hop in toProbe)
+            SendProbe(hop);
+        if (hopsChanged || _tick % RoutedPingIntervalTicks == 0)
+            toQuery = [.. toQuery.Concat(next.Hops.Keys.Where(h => h.IsTunnelled)).Distinct()];
+        if (!toQuery.IsEmpty && !_isQueryingNeighbours)
         {
-            _looking = true;
-            lanes.Neighbours(look).PipeTo(Self);
+            _isQueryingNeighbours = true;
+            workers.GetNeighbours(toQuery).PipeTo(Self);
         }
 
         return next;
     }
 
-    private void Ask(Hop hop)
+    private void SendProbe(Hop hop)
     {
         if (node.ReadModels.Kernel.Current.Observed.Link(hop.Link) is not { } link)
             return;
-        var number = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-        _asked[number] = (hop, _tick);
-        _echo!.Ask(hop.Address, link.Index, number);
+        var probeId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+        _pendingProbes[probeId] = (hop, _tick);
+        _echo!.SendProbe(hop.Address, link.Index, probeId);
     }
 
-    private bool IsOpen(long tick)
+    private bool TryOpenSocket(long tick)
     {
-        if (_echo is not null || settings.Open is null || tick % OpenEvery != 0)
+        if (_echo is not null || settings.Open is null || tick % OpenRetryTicks != 0)
             return _echo is not null;
         try
         {
             var self = Self;
-            _echo = settings.Open(number => self.Tell(new EchoAnswered(number)));
+            _echo = settings.Open(probeId => self.Tell(new EchoReplyReceived(probeId)));
             _problem = "";
         }
         catch (IOException e)
@@ -154,21 +156,21 @@ internal sealed class PeerWatchActor(NodeContext node, KernelLanes lanes, ProbeS
         return _echo is not null;
     }
 
-    private void Change(PeerWatch watch)
+    private void UpdateState(PeerLivenessTracker watch)
     {
-        var (before, dead) = (node.ReadModels.Peers.Current, watch.Dead);
+        var (previous, dead) = (node.ReadModels.Peers.Current, watch.DeadHops);
         _watch = watch;
-        if (before.Peers.Equals(watch.Peers) && before.Dead.SetEquals(dead) && before.Problem == _problem)
+        if (previous.Peers.Equals(watch.Peers) && previous.Dead.SetEquals(dead) && previous.Problem == _problem)
             return;
-        var now = new PeerReadModel(watch.Peers, dead, _problem);
-        node.ReadModels.Peers.Current = now;
-        Tell(before, now);
-        Context.System.EventStream.Publish(new PeersChanged(now));
+        var current = new PeerReadModel(watch.Peers, dead, _problem);
+        node.ReadModels.Peers.Current = current;
+        LogChanges(previous, current);
+        Context.System.EventStream.Publish(new PeersChanged(current));
     }
 
-    private void Tell(PeerReadModel before, PeerReadModel now)
+    private void LogChanges(PeerReadModel previous, PeerReadModel current)
     {
-        foreach (var hop in now.Dead.Except(before.Dead))
+        foreach (var hop in current.Dead.Except(previous.Dead))
         {
             _log.Warning(
                 "next hop {Hop} is dead: neither its daemon nor its kernel responds. Withdrawing its routes",
@@ -176,16 +178,16 @@ internal sealed class PeerWatchActor(NodeContext node, KernelLanes lanes, ProbeS
             );
         }
 
-        foreach (var hop in before.Dead.Except(now.Dead))
+        foreach (var hop in previous.Dead.Except(current.Dead))
             _log.Info("next hop {Hop} is no longer considered dead", hop);
-        foreach (var (host, health) in now.Peers)
+        foreach (var (host, health) in current.Peers)
         {
-            if (before.StateOf(host) != health.State)
+            if (previous.GetState(host) != health.State)
                 _log.Info("host {Host} is {State}", node.ReadModels.Catalogue.Current.HostName(host), health.State);
         }
     }
 
-    private sealed record EchoAnswered(ulong Number) : INoSerializationVerificationNeeded;
+    private sealed record EchoReplyReceived(ulong ProbeId) : INoSerializationVerificationNeeded;
 
     private sealed class Tick : INoSerializationVerificationNeeded
     {

@@ -22,8 +22,8 @@ public sealed class OwnRoutesChanged : INoSerializationVerificationNeeded
 public sealed record OwnRoutes(
     long Incarnation,
     long Version,
-    IReadOnlyList<HopAd> All,
-    ImmutableArray<HopAd> Told,
+    IReadOnlyList<HopAdvertisement> All,
+    ImmutableArray<HopAdvertisement> Advertised,
     ImmutableArray<HopKey> Withdrawn
 ) : INoSerializationVerificationNeeded;
 
@@ -37,13 +37,13 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
     private readonly IActorRef _reconciler;
     private readonly IActorRef _cluster;
     private readonly RouteTable _table;
-    private readonly RejectLog _rejects;
+    private readonly RouteRejectionLog _rejections;
     private RouteBasis _basis;
     private ObservedKernel _kernel;
-    private OwnRoutes? _own;
-    private readonly OwnHops _ownHops;
+    private OwnRoutes? _advertisement;
+    private readonly LocalHopTracker _ownHops;
     private readonly HostAddresses _hosts = new();
-    private bool _toldReconciler;
+    private bool _hasSentRoutes;
 
     public RouteTableActor(NodeContext node, IActorRef reconciler, IActorRef cluster)
     {
@@ -53,11 +53,11 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
         _ownHops = new(node.Fabric);
         _basis = new(node.ReadModels.Catalogue.Current, node.View.Current, _kernel)
         {
-            IsKept = true,
+            IsCatalogueCached = true,
             Fabric = node.Fabric,
         };
         _table = new(_basis);
-        _rejects = new(Context.System.EventStream, Context.GetLogger());
+        _rejections = new(Context.System.EventStream, Context.GetLogger());
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -65,56 +65,56 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(OwnRoutesChanged));
-        Context.System.EventStream.Subscribe(Self, typeof(AllPeerRoutes));
+        Context.System.EventStream.Subscribe(Self, typeof(ResendPeerRoutes));
         Context.System.EventStream.Subscribe(Self, typeof(PeersChanged));
-        Timers.StartPeriodicTimer("rejects", LookAtRejects.Instance, RejectLog.Every);
-        Done(_table.Rebase(_basis));
+        Timers.StartPeriodicTimer("rejects", Tick.Instance, RouteRejectionLog.CheckInterval);
+        ApplyChanges(_table.Rebase(_basis));
     }
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
-            case HopsHeard heard:
-                _rejects.Unreadable(heard.Host, heard.Unreadable);
-                Done(_table.Hear(heard.Host, heard.Whole, heard.Told, heard.Withdrawn));
-                _hosts.Hear(heard.Host, heard.Told);
+            case PeerHopsUpdate hops:
+                _rejections.AddParseErrors(hops.Host, hops.ParseErrors);
+                ApplyChanges(_table.ApplyPeerUpdate(hops.Host, hops.IsFull, hops.Advertised, hops.Withdrawn));
+                _hosts.Update(hops.Host, hops.Advertised);
                 _node.ReadModels.OtherHosts.Current = _hosts.All;
                 break;
-            case MembersShown:
-                LookAtHosts();
+            case MembersUpdated:
+                RefreshHostAddresses();
                 break;
             case FeedRefused refused:
-                _rejects.Refused(refused);
-                Show();
+                _rejections.AddFeedRejection(refused);
+                UpdateReadModel();
                 break;
             case CatalogueUpdate update when !update.Catalogue.IsOlderThan(_basis.Catalogue):
-                _basis = _basis with { IsKept = false };
+                _basis = _basis with { IsCatalogueCached = false };
                 Rebase(update.Catalogue);
                 break;
             case OwnRoutesChanged:
-                TellOwn(); // advertise first, because peers are waiting
+                AdvertiseHops(); // advertise first, because peers are waiting
                 Rebase(_basis.Catalogue);
                 break;
-            case KernelReport report when !_basis.IsKnown || !SameLinks(report.Observed):
+            case KernelReport report when !_basis.IsReady || !HasSameLinks(report.Observed):
                 _kernel = report.Observed;
                 Rebase(_basis.Catalogue);
-                TellOwn();
+                AdvertiseHops();
                 break;
             case PeersChanged changed:
-                if (_table.Lose(changed.Peers.Dead) is { AffectKernel: true } lost)
-                    Done(lost);
+                if (_table.OnHopsDown(changed.Peers.Dead) is { AffectKernel: true } lost)
+                    ApplyChanges(lost);
                 break;
-            case AllPeerRoutes when _toldReconciler:
+            case ResendPeerRoutes when _hasSentRoutes:
                 _reconciler.Tell(AllRoutes);
                 break;
-            case LookAtRejects:
-                _rejects.Settle(_table);
-                TellOwn(); // the host may have been unfenced
-                LookAtHosts();
-                Show();
+            case Tick:
+                _rejections.CheckPending(_table);
+                AdvertiseHops(); // the host may have been unfenced
+                RefreshHostAddresses();
+                UpdateReadModel();
                 break;
-            case CatalogueUpdate or KernelReport or AllPeerRoutes:
+            case CatalogueUpdate or KernelReport or ResendPeerRoutes:
                 break;
             default:
                 Unhandled(message);
@@ -123,68 +123,68 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
     }
 
     /// <summary>Compares links and addresses, which route validation uses. Most reports change neither.</summary>
-    private bool SameLinks(ObservedKernel kernel) =>
+    private bool HasSameLinks(ObservedKernel kernel) =>
         kernel.Links.SequenceEqual(_kernel.Links) && kernel.Addresses.SequenceEqual(_kernel.Addresses);
 
     private void Rebase(Catalogue catalogue)
     {
         _basis = _basis with { Catalogue = catalogue, View = _node.View.Current, Kernel = _kernel };
-        Done(_table.Rebase(_basis));
+        ApplyChanges(_table.Rebase(_basis));
     }
 
-    private void Done(RouteChanges changes)
+    private void ApplyChanges(RouteChanges changes)
     {
-        _rejects.Add(changes.Rejected);
-        if (_basis.IsKnown && (changes.AffectKernel || !_toldReconciler))
+        _rejections.Add(changes.Rejected);
+        if (_basis.IsReady && (changes.AffectKernel || !_hasSentRoutes))
         {
             _reconciler.Tell(
-                _toldReconciler ? new PeerRoutes(IsWhole: false, changes.Adds, changes.Removes) : AllRoutes
+                _hasSentRoutes ? new PeerRoutes(IsFullTable: false, changes.Adds, changes.Removes) : AllRoutes
             );
-            _toldReconciler = true;
+            _hasSentRoutes = true;
         }
 
-        Show();
+        UpdateReadModel();
     }
 
-    private void LookAtHosts()
+    private void RefreshHostAddresses()
     {
         // A host that changed its address briefly appears as two members.
         var members = _node
-            .ReadModels.Cluster.Current.Members.Where(m => m is { IsSelf: false, Host: not null, Elder: null })
+            .ReadModels.Cluster.Current.Members.Where(m => m is { IsSelf: false, Host: not null, OlderDuplicate: null })
             .OrderByDescending(m => m.Reachable)
             .DistinctBy(m => m.Host)
             .ToDictionary(m => m.Host!.Value, m => m.Ip);
-        _hosts.See(members.Where(m => m.Value is not null).Select(m => (m.Key, m.Value!.Value)));
-        _hosts.Keep(host => members.ContainsKey(host) || _basis.Catalogue.Hosts.ContainsKey(host));
+        _hosts.UpdateMembers(members.Where(m => m.Value is not null).Select(m => (m.Key, m.Value!.Value)));
+        _hosts.Retain(host => members.ContainsKey(host) || _basis.Catalogue.Hosts.ContainsKey(host));
         _node.ReadModels.OtherHosts.Current = _hosts.All;
     }
 
-    private PeerRoutes AllRoutes => new(IsWhole: true, [.. _table.Desired.Values], []);
+    private PeerRoutes AllRoutes => new(IsFullTable: true, [.. _table.Desired.Values], []);
 
-    private void Show() =>
-        _node.ReadModels.Routes.Current = new(_table.Verdicts, _own?.All ?? [], _rejects.Counts)
+    private void UpdateReadModel() =>
+        _node.ReadModels.Routes.Current = new(_table.Verdicts, _advertisement?.All ?? [], _rejections.Counts)
         {
-            Kept = _table.StillKept,
+            Retained = _table.RetainedRoutes,
         };
 
     /// <summary>
     /// Advertises changed next hops. A fenced host neither advertises nor withdraws, as its ownership is unconfirmed.
     /// </summary>
-    private void TellOwn()
+    private void AdvertiseHops()
     {
         if (_node.ReadModels.Fence is not null)
             return;
         var incarnation = _node.View.Current.Host.Incarnation;
-        var (told, withdrawn) = _ownHops.Follow(_node.View.Current, _kernel);
-        if (told.IsEmpty && withdrawn.IsEmpty && _own?.Incarnation == incarnation)
+        var (advertised, withdrawn) = _ownHops.Update(_node.View.Current, _kernel);
+        if (advertised.IsEmpty && withdrawn.IsEmpty && _advertisement?.Incarnation == incarnation)
             return;
-        _own = new(incarnation, (_own?.Version ?? 0) + 1, [.. _ownHops.All], told, withdrawn);
-        _cluster.Tell(_own);
-        Show();
+        _advertisement = new(incarnation, (_advertisement?.Version ?? 0) + 1, [.. _ownHops.All], advertised, withdrawn);
+        _cluster.Tell(_advertisement);
+        UpdateReadModel();
     }
 
-    private sealed class LookAtRejects : INoSerializationVerificationNeeded
+    private sealed class Tick : INoSerializationVerificationNeeded
     {
-        public static readonly LookAtRejects Instance = new();
+        public static readonly Tick Instance = new();
     }
 }

@@ -18,7 +18,7 @@ public static class Instruments
     public const string OutcomeTag = "ipvland.outcome";
     public const string OperationTag = "ipvland.kernel.operation";
     public const string KindTag = "ipvland.journal.kind";
-    public const string PlacesTag = "ipvland.places";
+    public const string RequestKindTag = "ipvland.places";
     public const string ReasonTag = "ipvland.reason";
 
     /// <summary>The outcome tag for success. Rejections use their error code, and kernel faults their class.</summary>
@@ -53,20 +53,20 @@ public static class Instruments
         ],
     };
 
-    private static readonly Histogram<double> Commands = Meter.CreateHistogram(
+    private static readonly Histogram<double> CommandDuration = Meter.CreateHistogram(
         "ipvland.command.duration",
         "s",
         "Time from receiving a command to sending its response.",
         advice: Durations
     );
 
-    private static readonly Counter<long> Refused = Meter.CreateCounter<long>(
+    private static readonly Counter<long> BusyRefusals = Meter.CreateCounter<long>(
         "ipvland.busy.refusals",
         "{request}",
         "Requests rejected before processing because the node was overloaded."
     );
 
-    private static readonly Histogram<double> Batches = Meter.CreateHistogram(
+    private static readonly Histogram<double> BatchDuration = Meter.CreateHistogram(
         "ipvland.kernel.apply.duration",
         "s",
         "Time for the kernel to apply one batch of operations.",
@@ -79,27 +79,27 @@ public static class Instruments
         "Kernel operations, by type and outcome."
     );
 
-    private static readonly Histogram<double> Passes = Meter.CreateHistogram(
+    private static readonly Histogram<double> ReconcileDuration = Meter.CreateHistogram(
         "ipvland.reconcile.duration",
         "s",
         "Time to compare the kernel state with the journal and apply the differences.",
         advice: Durations
     );
 
-    private static readonly Counter<long> Drift = Meter.CreateCounter<long>(
+    private static readonly Counter<long> ReconcileWrites = Meter.CreateCounter<long>(
         "ipvland.reconcile.writes",
         "{operation}",
         "Kernel changes applied by the reconciler. Does not increase in steady state."
     );
 
-    private static readonly Histogram<double> Writes = Meter.CreateHistogram(
+    private static readonly Histogram<double> JournalWriteDuration = Meter.CreateHistogram(
         "ipvland.journal.write.duration",
         "s",
         "Time to write a batch of events to the journal.",
         advice: Durations
     );
 
-    private static readonly Histogram<double> Recoveries = Meter.CreateHistogram(
+    private static readonly Histogram<double> RecoveryDuration = Meter.CreateHistogram(
         "ipvland.journal.recovery.duration",
         "s",
         "Time for an actor to recover its state from the journal.",
@@ -110,30 +110,34 @@ public static class Instruments
     /// <param name="span">
     /// The command's span, if traced. It becomes the exemplar that links the metric to a trace.
     /// </param>
-    public static void Commanded(INodeCommand command, string outcome, TimeSpan took, Activity? span)
+    public static void RecordCommand(INodeCommand command, string outcome, TimeSpan duration, Activity? span)
     {
         var current = Activity.Current;
         Activity.Current = span;
-        Commands.Record(
-            took.TotalSeconds,
+        CommandDuration.Record(
+            duration.TotalSeconds,
             new KeyValuePair<string, object?>(CommandTag, command.GetType().Name),
             new KeyValuePair<string, object?>(OutcomeTag, outcome)
         );
         Activity.Current = current;
     }
 
-    /// <param name="places">The kind of request that was rejected.</param>
+    /// <param name="requestKind">The kind of request that was rejected.</param>
     /// <param name="reason"><c>full</c>, <c>late</c>, <c>gone</c> or <c>memory</c>.</param>
-    public static void TurnedAway(string places, string reason) =>
-        Refused.Add(
+    public static void RecordRejection(string requestKind, string reason) =>
+        BusyRefusals.Add(
             1,
-            new KeyValuePair<string, object?>(PlacesTag, places),
+            new KeyValuePair<string, object?>(RequestKindTag, requestKind),
             new KeyValuePair<string, object?>(ReasonTag, reason)
         );
 
-    public static void Applied(ImmutableArray<KernelOp> ops, ImmutableArray<KernelFault?> faults, TimeSpan took)
+    public static void RecordKernelBatch(
+        ImmutableArray<KernelOp> ops,
+        ImmutableArray<KernelFault?> faults,
+        TimeSpan duration
+    )
     {
-        Batches.Record(took.TotalSeconds);
+        BatchDuration.Record(duration.TotalSeconds);
         if (!Operations.Enabled)
             return;
         for (var n = 0; n < ops.Length; n++)
@@ -146,20 +150,20 @@ public static class Instruments
         }
     }
 
-    public static void Reconciled(int writes, TimeSpan took)
+    public static void RecordReconcile(int writes, TimeSpan duration)
     {
-        Passes.Record(took.TotalSeconds);
-        Drift.Add(writes);
+        ReconcileDuration.Record(duration.TotalSeconds);
+        ReconcileWrites.Add(writes);
     }
 
-    public static void Journaled(string kind, TimeSpan took) =>
-        Writes.Record(took.TotalSeconds, new KeyValuePair<string, object?>(KindTag, kind));
+    public static void RecordJournalWrite(string kind, TimeSpan duration) =>
+        JournalWriteDuration.Record(duration.TotalSeconds, new KeyValuePair<string, object?>(KindTag, kind));
 
-    public static void Recovered(string kind, TimeSpan took) =>
-        Recoveries.Record(took.TotalSeconds, new KeyValuePair<string, object?>(KindTag, kind));
+    public static void RecordRecovery(string kind, TimeSpan duration) =>
+        RecoveryDuration.Record(duration.TotalSeconds, new KeyValuePair<string, object?>(KindTag, kind));
 
     /// <summary>Returns the entity type of a persistence ID, for use as a metric tag.</summary>
-    public static string KindOf(string persistenceId) =>
+    public static string GetEntityKind(string persistenceId) =>
         PersistenceIds.IsEndpoint(persistenceId, out _) ? "Endpoint"
         : PersistenceIds.IsHostNetwork(persistenceId, out _) ? "HostNetwork"
         : PersistenceIds.IsNetwork(persistenceId, out _) ? "Network"

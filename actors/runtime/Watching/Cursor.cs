@@ -7,7 +7,7 @@ namespace IpvlanActors.Runtime.Watching;
 /// append-only, so two with the same event at the same position are identical up to it. The fingerprint therefore
 /// detects a cursor from another host or from before a restore. A bare number typed by a user cannot be verified.
 /// </summary>
-public readonly record struct Cursor(long Ordering, uint? Proof)
+public readonly record struct Cursor(long Ordering, uint? Fingerprint)
 {
     public static readonly Cursor Beginning = new(0, null);
 
@@ -15,7 +15,7 @@ public readonly record struct Cursor(long Ordering, uint? Proof)
     {
         var dash = text.IndexOf('-', StringComparison.Ordinal);
         var number = dash < 0 ? text : text[..dash];
-        uint proof = 0;
+        uint fingerprint = 0;
         var ok =
             long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var ordering)
             && (
@@ -26,16 +26,16 @@ public readonly record struct Cursor(long Ordering, uint? Proof)
                         text.AsSpan(dash + 1),
                         NumberStyles.AllowHexSpecifier,
                         CultureInfo.InvariantCulture,
-                        out proof
+                        out fingerprint
                     )
                 )
             );
-        cursor = new(ordering, dash < 0 ? null : proof);
+        cursor = new(ordering, dash < 0 ? null : fingerprint);
         return ok;
     }
 
     public override string ToString() =>
-        Proof is { } proof
-            ? string.Create(CultureInfo.InvariantCulture, $"{Ordering}-{proof:x8}")
+        Fingerprint is { } fingerprint
+            ? string.Create(CultureInfo.InvariantCulture, $"{Ordering}-{fingerprint:x8}")
             : Ordering.ToString(CultureInfo.InvariantCulture);
 }

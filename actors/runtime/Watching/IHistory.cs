@@ -9,24 +9,24 @@ namespace IpvlanActors.Runtime.Watching;
 public interface IHistory : IDisposable
 {
     /// <summary>Registers a callback that runs, on any thread, whenever new events may be readable.</summary>
-    void Follow(Action written);
+    void Subscribe(Action written);
 
     /// <summary>Returns the cursor of the last event, or <see cref="Cursor.Beginning"/> if there is none.</summary>
-    Task<Cursor> Last();
+    Task<Cursor> GetLastCursor();
 
     /// <summary>
     /// Reads up to max events after the given ordering. Once an event is visible, no earlier one can appear.
     /// </summary>
-    Task<ImmutableArray<Recorded>> After(long ordering, int max);
+    Task<ImmutableArray<RecordedEvent>> ReadAfter(long ordering, int max);
 
     /// <summary>Converts a stored event to the form sent to watchers.</summary>
-    JournalChange Tell(Recorded recorded);
+    JournalChange ToChange(RecordedEvent recorded);
 }
 
 /// <summary>An event and its position in the journal.</summary>
 /// <param name="Event">The event, or null if this version cannot deserialize it.</param>
 /// <param name="Network">The affected network, or null if there is not exactly one.</param>
-public sealed record Recorded(
+public sealed record RecordedEvent(
     Cursor Cursor,
     string PersistenceId,
     long SequenceNr,

@@ -17,8 +17,8 @@ internal sealed class StateProjection
         _parts =
         [
             new(
-                ShownKind.Host,
-                () => ShownHosts.Of(models),
+                StateItemKind.Host,
+                () => HostListBuilder.Build(models),
                 () =>
                     [
                         models.Cluster.Current,
@@ -26,42 +26,48 @@ internal sealed class StateProjection
                         models.Routes.Current.Peers,
                         models.Routes.Current.Own,
                         models.Peers.Current,
-                        StateOfFence(models),
+                        GetFenceState(models),
                     ]
             ),
             new(
-                ShownKind.Network,
-                () => Showing.Networks(models),
-                () => [models.View.Current, models.Catalogue.Current, models.Waiting.Current, models.Kernel.Current]
+                StateItemKind.Network,
+                () => StateItems.ListNetworks(models),
+                () =>
+                    [
+                        models.View.Current,
+                        models.Catalogue.Current,
+                        models.AttachFailures.Current,
+                        models.Kernel.Current,
+                    ]
             ),
             new(
-                ShownKind.Block,
-                () => Showing.Blocks(models),
+                StateItemKind.Block,
+                () => StateItems.ListBlocks(models),
                 () => [models.View.Current.Networks, models.Catalogue.Current]
             ),
             new(
-                ShownKind.Endpoint,
-                () => Showing.Endpoints(models),
+                StateItemKind.Endpoint,
+                () => StateItems.ListEndpoints(models),
                 () => [models.View.Current.Endpoints, models.View.Current.Networks, models.Kernel.Current]
             ),
             new(
-                ShownKind.Route,
-                () => ShownRoutes.Of(node),
+                StateItemKind.Route,
+                () => RouteListBuilder.Build(node),
                 () =>
                     [
                         models.Routes.Current.Peers,
                         models.Routes.Current.Own,
-                        models.Routes.Current.Kept,
+                        models.Routes.Current.Retained,
                         models.Peers.Current,
                         models.Catalogue.Current,
                         models.Kernel.Current,
                         models.View.Current.Networks,
-                        StateOfFence(models),
+                        GetFenceState(models),
                     ]
             ),
             new(
-                ShownKind.Node,
-                () => [Showing.Node(node)],
+                StateItemKind.Node,
+                () => [StateItems.GetNode(node)],
                 () =>
                     [
                         models.View.Current.Host,
@@ -69,7 +75,7 @@ internal sealed class StateProjection
                         models.Cluster.Current,
                         models.Registration.Current,
                         models.Kernel.Current,
-                        models.Waiting.Current,
+                        models.AttachFailures.Current,
                         models.Routes.Current.Peers,
                         models.Peers.Current,
                         models.Catalogue.Current,
@@ -80,23 +86,24 @@ internal sealed class StateProjection
     }
 
     /// <returns>True if any part was recomputed.</returns>
-    public bool Look()
+    public bool Refresh()
     {
-        var looked = false;
+        var recomputed = false;
         foreach (var part in _parts)
         {
             var inputs = part.Inputs();
-            if (part.Seen.AsSpan().SequenceEqual(inputs, ReferenceEqualityComparer.Instance))
+            if (part.LastInputs.AsSpan().SequenceEqual(inputs, ReferenceEqualityComparer.Instance))
                 continue;
-            part.Seen = inputs;
-            _table.Put(part.Kind, part.Show().DistinctBy(s => s.Key).ToDictionary(s => s.Key));
-            looked = true;
+            part.LastInputs = inputs;
+            _table.ReplaceAll(part.Kind, part.GetItems().DistinctBy(s => s.Key).ToDictionary(s => s.Key));
+            recomputed = true;
         }
 
-        return looked;
+        return recomputed;
     }
 
-    public StateNews Since(StateMark? since, int limit, Func<Shown, bool> wanted) => _table.Since(since, limit, wanted);
+    public StateDelta GetChangesSince(StateMark? since, int limit, Func<StateItem, bool> filter) =>
+        _table.GetChangesSince(since, limit, filter);
 
     /// <summary>
     /// Returns an input that changes once a second. A health condition may depend on any read model, so the list is
@@ -109,11 +116,11 @@ internal sealed class StateProjection
     }
 
     /// <summary>Inputs are compared by reference, so this returns one of two constants.</summary>
-    private static string StateOfFence(ReadModels models) => models.IsFenced ? "fenced" : "not fenced";
+    private static string GetFenceState(ReadModels models) => models.IsFenced ? "fenced" : "not fenced";
 
     /// <param name="Inputs">Returns the values that this part depends on.</param>
-    private sealed record Part(ShownKind Kind, Func<IEnumerable<Shown>> Show, Func<object[]> Inputs)
+    private sealed record Part(StateItemKind Kind, Func<IEnumerable<StateItem>> GetItems, Func<object[]> Inputs)
     {
-        public object[] Seen { get; set; } = [];
+        public object[] LastInputs { get; set; } = [];
     }
 }

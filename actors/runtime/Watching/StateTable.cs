@@ -14,7 +14,12 @@ public readonly record struct StateMark(uint InstanceId, long Base, long Version
         mark = default;
         if (
             text.Split('.') is not [var instance, var from, var version]
-            || !uint.TryParse(instance, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var l)
+            || !uint.TryParse(
+                instance,
+                NumberStyles.AllowHexSpecifier,
+                CultureInfo.InvariantCulture,
+                out var instanceId
+            )
             || !long.TryParse(from, NumberStyles.None, CultureInfo.InvariantCulture, out var b)
             || !long.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out var v)
         )
@@ -22,7 +27,7 @@ public readonly record struct StateMark(uint InstanceId, long Base, long Version
             return false;
         }
 
-        mark = new(l, b, v);
+        mark = new(instanceId, b, v);
         return true;
     }
 
@@ -31,7 +36,7 @@ public readonly record struct StateMark(uint InstanceId, long Base, long Version
 }
 
 /// <param name="Reset">Whether the watcher must discard the state it received earlier.</param>
-internal readonly record struct StateNews(ImmutableArray<StateChange> Changes, StateMark Mark, bool Reset, bool More);
+internal readonly record struct StateDelta(ImmutableArray<StateChange> Changes, StateMark Mark, bool Reset, bool More);
 
 /// <summary>
 /// Stores each item with the version of its last change, so that watchers can resume from a mark without per-watcher
@@ -39,73 +44,73 @@ internal readonly record struct StateNews(ImmutableArray<StateChange> Changes, S
 /// state.
 /// </summary>
 /// <param name="instance">Identifies this instance of the node.</param>
-/// <param name="maxGone">The maximum number of tombstones.</param>
-internal sealed class StateTable(uint instance, int maxGone = 10_000)
+/// <param name="maxTombstones">The maximum number of tombstones.</param>
+internal sealed class StateTable(uint instance, int maxTombstones = 10_000)
 {
-    private readonly Dictionary<(ShownKind, string), Entry> _entries = [];
+    private readonly Dictionary<(StateItemKind, string), Entry> _entries = [];
     private readonly SortedDictionary<long, Entry> _order = [];
-    private readonly Queue<Entry> _gone = new();
+    private readonly Queue<Entry> _tombstones = new();
     private long _version;
-    private long _forgotten;
+    private long _prunedVersion;
 
     /// <summary>Replaces all items of one kind.</summary>
-    public void Put(ShownKind kind, IReadOnlyDictionary<string, Shown> all)
+    public void ReplaceAll(StateItemKind kind, IReadOnlyDictionary<string, StateItem> all)
     {
         foreach (var (key, value) in all)
         {
-            if (!_entries.TryGetValue((kind, key), out var held) || !value.Equals(held.Value))
-                Set(kind, key, value, held);
+            if (!_entries.TryGetValue((kind, key), out var existing) || !value.Equals(existing.Value))
+                Set(kind, key, value, existing);
         }
 
         foreach (
-            var gone in _entries
+            var removed in _entries
                 .Values.Where(e => e.Kind == kind && e.Value is not null && !all.ContainsKey(e.Key))
                 .ToList()
         )
         {
-            Set(kind, gone.Key, null, gone);
+            Set(kind, removed.Key, null, removed);
         }
 
-        Forget();
+        PruneTombstones();
     }
 
     /// <param name="since">The watcher's mark, or null for the full state.</param>
-    public StateNews Since(StateMark? since, int limit, Func<Shown, bool> wanted)
+    public StateDelta GetChangesSince(StateMark? since, int limit, Func<StateItem, bool> filter)
     {
-        var known =
+        var canResume =
             since is { } s
             && s.InstanceId == instance
             && s.Version <= _version
-            && Math.Max(s.Base, s.Version) >= _forgotten;
-        var mark = known ? since!.Value : new(instance, _version, 0);
+            && Math.Max(s.Base, s.Version) >= _prunedVersion;
+        var mark = canResume ? since!.Value : new(instance, _version, 0);
         var changes = ImmutableArray.CreateBuilder<StateChange>();
-        foreach (var entry in Behind(mark.Version))
+        foreach (var entry in GetEntriesAfter(mark.Version))
         {
             if (changes.Count == limit)
-                return new(changes.ToImmutable(), mark, !known, More: true);
+                return new(changes.ToImmutable(), mark, !canResume, More: true);
             mark = mark with { Version = entry.Version };
-            if (IsNews(entry, known, mark.Base) && wanted(entry.Value ?? entry.Last))
+            if (ShouldSend(entry, canResume, mark.Base) && filter(entry.Value ?? entry.Last))
                 changes.Add(new(entry.Kind, entry.Key, entry.Value));
         }
 
-        return new(changes.ToImmutable(), mark with { Version = _version }, !known, More: false);
+        return new(changes.ToImmutable(), mark with { Version = _version }, !canResume, More: false);
     }
 
     /// <summary>
     /// Excludes removals from before the full listing, because the watcher never received those items.
     /// </summary>
-    private static bool IsNews(Entry entry, bool known, long whole) =>
-        entry.Value is not null || (known && entry.Version > whole);
+    private static bool ShouldSend(Entry entry, bool canResume, long baseVersion) =>
+        entry.Value is not null || (canResume && entry.Version > baseVersion);
 
     /// <summary>
     /// Returns the entries after a version. Most requests need only a few, which are looked up from the newest back.
     /// </summary>
-    private IEnumerable<Entry> Behind(long version) =>
+    private IEnumerable<Entry> GetEntriesAfter(long version) =>
         _version - version > _order.Count
             ? _order.Values.SkipWhile(e => e.Version <= version)
-            : Newest(version).Reverse();
+            : EnumerateNewestFirst(version).Reverse();
 
-    private IEnumerable<Entry> Newest(long version)
+    private IEnumerable<Entry> EnumerateNewestFirst(long version)
     {
         for (var v = _version; v > version; v--)
         {
@@ -114,30 +119,30 @@ internal sealed class StateTable(uint instance, int maxGone = 10_000)
         }
     }
 
-    private void Set(ShownKind kind, string key, Shown? value, Entry? held)
+    private void Set(StateItemKind kind, string key, StateItem? value, Entry? existing)
     {
-        if (held is not null)
-            _order.Remove(held.Version);
-        var entry = new Entry(++_version, kind, key, value, value ?? held!.Last);
+        if (existing is not null)
+            _order.Remove(existing.Version);
+        var entry = new Entry(++_version, kind, key, value, value ?? existing!.Last);
         _entries[(kind, key)] = entry;
         _order[entry.Version] = entry;
         if (value is null)
-            _gone.Enqueue(entry);
+            _tombstones.Enqueue(entry);
     }
 
-    private void Forget()
+    private void PruneTombstones()
     {
-        while (_gone.Count > maxGone)
+        while (_tombstones.Count > maxTombstones)
         {
-            var entry = _gone.Dequeue();
+            var entry = _tombstones.Dequeue();
             if (!ReferenceEquals(_entries.GetValueOrDefault((entry.Kind, entry.Key)), entry))
                 continue; // the item was re-added
             _entries.Remove((entry.Kind, entry.Key));
             _order.Remove(entry.Version);
-            _forgotten = entry.Version;
+            _prunedVersion = entry.Version;
         }
     }
 
     /// <param name="Last">The last non-null value, used to match filters after removal.</param>
-    private sealed record Entry(long Version, ShownKind Kind, string Key, Shown? Value, Shown Last);
+    private sealed record Entry(long Version, StateItemKind Kind, string Key, StateItem? Value, StateItem Last);
 }

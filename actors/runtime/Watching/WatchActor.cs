@@ -15,23 +15,23 @@ namespace IpvlanActors.Runtime.Watching;
     "CA1001:Types that own disposable fields should be disposable",
     Justification = "PostStop disposes of them"
 )]
-internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedActor, IWithTimers
+internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) : ReplyOnFailureActor, IWithTimers
 {
     private const int MaxWaiting = 2000;
 
     /// <summary>
     /// The minimum refresh interval. Changes are coalesced, so a burst of 10,000 routes takes only a few replies.
     /// </summary>
-    private static readonly TimeSpan Every = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MinRefreshInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// The delay between refreshes, as a multiple of the last one's duration. Refresh cost grows with table size, and
     /// this caps it at a tenth of one CPU.
     /// </summary>
-    private const int RestPerLook = 10;
+    private const int RefreshDelayFactor = 10;
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly HashSet<Question> _waiting = [];
+    private readonly HashSet<PendingWatch> _waiting = [];
     private readonly StateProjection _state = new(node);
     private IHistory _history = null!;
     private long _writes;
@@ -42,17 +42,17 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
     protected override void PreStart()
     {
         var self = Self;
-        _history = open();
-        _history.Follow(() => self.Tell(Written.Instance));
+        _history = openHistory();
+        _history.Subscribe(() => self.Tell(Written.Instance));
     }
 
     protected override void PostStop()
     {
         _history.Dispose();
-        foreach (var question in _waiting)
+        foreach (var watch in _waiting)
         {
             Refuse(
-                question.Asker,
+                watch.ReplyTo,
                 RefusalCodes.NotReady,
                 "the watch was interrupted on the node. Retry from the same cursor."
             );
@@ -64,14 +64,14 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
         switch (message)
         {
             case WatchCommand command:
-                Ask(command);
+                OnWatch(command);
                 break;
-            case Read read:
-                Looked(read.Question, read.Page, read.Writes);
+            case PageRead read:
+                OnPageRead(read.Watch, read.Page, read.Writes);
                 break;
-            case Tail tail:
+            case TailRead tail:
                 _reading = false;
-                Continue(tail);
+                OnTailRead(tail);
                 break;
             case Failed failed:
                 _reading = false;
@@ -81,13 +81,13 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
                 _writes++;
                 ReadTail();
                 break;
-            case Look:
-                LookAtState();
+            case RefreshTick:
+                OnRefreshTick();
                 break;
-            case Late late:
-                late.Question.IsLate = true;
-                if (_waiting.Contains(late.Question))
-                    Answer(late.Question);
+            case WatchExpired expired:
+                expired.Watch.IsExpired = true;
+                if (_waiting.Contains(expired.Watch))
+                    Reply(expired.Watch);
                 break;
             default:
                 Unhandled(message);
@@ -95,10 +95,10 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
         }
     }
 
-    private void Ask(WatchCommand command)
+    private void OnWatch(WatchCommand command)
     {
-        var (question, refusal) = Question.Read(command, Sender, node.ReadModels);
-        if (question is null)
+        var (watch, refusal) = PendingWatch.Parse(command, Sender, node.ReadModels);
+        if (watch is null)
         {
             Sender.Tell(new Refused(refusal!));
             return;
@@ -115,150 +115,157 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> open) : AskedA
             Refresh();
         var wait = command.Wait < WatchCommand.MaxWait ? command.Wait : WatchCommand.MaxWait;
         if (wait > TimeSpan.Zero)
-            Timers.StartSingleTimer(question, new Late(question), wait);
+            Timers.StartSingleTimer(watch, new WatchExpired(watch), wait);
         else
-            question.IsLate = true;
+            watch.IsExpired = true;
 
-        if (question.At is null)
-            TakeState(question);
+        if (watch.Position is null)
+            ReplyOrWait(watch);
         else
-            Begin(question);
+            ReadPage(watch);
     }
 
     /// <summary>Validates the cursor against this journal and reads the events after it.</summary>
-    private void Begin(Question question)
+    private void ReadPage(PendingWatch watch)
     {
         var writes = _writes;
-        Pages
-            .First(_history, question.At!.Value, question.FromNow, question.Limit)
-            .PipeTo(Self, success: page => new Read(question, page, writes), failure: e => new Failed([question], e));
+        JournalPager
+            .ReadPage(_history, watch.Position!.Value, watch.FromNow, watch.Limit)
+            .PipeTo(Self, success: page => new PageRead(watch, page, writes), failure: e => new Failed([watch], e));
     }
 
-    private void Looked(Question question, Page page, long writes)
+    private void OnPageRead(PendingWatch watch, Page page, long writes)
     {
-        (question.At, question.EventsReset) = (page.From, question.EventsReset || page.Reset);
-        question.Take(page.Events, page.More, _history);
-        if (!question.HasNews && page.More)
-            Begin(question); // no event on this page matched the filter
-        else if (!question.HasNews && writes != _writes)
-            Begin(question); // events were written during the read
+        (watch.Position, watch.EventsReset) = (page.From, watch.EventsReset || page.Reset);
+        watch.Collect(page.Events, page.HasMore, _history);
+        if (!watch.HasChanges && page.HasMore)
+            ReadPage(watch); // no event on this page matched the filter
+        else if (!watch.HasChanges && writes != _writes)
+            ReadPage(watch); // events were written during the read
         else
-            TakeState(question);
+            ReplyOrWait(watch);
     }
 
     /// <summary>Replies if there are changes or the wait has elapsed. Otherwise keeps the request pending.</summary>
-    private void TakeState(Question question)
+    private void ReplyOrWait(PendingWatch watch)
     {
-        if (question.Command.State is not null)
-            question.Take(_state.Since(question.StateMark, question.Limit, question.Wants));
-        if (question.HasNews || question.IsLate)
-            Answer(question);
+        if (watch.Command.State is not null)
+            watch.Collect(_state.GetChangesSince(watch.StateMark, watch.Limit, watch.Matches));
+        if (watch.HasChanges || watch.IsExpired)
+            Reply(watch);
         else
-            _waiting.Add(question);
+            _waiting.Add(watch);
     }
 
-    private void Answer(Question question)
+    private void Reply(PendingWatch watch)
     {
-        _waiting.Remove(question);
-        Timers.Cancel(question);
-        question.Asker.Tell(question.Reply());
+        _waiting.Remove(watch);
+        Timers.Cancel(watch);
+        watch.ReplyTo.Tell(watch.ToReply());
     }
 
     /// <summary>Reads new events once for all pending requests, which are all at the end of the journal.</summary>
     private void ReadTail()
     {
-        var following = _waiting.Where(q => q.At is not null).ToImmutableArray();
-        if (_reading || following.IsEmpty)
+        var watches = _waiting.Where(q => q.Position is not null).ToImmutableArray();
+        if (_reading || watches.IsEmpty)
             return;
         _reading = true;
         var writes = _writes;
-        var from = following.Min(q => q.At!.Value.Ordering);
+        var from = watches.Min(q => q.Position!.Value.Ordering);
         _history
-            .After(from, WatchCommand.MaxLimit)
+            .ReadAfter(from, WatchCommand.MaxLimit)
             .PipeTo(
                 Self,
-                success: events => new Tail(following, events, writes),
-                failure: e => new Failed(following, e)
+                success: events => new TailRead(watches, events, writes),
+                failure: e => new Failed(watches, e)
             );
     }
 
-    private void Continue(Tail tail)
+    private void OnTailRead(TailRead tail)
     {
-        foreach (var question in tail.Questions.Where(_waiting.Contains))
+        foreach (var watch in tail.Watches.Where(_waiting.Contains))
         {
-            question.Take(tail.Events, more: false, _history);
-            if (question.HasNews)
-                Answer(question);
+            watch.Collect(tail.Events, more: false, _history);
+            if (watch.HasChanges)
+                Reply(watch);
         }
 
         if (tail.Writes != _writes || tail.Events.Length == WatchCommand.MaxLimit)
             ReadTail();
     }
 
-    private void LookAtState()
+    private void OnRefreshTick()
     {
-        var following = _waiting.Where(q => q.Command.State is not null).ToList();
-        if (following.Count == 0)
+        var watches = _waiting.Where(q => q.Command.State is not null).ToList();
+        if (watches.Count == 0)
             return;
         var started = node.Clock.GetTimestamp();
-        foreach (var question in _state.Look() ? following : [])
+        foreach (var watch in _state.Refresh() ? watches : [])
         {
-            question.Take(_state.Since(question.StateMark, question.Limit, question.Wants));
-            if (question.HasNews)
-                Answer(question);
+            watch.Collect(_state.GetChangesSince(watch.StateMark, watch.Limit, watch.Matches));
+            if (watch.HasChanges)
+                Reply(watch);
         }
 
-        LookAgain(started);
+        ScheduleRefresh(started);
     }
 
     /// <summary>Refreshes the state, unless the timer is already doing so for active watchers.</summary>
     private void Refresh()
     {
-        if (Timers.IsTimerActive(Look.Instance))
+        if (Timers.IsTimerActive(RefreshTick.Instance))
             return;
         var started = node.Clock.GetTimestamp();
-        _state.Look();
-        LookAgain(started);
+        _state.Refresh();
+        ScheduleRefresh(started);
     }
 
-    private void LookAgain(long started)
+    private void ScheduleRefresh(long started)
     {
-        var rest = node.Clock.GetElapsedTime(started) * RestPerLook;
-        Timers.StartSingleTimer(Look.Instance, Look.Instance, rest > Every ? rest : Every);
+        var delay = node.Clock.GetElapsedTime(started) * RefreshDelayFactor;
+        Timers.StartSingleTimer(
+            RefreshTick.Instance,
+            RefreshTick.Instance,
+            delay > MinRefreshInterval ? delay : MinRefreshInterval
+        );
     }
 
     private void Refuse(Failed failed)
     {
         _log.Warning(failed.Cause, "failed to read the journal for watchers");
-        foreach (var question in failed.Questions)
+        foreach (var watch in failed.Watches)
         {
-            _waiting.Remove(question);
-            Timers.Cancel(question);
+            _waiting.Remove(watch);
+            Timers.Cancel(watch);
             var text = $"failed to read the journal ({failed.Cause.Message}). It is safe to retry.";
-            Refuse(question.Asker, RefusalCodes.JournalFailed, text);
+            Refuse(watch.ReplyTo, RefusalCodes.JournalFailed, text);
         }
     }
 
-    private static void Refuse(IActorRef asker, string code, string text) =>
-        asker.Tell(new Refused(new Refusal(code, text)));
+    private static void Refuse(IActorRef replyTo, string code, string text) =>
+        replyTo.Tell(new Refused(new Refusal(code, text)));
 
-    private sealed record Read(Question Question, Page Page, long Writes) : INoSerializationVerificationNeeded;
+    private sealed record PageRead(PendingWatch Watch, Page Page, long Writes) : INoSerializationVerificationNeeded;
 
-    private sealed record Tail(ImmutableArray<Question> Questions, ImmutableArray<Recorded> Events, long Writes)
+    private sealed record TailRead(
+        ImmutableArray<PendingWatch> Watches,
+        ImmutableArray<RecordedEvent> Events,
+        long Writes
+    ) : INoSerializationVerificationNeeded;
+
+    private sealed record Failed(ImmutableArray<PendingWatch> Watches, Exception Cause)
         : INoSerializationVerificationNeeded;
 
-    private sealed record Failed(ImmutableArray<Question> Questions, Exception Cause)
-        : INoSerializationVerificationNeeded;
-
-    private sealed record Late(Question Question) : INoSerializationVerificationNeeded;
+    private sealed record WatchExpired(PendingWatch Watch) : INoSerializationVerificationNeeded;
 
     private sealed class Written : INoSerializationVerificationNeeded
     {
         public static readonly Written Instance = new();
     }
 
-    private sealed class Look : INoSerializationVerificationNeeded
+    private sealed class RefreshTick : INoSerializationVerificationNeeded
     {
-        public static readonly Look Instance = new();
+        public static readonly RefreshTick Instance = new();
     }
 }

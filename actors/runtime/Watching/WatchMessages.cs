@@ -40,7 +40,7 @@ public sealed record WatchCommand : INodeCommand
     public string? Endpoint { get; init; }
 
     /// <summary>Filters state by kind. Empty selects all kinds.</summary>
-    public ImmutableArray<ShownKind> Kinds { get; init; } = [];
+    public ImmutableArray<StateItemKind> Kinds { get; init; } = [];
 
     /// <summary>The maximum number of events, and of state changes, per reply: 1 to <see cref="MaxLimit"/>.</summary>
     public int Limit { get; init; } = 200;
@@ -98,8 +98,8 @@ public sealed record JournalChange(
     public EndpointId? Endpoint { get; init; }
 
     /// <inheritdoc cref="Stamp.Asker"/>
-    public string Asker { get; init; } = "";
+    public string Caller { get; init; } = "";
 }
 
 /// <param name="Value">The current value, or null if the item was removed.</param>
-public sealed record StateChange(ShownKind Kind, string Key, Shown? Value);
+public sealed record StateChange(StateItemKind Kind, string Key, StateItem? Value);

@@ -14,36 +14,38 @@ namespace IpvlanActors.Cni.Netavark;
 internal sealed class NetavarkPlugin
 {
     /// <summary>The netavark plugin API version, currently the only one.</summary>
-    private const string Protocol = "1.0.0";
+    private const string ApiVersion = "1.0.0";
 
-    private readonly Surroundings _around;
+    private readonly CniEnvironment _environment;
     private readonly string _socket;
     private readonly NodeApi _node;
 
-    private NetavarkPlugin(Surroundings around, string asker)
+    private NetavarkPlugin(CniEnvironment environment, string caller)
     {
-        _around = around;
-        _socket = around.Variable("IPVLAND_SOCKET") is { Length: > 0 } socket ? socket : Configuration.DefaultSocket;
-        _node = new(new NodeSocket(_socket, around.Patience, asker));
+        _environment = environment;
+        _socket = environment.Variable("IPVLAND_SOCKET") is { Length: > 0 } socket
+            ? socket
+            : Configuration.DefaultSocket;
+        _node = new(new NodeSocket(_socket, environment.RequestTimeout, caller));
     }
 
-    /// <param name="words">The command-line arguments.</param>
+    /// <param name="args">The command-line arguments.</param>
     /// <returns>The exit code.</returns>
-    public static int Run(Surroundings around, string[] words)
+    public static int Run(CniEnvironment environment, string[] args)
     {
         try
         {
-            Do(around, words);
+            Dispatch(environment, args);
             return 0;
         }
         catch (CniException e)
         {
-            Results.Write(around.Output, json => json.WriteString("error", e.Whole));
+            CniResultWriter.Write(environment.Output, json => json.WriteString("error", e.FullMessage));
         }
         catch (Exception e)
         {
             // Podman expects every failure as a JSON error object.
-            Results.Write(around.Output, json =>
+            CniResultWriter.Write(environment.Output, json =>
                 json.WriteString("error", $"internal error in ipvland ({e.GetType().Name}). Please report this bug")
             );
         }
@@ -51,34 +53,34 @@ internal sealed class NetavarkPlugin
         return 1;
     }
 
-    private static void Do(Surroundings around, string[] words)
+    private static void Dispatch(CniEnvironment environment, string[] args)
     {
-        switch (words)
+        switch (args)
         {
             case ["info"]:
-                Results.Write(around.Output, json =>
+                CniResultWriter.Write(environment.Output, json =>
                 {
                     json.WriteString("version", Version);
-                    json.WriteString("api_version", Protocol);
+                    json.WriteString("api_version", ApiVersion);
                 });
                 break;
             case ["create"]:
-                Rootless.Refuse(around);
-                new NetavarkPlugin(around, "Podman").Create(Read(around));
+                RootlessGuard.ThrowIfRootless(environment);
+                new NetavarkPlugin(environment, "Podman").Create(ReadRequest(environment));
                 break;
             case ["setup", var netns]:
-                Rootless.Refuse(around);
-                var joining = new PodmanContainer(Read(around));
-                new NetavarkPlugin(around, joining.Asker).Setup(joining, netns);
+                RootlessGuard.ThrowIfRootless(environment);
+                var joining = new PodmanContainer(ReadRequest(environment));
+                new NetavarkPlugin(environment, joining.Caller).Setup(joining, netns);
                 break;
             case ["teardown", _]:
-                var leaving = new PodmanContainer(Read(around));
-                new NetavarkPlugin(around, leaving.Asker).Teardown(leaving);
+                var leaving = new PodmanContainer(ReadRequest(environment));
+                new NetavarkPlugin(environment, leaving.Caller).Teardown(leaving);
                 break;
             default:
                 throw new CniException(
                     CniCode.Environment,
-                    $"unknown netavark plugin command '{string.Join(' ', words)}'. Expected create, setup NETNS, "
+                    $"unknown netavark plugin command '{string.Join(' ', args)}'. Expected create, setup NETNS, "
                         + "teardown NETNS or info"
                 );
         }
@@ -90,33 +92,34 @@ internal sealed class NetavarkPlugin
             ?.InformationalVersion
         ?? "?";
 
-    private static JsonElement Read(Surroundings around) => Configuration.Read(Input.Read(around.Input, "stdin")).Root;
+    private static JsonElement ReadRequest(CniEnvironment environment) =>
+        Configuration.Read(BoundedInputReader.Read(environment.Input, "stdin")).Root;
 
     /// <summary>Creates the network, or reuses a matching one, which another host may have created.</summary>
-    private void Create(JsonElement asked)
+    private void Create(JsonElement request)
     {
-        var (wanted, isNamed) = PodmanNetwork.Read(asked);
-        var isNew = !isNamed && IsMade(wanted);
+        var (createRequest, isNamed) = PodmanNetwork.Read(request);
+        var isNew = !isNamed && TryCreateNetwork(createRequest);
         try
         {
             if (!isNew)
-                _node.CheckNetwork(wanted.Name, new CheckRequest("") { Wish = new(wanted, Make: false) });
-            var subnets = _node.Subnets(wanted.Name);
-            Results.Write(_around.Output, json => PodmanNetwork.Write(json, asked, subnets));
+                _node.CheckNetwork(createRequest.Name, new CheckRequest("") { Wish = new(createRequest, Make: false) });
+            var subnets = _node.GetSubnets(createRequest.Name);
+            CniResultWriter.Write(_environment.Output, json => PodmanNetwork.Write(json, request, subnets));
         }
         catch when (isNew)
         {
-            _node.RemoveNetwork(wanted.Name);
+            _node.RemoveNetwork(createRequest.Name);
             throw;
         }
     }
 
     /// <returns>False if a network with this name already exists.</returns>
-    private bool IsMade(CreateNetworkRequest wanted)
+    private bool TryCreateNetwork(CreateNetworkRequest createRequest)
     {
         try
         {
-            _node.Create(wanted);
+            _node.Create(createRequest);
             return true;
         }
         catch (CniException e) when (e.Reason == "network-exists")
@@ -127,16 +130,16 @@ internal sealed class NetavarkPlugin
 
     private void Setup(PodmanContainer container, string netns)
     {
-        var request = container.ToJoin(netns);
+        var request = container.ToJoinRequest(netns);
         try
         {
             var joined = Join(request);
             container.CheckMac(joined);
-            Results.Write(_around.Output, json => PodmanContainer.Write(json, joined));
-            if (container.Published.Length > 0)
-                Warn(container, joined);
+            CniResultWriter.Write(_environment.Output, json => PodmanContainer.Write(json, joined));
+            if (container.PortMappings.Length > 0)
+                WarnAboutPortMappings(container, joined);
         }
-        catch (CniException e) when (!e.IsGone)
+        catch (CniException e) when (!e.IsNodeUnreachable)
         {
             // Podman does not call teardown after a failed setup, and a join that timed out may have succeeded.
             _node.Remove(request.Name!, request.Network);
@@ -162,10 +165,10 @@ internal sealed class NetavarkPlugin
     }
 
     /// <summary>Warns that port mappings are ignored. Podman forwards the plugin's stderr to the user.</summary>
-    private void Warn(PodmanContainer container, EndpointDetail joined) =>
-        _around.Warnings.Write(
+    private void WarnAboutPortMappings(PodmanContainer container, EndpointDetail joined) =>
+        _environment.Warnings.Write(
             Encoding.UTF8.GetBytes(
-                $"ipvland: -p {PrintableText.Of(container.Published)} has no effect in network {joined.Network}. "
+                $"ipvland: -p {PrintableText.Sanitize(container.PortMappings)} has no effect in network {joined.Network}. "
                     + $"Connect directly to the container's own ports at {joined.Addresses[0].Split('/')[0]}\n"
             )
         );
@@ -173,9 +176,9 @@ internal sealed class NetavarkPlugin
     /// <summary>Removes the endpoint. Falls back to the container ID in case the container was renamed.</summary>
     private void Teardown(PodmanContainer container)
     {
-        if (LaterRemoval.Remove(_node, _socket, container.Network, container.Endpoint))
+        if (DeferredEndpointRemover.Remove(_node, _socket, container.Network, container.Endpoint))
             return;
-        foreach (var endpoint in _node.Endpoints(container.Network).Where(container.IsItsOwn))
+        foreach (var endpoint in _node.ListEndpoints(container.Network).Where(container.OwnsEndpoint))
             _node.Remove(endpoint, container.Network);
     }
 }

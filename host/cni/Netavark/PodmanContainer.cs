@@ -10,10 +10,10 @@ internal sealed class PodmanContainer
     private const string RouteOption = "default_route";
 
     /// <summary>The length of a short container ID, as in <c>podman ps</c>.</summary>
-    private const int IdDigits = 12;
+    private const int ShortIdLength = 12;
 
     /// <summary>Keeps the endpoint name within the node's limit of 128 characters.</summary>
-    private const int NameLetters = 100;
+    private const int MaxNameLength = 100;
 
     private readonly JsonElement _network;
     private readonly JsonElement _options;
@@ -21,47 +21,49 @@ internal sealed class PodmanContainer
 
     public PodmanContainer(JsonElement call)
     {
-        _network = call.Object("network") ?? throw Lacks("network");
-        _options = call.Object("network_options") ?? throw Lacks("network_options");
-        _id = call.Text("container_id");
-        if (_id.Length < IdDigits || !_id.All(char.IsAsciiLetterOrDigit))
-            throw Lacks("container_id");
-        _id = _id[..IdDigits];
-        var name = call.Text("container_name");
-        Endpoint = $"{(name.Length > NameLetters ? name[..NameLetters] : name)}.{_id}".TrimStart('.');
-        Published = string.Join(
+        _network = call.ReadObject("network") ?? throw CreateMissingFieldError("network");
+        _options = call.ReadObject("network_options") ?? throw CreateMissingFieldError("network_options");
+        _id = call.ReadString("container_id");
+        if (_id.Length < ShortIdLength || !_id.All(char.IsAsciiLetterOrDigit))
+            throw CreateMissingFieldError("container_id");
+        _id = _id[..ShortIdLength];
+        var name = call.ReadString("container_name");
+        Endpoint = $"{(name.Length > MaxNameLength ? name[..MaxNameLength] : name)}.{_id}".TrimStart('.');
+        PortMappings = string.Join(
             ' ',
-            call.Objects("port_mappings").Select(p => $"{p.Number("host_port")}:{p.Number("container_port")}")
+            call.ReadObjects("port_mappings").Select(p => $"{p.ReadInt32("host_port")}:{p.ReadInt32("container_port")}")
         );
     }
 
-    public string Network => PodmanNetwork.NameOf(_network);
+    public string Network => PodmanNetwork.GetName(_network);
 
     /// <summary>
     /// The endpoint name: the container name for readability, and the ID, which survives a rename, for lookup.
     /// </summary>
     public string Endpoint { get; }
 
-    public string Asker => $"Podman, container {_id}";
+    public string Caller => $"Podman, container {_id}";
 
     /// <summary>The port mappings from -p, or empty if there are none.</summary>
-    public string Published { get; }
+    public string PortMappings { get; }
 
-    public bool IsItsOwn(string endpoint) => endpoint.EndsWith("." + _id, StringComparison.Ordinal);
+    public bool OwnsEndpoint(string endpoint) => endpoint.EndsWith("." + _id, StringComparison.Ordinal);
 
-    public JoinEndpointRequest ToJoin(string netns)
+    public JoinEndpointRequest ToJoinRequest(string netns)
     {
-        var ips = _options.Texts("static_ips").ToList();
+        var ips = _options.ReadStrings("static_ips").ToList();
         var (ip4, ip6) = (ips.FindAll(i => !PodmanNetwork.IsV6(i)), ips.FindAll(PodmanNetwork.IsV6));
-        var isOneEach = ip4.Count < 2 && ip6.Count < 2;
-        var defaultRoute = DefaultRoute();
-        return new JoinEndpointRequest(Network, netns, Endpoint, IfName: _options.Text("interface_name"))
+        var isOnePerFamily = ip4.Count < 2 && ip6.Count < 2;
+        var defaultRoute = ReadDefaultRoute();
+        return new JoinEndpointRequest(Network, netns, Endpoint, IfName: _options.ReadString("interface_name"))
         {
-            Ip = isOneEach ? ip4.FirstOrDefault() : null,
-            Ip6 = isOneEach ? ip6.FirstOrDefault() : null,
-            Addresses = isOneEach ? null : [.. Or(ip4, "0.0.0.0/0"), .. Or(ip6, "::/0")],
+            Ip = isOnePerFamily ? ip4.FirstOrDefault() : null,
+            Ip6 = isOnePerFamily ? ip6.FirstOrDefault() : null,
+            Addresses = isOnePerFamily
+                ? null
+                : [.. GetAddressesOrWildcard(ip4, "0.0.0.0/0"), .. GetAddressesOrWildcard(ip6, "::/0")],
             MustBeNew = true,
-            Routes = Routes(defaultRoute),
+            Routes = BuildRoutes(defaultRoute),
             DefaultRoute = defaultRoute,
         };
     }
@@ -72,7 +74,7 @@ internal sealed class PodmanContainer
     /// </summary>
     public void CheckMac(EndpointDetail joined)
     {
-        var mac = _options.Text("static_mac");
+        var mac = _options.ReadString("static_mac");
         if (mac.Length > 0 && !mac.Equals(joined.Mac, StringComparison.OrdinalIgnoreCase))
         {
             throw new CniException(
@@ -107,33 +109,36 @@ internal sealed class PodmanContainer
     /// <summary>
     /// Returns the requested addresses of a family or, if there are none and the network has that family, a wildcard.
     /// </summary>
-    private List<string> Or(List<string> named, string any) =>
-        named.Count > 0 ? named
-        : _network.Objects("subnets").Any(s => PodmanNetwork.IsV6(s.Text("subnet")) == PodmanNetwork.IsV6(any)) ? [any]
+    private List<string> GetAddressesOrWildcard(List<string> requested, string wildcard) =>
+        requested.Count > 0 ? requested
+        : _network
+            .ReadObjects("subnets")
+            .Any(s => PodmanNetwork.IsV6(s.ReadString("subnet")) == PodmanNetwork.IsV6(wildcard))
+            ? [wildcard]
         : [];
 
     /// <summary>Parses the per-container option in <c>--network one:default_route=no</c>.</summary>
-    private bool? DefaultRoute()
+    private bool? ReadDefaultRoute()
     {
-        if (_options.Object("options") is not { } options)
+        if (_options.ReadObject("options") is not { } options)
             return null;
         if (options.EnumerateObject().Select(o => o.Name).FirstOrDefault(n => n != RouteOption) is { } unknown)
         {
             throw new CniException(
                 CniCode.Unsupported,
-                $"--network {_network.Text("name")}:{unknown}=...: unknown option '{unknown}'. Only {RouteOption} and "
+                $"--network {_network.ReadString("name")}:{unknown}=...: unknown option '{unknown}'. Only {RouteOption} and "
                     + "Podman's built-in options are supported"
             );
         }
 
-        return options.Text(RouteOption) switch
+        return options.ReadString(RouteOption) switch
         {
             "" => null,
             "yes" => true,
             "no" => false,
             var other => throw new CniException(
                 CniCode.InvalidConfiguration,
-                $"--network {_network.Text("name")}:{RouteOption}={other}: must be yes or no"
+                $"--network {_network.ReadString("name")}:{RouteOption}={other}: must be yes or no"
             ),
         };
     }
@@ -142,29 +147,32 @@ internal sealed class PodmanContainer
     /// Returns the routes from <c>podman network create --route</c>, plus the default route, which the node does not
     /// add when routes are explicit.
     /// </summary>
-    private List<string>? Routes(bool? defaultRoute)
+    private List<string>? BuildRoutes(bool? defaultRoute)
     {
-        var routes = _network.Objects("routes").Select(RouteOf).ToList();
+        var routes = _network.ReadObjects("routes").Select(FormatRoute).ToList();
         if (routes.Count == 0)
             return null;
-        if (defaultRoute ?? PodmanNetwork.Option(_network, RouteOption) != "no" && !_network.Flag("internal"))
+        if (defaultRoute ?? PodmanNetwork.GetOption(_network, RouteOption) != "no" && !_network.ReadBoolean("internal"))
         {
-            var gateways = _network.Objects("subnets").Where(s => s.Text("gateway").Length > 0);
+            var gateways = _network.ReadObjects("subnets").Where(s => s.ReadString("gateway").Length > 0);
             routes.AddRange(
-                gateways.Select(s => PodmanNetwork.IsV6(s.Text("subnet")) ? "::/0" : "0.0.0.0/0").Distinct()
+                gateways.Select(s => PodmanNetwork.IsV6(s.ReadString("subnet")) ? "::/0" : "0.0.0.0/0").Distinct()
             );
         }
 
         return routes;
     }
 
-    private static string RouteOf(JsonElement route)
+    private static string FormatRoute(JsonElement route)
     {
-        var metric = route.Number("metric");
-        return $"{route.Text("destination")} via {route.Text("gateway")}"
+        var metric = route.ReadInt32("metric");
+        return $"{route.ReadString("destination")} via {route.ReadString("gateway")}"
             + (metric == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $" metric {metric}"));
     }
 
-    private static CniException Lacks(string what) =>
-        new(CniCode.InvalidConfiguration, $"{what} is missing from Podman's request. Podman 4.4 or later is required");
+    private static CniException CreateMissingFieldError(string fieldName) =>
+        new(
+            CniCode.InvalidConfiguration,
+            $"{fieldName} is missing from Podman's request. Podman 4.4 or later is required"
+        );
 }

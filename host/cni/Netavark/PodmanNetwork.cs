@@ -14,40 +14,43 @@ internal static class PodmanNetwork
     /// Records the host on which Podman created the network. Podman does not report removals, so that node detects
     /// them.
     /// </summary>
-    private const string MakerLabel = "podman";
+    private const string CreatorLabel = "podman";
 
     /// <summary>The request fields that the response overrides.</summary>
-    private static readonly string[] Answered = ["dns_enabled", "ipam_options", "ipv6_enabled", "subnets"];
+    private static readonly string[] OverriddenFields = ["dns_enabled", "ipam_options", "ipv6_enabled", "subnets"];
 
-    public static string NameOf(JsonElement network) =>
-        Option(network, NameOption) is { Length: > 0 } named ? named : network.Text("name");
+    public static string GetName(JsonElement network) =>
+        GetOption(network, NameOption) is { Length: > 0 } named ? named : network.ReadString("name");
 
-    public static string Option(JsonElement network, string key) =>
-        network.Object("options") is { } options ? options.Text(key) : "";
+    public static string GetOption(JsonElement network, string key) =>
+        network.ReadObject("options") is { } options ? options.ReadString(key) : "";
 
     /// <returns>The equivalent create request, and whether the options name an existing network.</returns>
     public static (CreateNetworkRequest Wanted, bool IsNamed) Read(JsonElement network)
     {
-        var subnets = network.Objects("subnets").ToList();
-        var options = Pairs(network, "options");
+        var subnets = network.ReadObjects("subnets").ToList();
+        var options = ReadDictionary(network, "options");
         var isNamed = options.Remove(NameOption);
-        if (network.Text("network_interface") is { Length: > 0 } parent)
+        if (network.ReadString("network_interface") is { Length: > 0 } parent)
             options.TryAdd("parent", parent);
-        var isV6Only = subnets.Count > 0 && subnets.TrueForAll(s => IsV6(s.Text("subnet")));
+        var isV6Only = subnets.Count > 0 && subnets.TrueForAll(s => IsV6(s.ReadString("subnet")));
         return (
             new(
-                NameOf(network),
-                [.. subnets.Select(s => s.Text("subnet"))],
-                [.. subnets.Select(s => s.Text("gateway")).Where(g => g.Length > 0)],
-                [.. subnets.Select(s => s.Object("lease_range")).OfType<JsonElement>().Select(RangeOf)],
+                GetName(network),
+                [.. subnets.Select(s => s.ReadString("subnet"))],
+                [.. subnets.Select(s => s.ReadString("gateway")).Where(g => g.Length > 0)],
+                [.. subnets.Select(s => s.ReadObject("lease_range")).OfType<JsonElement>().Select(RangeToPrefix)],
                 new Dictionary<string, string>(),
-                network.Flag("internal"),
+                network.ReadBoolean("internal"),
                 !isV6Only,
                 options,
-                new Dictionary<string, string>(Pairs(network, "labels")) { [MakerLabel] = Environment.MachineName }
+                new Dictionary<string, string>(ReadDictionary(network, "labels"))
+                {
+                    [CreatorLabel] = Environment.MachineName,
+                }
             )
             {
-                Ipv6 = network.Flag("ipv6_enabled"),
+                Ipv6 = network.ReadBoolean("ipv6_enabled"),
             },
             isNamed
         );
@@ -57,9 +60,9 @@ internal static class PodmanNetwork
     /// Writes the response to <c>create</c>: the request with the network's actual subnets. Naming an IPAM driver
     /// disables Podman's host-local IPAM. DNS is disabled, because Podman's server does not listen on ipvlan networks.
     /// </summary>
-    public static void Write(Utf8JsonWriter json, JsonElement asked, IReadOnlyList<SubnetDetail> subnets)
+    public static void Write(Utf8JsonWriter json, JsonElement request, IReadOnlyList<SubnetDetail> subnets)
     {
-        foreach (var member in asked.EnumerateObject().Where(m => !Answered.Contains(m.Name)))
+        foreach (var member in request.EnumerateObject().Where(m => !OverriddenFields.Contains(m.Name)))
             member.WriteTo(json);
         json.WriteBoolean("dns_enabled", false);
         json.WriteBoolean("ipv6_enabled", subnets.Any(s => IsV6(s.Subnet)));
@@ -81,24 +84,24 @@ internal static class PodmanNetwork
 
     public static bool IsV6(string address) => address.Contains(':', StringComparison.Ordinal);
 
-    private static Dictionary<string, string> Pairs(JsonElement network, string name) =>
-        network.Object(name) is { } pairs
-            ? pairs.EnumerateObject().ToDictionary(p => p.Name, p => pairs.Text(p.Name))
+    private static Dictionary<string, string> ReadDictionary(JsonElement network, string name) =>
+        network.ReadObject(name) is { } pairs
+            ? pairs.EnumerateObject().ToDictionary(p => p.Name, p => pairs.ReadString(p.Name))
             : [];
 
     /// <summary>
     /// Converts a lease range back to a prefix. Podman omits the first address: --ip-range 192.168.1.128/25 arrives as
     /// 192.168.1.129 to 192.168.1.255.
     /// </summary>
-    private static string RangeOf(JsonElement range)
+    private static string RangeToPrefix(JsonElement range)
     {
-        var (start, end) = (range.Text("start_ip"), range.Text("end_ip"));
+        var (start, end) = (range.ReadString("start_ip"), range.ReadString("end_ip"));
         if (IPAddress.TryParse(start, out var first) && IPAddress.TryParse(end, out var last))
         {
             var before = first.GetAddressBytes();
-            if (before[^1]-- > 0 && OwnIpam.PrefixOf(new(before), last) is { } prefix)
+            if (before[^1]-- > 0 && BuiltInIpamConfig.FindExactPrefix(new(before), last) is { } prefix)
                 return prefix;
-            if (OwnIpam.PrefixOf(first, last) is { } exact)
+            if (BuiltInIpamConfig.FindExactPrefix(first, last) is { } exact)
                 return exact;
         }
 

@@ -9,80 +9,80 @@ internal sealed class NodeApi(NodeSocket socket)
     /// <summary>
     /// The retry budget in milliseconds. Runtimes also retry, but only after tearing down the whole container.
     /// </summary>
-    private const int LongestWait = 20_000;
+    private const int MaxRetryMilliseconds = 20_000;
 
     public EndpointDetail Join(JoinEndpointRequest request) =>
-        Read(Send("POST", "/v1/endpoints", NodeJson.Write(request)), NodeJson.Endpoint);
+        Read(Send("POST", "/v1/endpoints", NodeJson.Write(request)), NodeJson.ReadEndpoint);
 
     public EndpointDetail CheckEndpoint(string name, CheckRequest request) =>
-        Read(Send("POST", $"/v1/endpoints/{name}/check", NodeJson.Write(request)), NodeJson.Endpoint);
+        Read(Send("POST", $"/v1/endpoints/{name}/check", NodeJson.Write(request)), NodeJson.ReadEndpoint);
 
     public void CheckNetwork(string name, CheckRequest request) =>
-        Send("POST", $"/v1/networks/{Escaped(name)}/check", NodeJson.Write(request));
+        Send("POST", $"/v1/networks/{Escape(name)}/check", NodeJson.Write(request));
 
     public void Create(CreateNetworkRequest request) => Send("POST", "/v1/networks", NodeJson.Write(request));
 
-    public IReadOnlyList<SubnetDetail> Subnets(string network) =>
-        Read(Send("GET", $"/v1/networks/{Escaped(network)}", []), NodeJson.Subnets);
+    public IReadOnlyList<SubnetDetail> GetSubnets(string network) =>
+        Read(Send("GET", $"/v1/networks/{Escape(network)}", []), NodeJson.ReadSubnets);
 
-    public void RemoveNetwork(string network) => Unless404("DELETE", $"/v1/networks/{Escaped(network)}");
+    public void RemoveNetwork(string network) => SendAllowingNotFound("DELETE", $"/v1/networks/{Escape(network)}");
 
     /// <summary>Removes an endpoint. A missing endpoint is not an error.</summary>
     /// <returns>Whether the endpoint existed.</returns>
     public bool Remove(string endpoint, string network) =>
-        Unless404("DELETE", $"/v1/endpoints/{endpoint}?network={Escaped(network)}") is not null;
+        SendAllowingNotFound("DELETE", $"/v1/endpoints/{endpoint}?network={Escape(network)}") is not null;
 
     /// <returns>The names of the local endpoints, or an empty list if the network does not exist.</returns>
-    public IEnumerable<string> Endpoints(string network) =>
-        Unless404("GET", $"/v1/endpoints?network={Escaped(network)}") is { } body
-            ? Read(body, b => NodeJson.EndpointNames(b, network))
+    public IEnumerable<string> ListEndpoints(string network) =>
+        SendAllowingNotFound("GET", $"/v1/endpoints?network={Escape(network)}") is { } body
+            ? Read(body, b => NodeJson.ReadEndpointNames(b, network))
             : [];
 
     /// <summary>
     /// Escapes the unvalidated <c>network</c> value. Endpoint names are built from validated parts and need no
     /// escaping.
     /// </summary>
-    private static string Escaped(string network) => Uri.EscapeDataString(network);
+    private static string Escape(string network) => Uri.EscapeDataString(network);
 
-    private byte[]? Unless404(string method, string target)
+    private byte[]? SendAllowingNotFound(string method, string target)
     {
         const int NotFound = 404;
-        var (status, body) = Ask(method, target, []);
+        var (status, body) = SendWithRetry(method, target, []);
         return status == NotFound ? null : Body(status, body);
     }
 
     private byte[] Send(string method, string target, byte[] body)
     {
-        var (status, answer) = Ask(method, target, body);
-        return Body(status, answer);
+        var (status, response) = SendWithRetry(method, target, body);
+        return Body(status, response);
     }
 
     /// <summary>
     /// Sends a request and retries as directed by Retry-After. This is safe, as a busy node rejects before doing any
     /// work.
     /// </summary>
-    private (int Status, byte[] Body) Ask(string method, string target, byte[] body)
+    private (int Status, byte[] Body) SendWithRetry(string method, string target, byte[] body)
     {
-        var end = Environment.TickCount64 + LongestWait;
+        var deadline = Environment.TickCount64 + MaxRetryMilliseconds;
         while (true)
         {
-            var (status, answer, later) = socket.Send(method, target, body);
-            var pause = TimeSpan.FromSeconds(later ?? 0);
-            if (later is null || Environment.TickCount64 + pause.TotalMilliseconds > end)
-                return (status, answer);
-            using var never = new ManualResetEvent(false);
-            never.WaitOne(pause);
+            var (status, response, retryAfter) = socket.Send(method, target, body);
+            var delay = TimeSpan.FromSeconds(retryAfter ?? 0);
+            if (retryAfter is null || Environment.TickCount64 + delay.TotalMilliseconds > deadline)
+                return (status, response);
+            using var waitHandle = new ManualResetEvent(false);
+            waitHandle.WaitOne(delay);
         }
     }
 
     private static byte[] Body(int status, byte[] body) =>
-        status is >= 200 and < 300 ? body : throw Refusals.ToError(status, Reasons(status, body));
+        status is >= 200 and < 300 ? body : throw CniErrorMapper.ToError(status, ReadReasons(status, body));
 
-    private static IReadOnlyList<ProblemReason> Reasons(int status, byte[] body)
+    private static IReadOnlyList<ProblemReason> ReadReasons(int status, byte[] body)
     {
         try
         {
-            if (NodeJson.Reasons(body) is { Count: > 0 } reasons)
+            if (NodeJson.ReadReasons(body) is { Count: > 0 } reasons)
                 return reasons;
         }
         catch (JsonException) { }
@@ -103,7 +103,7 @@ internal sealed class NodeApi(NodeSocket socket)
                 "invalid response from ipvland. Check that this plugin and ipvland are the same version"
             )
             {
-                IsUnsure = true,
+                IsOutcomeUnknown = true,
             };
         }
     }

@@ -18,12 +18,12 @@ internal static class NodeJson
             Text(json, "ip", request.Ip);
             Text(json, "ip6", request.Ip6);
             Text(json, "ifName", request.IfName);
-            Wish(json, request.Wish);
+            WriteWantedNetwork(json, request.Wish);
             json.WriteBoolean("mustBeNew", request.MustBeNew);
-            List(json, "addresses", request.Addresses);
-            List(json, "routes", request.Routes);
-            if (request.DefaultRoute is { } wanted)
-                json.WriteBoolean("defaultRoute", wanted);
+            WriteArray(json, "addresses", request.Addresses);
+            WriteArray(json, "routes", request.Routes);
+            if (request.DefaultRoute is { } defaultRoute)
+                json.WriteBoolean("defaultRoute", defaultRoute);
             if (request.Bandwidth is not { } limits) // omitted if unset, because older nodes reject it
                 return;
             json.WriteStartObject("bandwidth");
@@ -34,26 +34,26 @@ internal static class NodeJson
             json.WriteEndObject();
         });
 
-    public static byte[] Write(CreateNetworkRequest request) => Write(json => Members(json, request));
+    public static byte[] Write(CreateNetworkRequest request) => Write(json => WriteNetworkProperties(json, request));
 
     public static byte[] Write(CheckRequest request) =>
         Write(json =>
         {
             json.WriteString("network", request.Network);
-            Wish(json, request.Wish);
-            List(json, "addresses", request.Addresses);
+            WriteWantedNetwork(json, request.Wish);
+            WriteArray(json, "addresses", request.Addresses);
         });
 
     /// <exception cref="JsonException">The body is not an endpoint.</exception>
-    public static EndpointDetail Endpoint(byte[] body) => Read(body, e => new EndpointDetail(
+    public static EndpointDetail ReadEndpoint(byte[] body) => Read(body, e => new EndpointDetail(
             Text(e, "id"),
             Text(e, "name"),
             Text(e, "network"),
             Text(e, "networkId"),
-            Texts(e, "addresses"),
+            ReadStrings(e, "addresses"),
             Text(e, "ifName"),
             Text(e, "sandbox"),
-            Texts(e, "routes"),
+            ReadStrings(e, "routes"),
             Text(e, "state"),
             Text(e, "reason"),
             e.GetProperty("created").GetDateTimeOffset()
@@ -61,20 +61,20 @@ internal static class NodeJson
         {
             Mac = Text(e, "mac"),
             Mtu = e.GetProperty("mtu").GetInt32(),
-            Gateways = Texts(e, "gateways"),
+            Gateways = ReadStrings(e, "gateways"),
             Hops =
             [
                 .. e.GetProperty("hops")
                     .EnumerateArray()
                     .Select(h => new EndpointRoute(Text(h, "destination"), Text(h, "via"))
                     {
-                        Metric = Number(h, "metric"),
-                        Mtu = Number(h, "mtu"),
-                        AdvMss = Number(h, "advMss"),
-                        Table = Number(h, "table"),
+                        Metric = ReadUInt32(h, "metric"),
+                        Mtu = ReadUInt32(h, "mtu"),
+                        AdvMss = ReadUInt32(h, "advMss"),
+                        Table = ReadUInt32(h, "table"),
                     }),
             ],
-            Bandwidth = Bandwidth(e),
+            Bandwidth = ReadBandwidth(e),
             // Older nodes omit this field.
             Note = e.TryGetProperty("note", out var note) ? note.GetString() ?? "" : "",
         });
@@ -83,14 +83,14 @@ internal static class NodeJson
     /// The exact name to filter by. If no network has this name, the node matches it as an ID prefix.
     /// </param>
     /// <exception cref="JsonException">The body is not an endpoint list.</exception>
-    public static IReadOnlyList<string> EndpointNames(byte[] body, string network) =>
+    public static IReadOnlyList<string> ReadEndpointNames(byte[] body, string network) =>
         Read(body, list =>
             list.EnumerateArray().Where(e => Text(e, "network") == network).Select(e => Text(e, "name")).ToList()
         );
 
     /// <summary>Parses a network's subnets, with only the fields that a runtime needs.</summary>
     /// <exception cref="JsonException">The body is not a network.</exception>
-    public static IReadOnlyList<SubnetDetail> Subnets(byte[] body) =>
+    public static IReadOnlyList<SubnetDetail> ReadSubnets(byte[] body) =>
         Read(body, network =>
             network
                 .GetProperty("subnets")
@@ -106,7 +106,7 @@ internal static class NodeJson
         );
 
     /// <exception cref="JsonException">The body is not a <see cref="Problem"/>.</exception>
-    public static IReadOnlyList<ProblemReason> Reasons(byte[] body) =>
+    public static IReadOnlyList<ProblemReason> ReadReasons(byte[] body) =>
         Read(body, problem =>
             problem
                 .GetProperty("reasons")
@@ -116,7 +116,7 @@ internal static class NodeJson
         );
 
     /// <summary>Returns null if there are no limits, or if an older node omits the field.</summary>
-    private static EndpointBandwidth? Bandwidth(JsonElement endpoint) =>
+    private static EndpointBandwidth? ReadBandwidth(JsonElement endpoint) =>
         endpoint.TryGetProperty("bandwidth", out var limits) && limits.ValueKind == JsonValueKind.Object
             ? new()
             {
@@ -127,44 +127,44 @@ internal static class NodeJson
             }
             : null;
 
-    private static byte[] Write(Action<Utf8JsonWriter> members)
+    private static byte[] Write(Action<Utf8JsonWriter> writeProperties)
     {
         using var buffer = new MemoryStream();
         using (var json = new Utf8JsonWriter(buffer))
         {
             json.WriteStartObject();
-            members(json);
+            writeProperties(json);
             json.WriteEndObject();
         }
 
         return buffer.ToArray();
     }
 
-    private static void Wish(Utf8JsonWriter json, WantedNetwork? wish)
+    private static void WriteWantedNetwork(Utf8JsonWriter json, WantedNetwork? wantedNetwork)
     {
-        if (wish is not { Like: var like })
+        if (wantedNetwork is not { Like: var network })
             return;
         json.WriteStartObject("wish");
         json.WriteStartObject("like");
-        Members(json, like);
+        WriteNetworkProperties(json, network);
         json.WriteEndObject();
-        json.WriteBoolean("make", wish.Make);
+        json.WriteBoolean("make", wantedNetwork.Make);
         json.WriteEndObject();
     }
 
-    private static void Members(Utf8JsonWriter json, CreateNetworkRequest network)
+    private static void WriteNetworkProperties(Utf8JsonWriter json, CreateNetworkRequest network)
     {
         json.WriteString("name", network.Name);
-        List(json, "subnets", network.Subnets);
-        List(json, "gateways", network.Gateways);
-        List(json, "ipRanges", network.IpRanges);
-        Pairs(json, "auxAddresses", network.AuxAddresses);
+        WriteArray(json, "subnets", network.Subnets);
+        WriteArray(json, "gateways", network.Gateways);
+        WriteArray(json, "ipRanges", network.IpRanges);
+        WriteDictionary(json, "auxAddresses", network.AuxAddresses);
         json.WriteBoolean("internal", network.Internal);
         json.WriteBoolean("ipv4", network.Ipv4);
         if (network.Ipv6) // older nodes reject unknown fields
             json.WriteBoolean("ipv6", true);
-        Pairs(json, "options", network.Options);
-        Pairs(json, "labels", network.Labels);
+        WriteDictionary(json, "options", network.Options);
+        WriteDictionary(json, "labels", network.Labels);
     }
 
     private static void Text(Utf8JsonWriter json, string name, string? text)
@@ -173,7 +173,7 @@ internal static class NodeJson
             json.WriteString(name, text);
     }
 
-    private static void List(Utf8JsonWriter json, string name, IReadOnlyList<string>? texts)
+    private static void WriteArray(Utf8JsonWriter json, string name, IReadOnlyList<string>? texts)
     {
         if (texts is null)
             return;
@@ -183,7 +183,7 @@ internal static class NodeJson
         json.WriteEndArray();
     }
 
-    private static void Pairs(Utf8JsonWriter json, string name, IReadOnlyDictionary<string, string>? pairs)
+    private static void WriteDictionary(Utf8JsonWriter json, string name, IReadOnlyDictionary<string, string>? pairs)
     {
         if (pairs is null)
             return;
@@ -207,12 +207,12 @@ internal static class NodeJson
     }
 
     /// <summary>Reads a number, or returns 0 if an older node omits the field.</summary>
-    private static uint Number(JsonElement parent, string name) =>
+    private static uint ReadUInt32(JsonElement parent, string name) =>
         parent.TryGetProperty(name, out var number) ? number.GetUInt32() : 0;
 
     private static string Text(JsonElement parent, string name) =>
         parent.GetProperty(name).GetString() ?? throw new KeyNotFoundException(name);
 
-    private static List<string> Texts(JsonElement parent, string name) =>
+    private static List<string> ReadStrings(JsonElement parent, string name) =>
         [.. parent.GetProperty(name).EnumerateArray().Select(e => e.GetString() ?? "")];
 }

@@ -8,12 +8,12 @@ namespace IpvlanActors.Cni.Node;
 /// Sends one HTTP/1.0 request over a blocking connection to the node's Unix socket. Starting HttpClient would take
 /// longer than the rest of the invocation.
 /// </summary>
-/// <param name="asker">The caller on whose behalf the plugin acts. The node records it in the journal.</param>
-internal sealed class NodeSocket(string path, TimeSpan patience, string asker)
+/// <param name="caller">The caller on whose behalf the plugin acts. The node records it in the journal.</param>
+internal sealed class NodeSocket(string path, TimeSpan timeout, string caller)
 {
     /// <returns>The status, the body, and the Retry-After value in seconds, if present.</returns>
     /// <exception cref="CniException">
-    /// The node is unreachable, or did not respond (<see cref="CniException.IsUnsure"/>).
+    /// The node is unreachable, or did not respond (<see cref="CniException.IsOutcomeUnknown"/>).
     /// </exception>
     public (int Status, byte[] Body, int? Later) Send(string method, string target, byte[] body)
     {
@@ -24,21 +24,22 @@ internal sealed class NodeSocket(string path, TimeSpan patience, string asker)
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"{method} {target} HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: "
-                        + $"{body.Length}\r\nIpvland-For: {asker}\r\n\r\n"
+                        + $"{body.Length}\r\nIpvland-For: {caller}\r\n\r\n"
                 )
             );
             socket.Send([.. head, .. body]);
-            return Read(Drain(socket)) ?? throw Broken(path, "connection closed before the response was complete");
+            return ParseResponse(ReadToEnd(socket))
+                ?? throw CreateNoResponseError(path, "connection closed before the response was complete");
         }
         catch (LibCException e)
         {
-            throw e.Number == LibC.EAGAIN
-                ? Broken(
+            throw e.Errno == LibC.EAGAIN
+                ? CreateNoResponseError(
                     path,
-                    string.Create(CultureInfo.InvariantCulture, $"timed out after {patience.TotalSeconds:0} s"),
-                    isGone: false
+                    string.Create(CultureInfo.InvariantCulture, $"timed out after {timeout.TotalSeconds:0} s"),
+                    isUnreachable: false
                 )
-                : Broken(path, $"connection lost ({e.Message})");
+                : CreateNoResponseError(path, $"connection lost ({e.Message})");
         }
     }
 
@@ -46,27 +47,27 @@ internal sealed class NodeSocket(string path, TimeSpan patience, string asker)
     {
         try
         {
-            return new(path, patience);
+            return new(path, timeout);
         }
         catch (LibCException e)
         {
-            var why =
-                e.Number == LibC.EACCES ? "permission denied; root is required"
-                : e.Number == LibC.ECONNREFUSED ? "connection refused"
-                : e.Number == LibC.ENOENT ? "no such file"
+            var reason =
+                e.Errno == LibC.EACCES ? "permission denied; root is required"
+                : e.Errno == LibC.ECONNREFUSED ? "connection refused"
+                : e.Errno == LibC.ENOENT ? "no such file"
                 : e.Message;
             throw new CniException(
                 CniCode.TryAgain,
-                $"ipvland is unreachable at {path} ({why}). Start it with 'systemctl start ipvland', or set \"socket\" "
+                $"ipvland is unreachable at {path} ({reason}). Start it with 'systemctl start ipvland', or set \"socket\" "
                     + "in the network configuration"
             )
             {
-                IsGone = true,
+                IsNodeUnreachable = true,
             };
         }
     }
 
-    private static byte[] Drain(UnixSocket socket)
+    private static byte[] ReadToEnd(UnixSocket socket)
     {
         var buffer = new byte[8192];
         for (var length = 0; ; )
@@ -81,31 +82,31 @@ internal sealed class NodeSocket(string path, TimeSpan patience, string asker)
     }
 
     /// <returns>The parsed response, or null if it is incomplete.</returns>
-    private static (int Status, byte[] Body, int? Later)? Read(byte[] answer)
+    private static (int Status, byte[] Body, int? Later)? ParseResponse(byte[] response)
     {
-        var end = answer.AsSpan().IndexOf("\r\n\r\n"u8);
+        var end = response.AsSpan().IndexOf("\r\n\r\n"u8);
         if (end < 0)
             return null;
-        var lines = Encoding.ASCII.GetString(answer, 0, end).Split("\r\n");
-        var words = lines[0].Split(' ');
-        var body = answer[(end + 4)..];
-        var said = Header(lines, "Content-Length:");
-        var isWhole = said is null || said == body.Length.ToString(CultureInfo.InvariantCulture);
-        return isWhole && words.Length > 1 && Number(words[1]) is { } status
-            ? (status, body, Number(Header(lines, "Retry-After:")))
+        var lines = Encoding.ASCII.GetString(response, 0, end).Split("\r\n");
+        var statusLine = lines[0].Split(' ');
+        var body = response[(end + 4)..];
+        var contentLength = FindHeader(lines, "Content-Length:");
+        var isComplete = contentLength is null || contentLength == body.Length.ToString(CultureInfo.InvariantCulture);
+        return isComplete && statusLine.Length > 1 && ParseNumber(statusLine[1]) is { } status
+            ? (status, body, ParseNumber(FindHeader(lines, "Retry-After:")))
             : null;
     }
 
-    private static int? Number(string? text) =>
+    private static int? ParseNumber(string? text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static string? Header(string[] lines, string name) =>
+    private static string? FindHeader(string[] lines, string name) =>
         Array.Find(lines, l => l.StartsWith(name, StringComparison.OrdinalIgnoreCase))?[name.Length..].Trim();
 
-    private static CniException Broken(string path, string why, bool isGone = true) =>
-        new(CniCode.TryAgain, $"no response from ipvland at {path}: {why}. Check the ipvland log")
+    private static CniException CreateNoResponseError(string path, string reason, bool isUnreachable = true) =>
+        new(CniCode.TryAgain, $"no response from ipvland at {path}: {reason}. Check the ipvland log")
         {
-            IsUnsure = true,
-            IsGone = isGone,
+            IsOutcomeUnknown = true,
+            IsNodeUnreachable = isUnreachable,
         };
 }

@@ -6,10 +6,10 @@ using Tmds.Linux;
 namespace IpvlanActors.Cni.Node;
 
 /// <summary>A failed libc call.</summary>
-/// <param name="number">The errno value.</param>
-internal sealed class LibCException(int number) : Exception(Marshal.GetPInvokeErrorMessage(number))
+/// <param name="errorNumber">The errno value.</param>
+internal sealed class LibCException(int errorNumber) : Exception(Marshal.GetPInvokeErrorMessage(errorNumber))
 {
-    public int Number { get; } = number;
+    public int Errno { get; } = errorNumber;
 }
 
 /// <summary>
@@ -19,27 +19,27 @@ internal sealed class LibCException(int number) : Exception(Marshal.GetPInvokeEr
 internal sealed partial class UnixSocket : IDisposable
 {
     /// <summary>The size of sun_path in unix(7), including the NUL terminator.</summary>
-    private const int PathRoom = 108;
+    private const int MaxPathBytes = 108;
 
     private readonly SafeFileHandle _socket = new(
-        Checked(Open(LibC.AF_UNIX, LibC.SOCK_STREAM | LibC.SOCK_CLOEXEC, 0)),
+        ThrowIfFailed(Open(LibC.AF_UNIX, LibC.SOCK_STREAM | LibC.SOCK_CLOEXEC, 0)),
         ownsHandle: true
     );
 
-    /// <param name="patience">The send and receive timeout.</param>
+    /// <param name="timeout">The send and receive timeout.</param>
     /// <exception cref="LibCException">The connection failed.</exception>
-    public UnixSocket(string path, TimeSpan patience)
+    public UnixSocket(string path, TimeSpan timeout)
     {
         try
         {
-            long[] time = [(long)patience.TotalSeconds, patience.Milliseconds * 1000L]; // struct timeval
-            Checked(SetOption(_socket, LibC.SOL_SOCKET, LibC.SO_RCVTIMEO, time, sizeof(long) * time.Length));
-            Checked(SetOption(_socket, LibC.SOL_SOCKET, LibC.SO_SNDTIMEO, time, sizeof(long) * time.Length));
-            var address = new byte[sizeof(ushort) + PathRoom];
+            long[] time = [(long)timeout.TotalSeconds, timeout.Milliseconds * 1000L]; // struct timeval
+            ThrowIfFailed(SetOption(_socket, LibC.SOL_SOCKET, LibC.SO_RCVTIMEO, time, sizeof(long) * time.Length));
+            ThrowIfFailed(SetOption(_socket, LibC.SOL_SOCKET, LibC.SO_SNDTIMEO, time, sizeof(long) * time.Length));
+            var address = new byte[sizeof(ushort) + MaxPathBytes];
             address[0] = (byte)LibC.AF_UNIX;
-            if (!Encoding.UTF8.TryGetBytes(path, address.AsSpan(sizeof(ushort), PathRoom - 1), out _))
+            if (!Encoding.UTF8.TryGetBytes(path, address.AsSpan(sizeof(ushort), MaxPathBytes - 1), out _))
                 throw new LibCException(LibC.ENAMETOOLONG);
-            Checked(Connect(_socket, address, address.Length));
+            ThrowIfFailed(Connect(_socket, address, address.Length));
         }
         catch
         {
@@ -52,17 +52,17 @@ internal sealed partial class UnixSocket : IDisposable
     public void Send(ReadOnlySpan<byte> bytes)
     {
         while (!bytes.IsEmpty)
-            bytes = bytes[Checked((int)Send(_socket, bytes, bytes.Length, LibC.MSG_NOSIGNAL))..];
+            bytes = bytes[ThrowIfFailed((int)Send(_socket, bytes, bytes.Length, LibC.MSG_NOSIGNAL))..];
     }
 
     /// <returns>The number of bytes received, or 0 if the peer closed the connection.</returns>
     /// <exception cref="LibCException">The call failed or timed out.</exception>
-    public int Receive(Span<byte> room) => Checked((int)Receive(_socket, room, room.Length, 0));
+    public int Receive(Span<byte> buffer) => ThrowIfFailed((int)Receive(_socket, buffer, buffer.Length, 0));
 
     public void Dispose() => _socket.Dispose();
 
     /// <summary>Throws on failure. EINTR is not retried, because the plugin installs no signal handlers.</summary>
-    private static int Checked(int result) =>
+    private static int ThrowIfFailed(int result) =>
         result >= 0 ? result : throw new LibCException(Marshal.GetLastPInvokeError());
 
     [LibraryImport("libc", EntryPoint = "socket", SetLastError = true)]
@@ -78,5 +78,5 @@ internal sealed partial class UnixSocket : IDisposable
     private static partial nint Send(SafeFileHandle socket, ReadOnlySpan<byte> bytes, nint length, int flags);
 
     [LibraryImport("libc", EntryPoint = "recv", SetLastError = true)]
-    private static partial nint Receive(SafeFileHandle socket, Span<byte> room, nint length, int flags);
+    private static partial nint Receive(SafeFileHandle socket, Span<byte> buffer, nint length, int flags);
 }

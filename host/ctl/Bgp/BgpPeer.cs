@@ -5,7 +5,7 @@ namespace IpvlanActors.Ctl.Bgp;
 /// <param name="Announced">The prefixes advertised to the router.</param>
 internal sealed record BgpPeer(string Router, string Daemon, string State, IReadOnlyList<string> Announced)
 {
-    public bool IsOfFamily(string prefix) => IsV6(prefix) == IsV6(Router);
+    public bool IsSameFamily(string prefix) => IsV6(prefix) == IsV6(Router);
 
     private static bool IsV6(string text) => text.Contains(':', StringComparison.Ordinal);
 }

@@ -5,12 +5,18 @@ using IpvlanActors.Daemon.Http.Contract;
 namespace IpvlanActors.Ctl.Bgp;
 
 /// <summary>The input for generating a BGP configuration.</summary>
-/// <param name="Typed">The command line, quoted in the first line of the configuration.</param>
-internal sealed record BgpPlan(BgpDetail Node, uint As, uint RouterAs, IReadOnlyList<BgpSession> Sessions, string Typed)
+/// <param name="CommandText">The command line, quoted in the first line of the configuration.</param>
+internal sealed record BgpPlan(
+    BgpDetail Node,
+    uint As,
+    uint RouterAs,
+    IReadOnlyList<BgpSession> Sessions,
+    string CommandText
+)
 {
     /// <summary>The router ID, which BGP requires in IPv4 notation regardless of the address family.</summary>
     public string RouterId =>
-        Sessions.Select(s => s.Local).Concat(Hops(AddressFamily.InterNetwork)).FirstOrDefault(Is4)?.ToString()
+        Sessions.Select(s => s.Local).Concat(GetNextHops(AddressFamily.InterNetwork)).FirstOrDefault(IsIPv4)?.ToString()
         ?? "0.0.0.1";
 
     public IEnumerable<AddressFamily> Families => Sessions.Select(s => s.Family).Distinct().Order();
@@ -22,9 +28,9 @@ internal sealed record BgpPlan(BgpDetail Node, uint As, uint RouterAs, IReadOnly
     /// <summary>
     /// Returns the subnets that are not reached through the session's link and need an explicit next hop.
     /// </summary>
-    public IEnumerable<(IReadOnlyList<string> Subnets, string NextHop)> Elsewhere(BgpSession session) =>
+    public IEnumerable<(IReadOnlyList<string> Subnets, string NextHop)> GetNextHopOverrides(BgpSession session) =>
         Node
-            .Networks.Select(n => (Subnets: Subnets(n, session.Family), NextHop: HopOf(n, session.Family)))
+            .Networks.Select(n => (Subnets: Subnets(n, session.Family), NextHop: GetNextHop(n, session.Family)))
             .Where(n => n.Subnets.Count > 0 && n.NextHop.Length > 0 && n.NextHop != session.Local.ToString())
             .GroupBy(n => n.NextHop, n => n.Subnets)
             .Select(g => ((IReadOnlyList<string>)[.. g.SelectMany(s => s)], g.Key));
@@ -32,18 +38,18 @@ internal sealed record BgpPlan(BgpDetail Node, uint As, uint RouterAs, IReadOnly
     /// <summary>
     /// Returns the networks that routers cannot reach, because their parent has no address of this family.
     /// </summary>
-    public IEnumerable<BgpNetwork> OutOfReach(AddressFamily family) =>
-        Node.Networks.Where(n => Subnets(n, family).Count > 0 && HopOf(n, family).Length == 0);
+    public IEnumerable<BgpNetwork> GetUnreachableNetworks(AddressFamily family) =>
+        Node.Networks.Where(n => Subnets(n, family).Count > 0 && GetNextHop(n, family).Length == 0);
 
-    public static string Name(AddressFamily family) => family == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
+    public static string GetFamilyName(AddressFamily family) => family == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
 
-    public static char Version(AddressFamily family) => family == AddressFamily.InterNetwork ? '4' : '6';
+    public static char GetIpVersion(AddressFamily family) => family == AddressFamily.InterNetwork ? '4' : '6';
 
     /// <summary>Returns the comment that both configuration formats use for an unreachable network.</summary>
     /// <param name="comment">The format's comment character.</param>
-    public static string NotAnnounced(BgpNetwork network, AddressFamily family, char comment) =>
+    public static string FormatUnreachableComment(BgpNetwork network, AddressFamily family, char comment) =>
         $"""
-            {comment} Not announced: {network.Name}. This host has no {Name(
+            {comment} Not announced: {network.Name}. This host has no {GetFamilyName(
                 family
             )} address on {network.Parent} to use as
             {comment} the next hop to its containers. Add an address and regenerate this file.
@@ -57,13 +63,13 @@ internal sealed record BgpPlan(BgpDetail Node, uint As, uint RouterAs, IReadOnly
             ),
         ];
 
-    private IEnumerable<IPAddress> Hops(AddressFamily family) =>
-        Node.Networks.Select(n => HopOf(n, family)).Where(h => h.Length > 0).Select(IPAddress.Parse);
+    private IEnumerable<IPAddress> GetNextHops(AddressFamily family) =>
+        Node.Networks.Select(n => GetNextHop(n, family)).Where(h => h.Length > 0).Select(IPAddress.Parse);
 
-    private static string HopOf(BgpNetwork network, AddressFamily family) =>
+    private static string GetNextHop(BgpNetwork network, AddressFamily family) =>
         family == AddressFamily.InterNetwork ? network.NextHop4 : network.NextHop6;
 
-    private static bool Is4(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork;
+    private static bool IsIPv4(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork;
 }
 
 /// <param name="Local">The source address used to reach the router.</param>

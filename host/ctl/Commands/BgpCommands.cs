@@ -13,7 +13,7 @@ internal static class BgpCommands
 {
     private const string Path = "v1/bgp";
 
-    public static Verb Build(Globals globals) =>
+    public static Verb Build(GlobalOptions globals) =>
         new Verb(
             "bgp",
             "Advertise this host's routes to routers using BIRD or FRR",
@@ -21,50 +21,57 @@ internal static class BgpCommands
             "ipvlanctl bgp status"
         ).With(Config(globals), Status(globals));
 
-    private static Verb Config(Globals globals)
+    private static Verb Config(GlobalOptions globals)
     {
         var daemon = new Argument<string>("DAEMON") { Description = "The BGP daemon to configure: bird or frr" };
         daemon.AcceptOnlyFromAmong("bird", "frr");
-        var (number, routerNumber) = (
-            As("--as", "The AS number shared by all hosts"),
-            As("--router-as", "The router's AS number (default: same as --as)")
+        var (hostAsOption, routerAsOption) = (
+            CreateAsOption("--as", "The AS number shared by all hosts"),
+            CreateAsOption("--router-as", "The router's AS number (default: same as --as)")
         );
-        number.Required = true;
-        var routers = Flags.List(
-            "--router",
-            "ADDRESS",
-            "Router IP address. Repeat for each router and address family"
-        );
+        hostAsOption.Required = true;
+        var routers = Flags.List("--router", "ADDRESS", "Router IP address. Repeat for each router and address family");
         routers.Required = true;
-        var side = Flags.Among("--for", "Generate the configuration for this host or for the router", "host", "router");
+        var target = Flags.Choice(
+            "--for",
+            "Generate the configuration for this host or for the router",
+            "host",
+            "router"
+        );
         return new Verb(
             "config",
             "Print a complete configuration for BIRD 2 or FRR",
             "ipvlanctl bgp config bird --as 65001 --router 192.0.2.254,2001:db8::254 --router-as 65000",
             "ipvlanctl bgp config frr --as 65001 --router 192.0.2.254 --router-as 65000 --for router"
         )
-            .With(daemon, number, routers, routerNumber, side)
-            .Does(globals, async s =>
+            .With(daemon, hostAsOption, routers, routerAsOption, target)
+            .WithAction(globals, async s =>
             {
                 var sessions = new List<BgpSession>();
-                foreach (var router in Flags.Parts(s.Get(routers)))
+                foreach (var router in Flags.SplitValues(s.Get(routers)))
                 {
                     if (!IPAddress.TryParse(router, out var address) || address.IsIPv6LinkLocal)
-                        return Wrong(s, $"--router: '{router}' is not a valid IPv4 or global IPv6 address");
-                    if (LocalAddress.Towards(address) is not { } session)
-                        return Wrong(s, $"--router: no route to {router} from this host");
+                        return ReportUsageError(s, $"--router: '{router}' is not a valid IPv4 or global IPv6 address");
+                    if (BgpSourceResolver.Resolve(address) is not { } session)
+                        return ReportUsageError(s, $"--router: no route to {router} from this host");
                     sessions.Add(session);
                 }
 
-                var hosts = s.Get(number)!.Value;
-                return await s.Ask(HttpMethod.Get, Path, null, body =>
+                var hostAs = s.Get(hostAsOption)!.Value;
+                return await s.SendAndHandle(HttpMethod.Get, Path, null, body =>
                 {
                     var node = Session.Read(body, c => c.BgpDetail);
-                    var plan = new BgpPlan(node, hosts, s.Get(routerNumber) ?? hosts, sessions, Typed(s));
-                    var ofRouter = s.Get(side) == "router";
-                    if (!ofRouter && s.Get(daemon) == "bird" && node.Table == 0)
+                    var plan = new BgpPlan(
+                        node,
+                        hostAs,
+                        s.Get(routerAsOption) ?? hostAs,
+                        sessions,
+                        FormatCommandLine(s)
+                    );
+                    var forRouter = s.Get(target) == "router";
+                    if (!forRouter && s.Get(daemon) == "bird" && node.Table == 0)
                     {
-                        return s.Complain(
+                        return s.ReportError(
                             "BIRD reads this host's address blocks from a kernel routing table, but ipvland.bgp.table "
                                 + "is 0 (disabled). Set it to 4213 (the default) and restart ipvland",
                             "bgp-table",
@@ -74,18 +81,18 @@ internal static class BgpCommands
 
                     return s.Print(
                         s.Get(daemon) == "bird"
-                            ? ofRouter
-                                ? BirdText.ForRouter(plan)
-                                : BirdText.ForHost(plan)
-                            : ofRouter
-                                ? FrrText.ForRouter(plan)
-                                : FrrText.ForHost(plan)
+                            ? forRouter
+                                ? BirdConfigGenerator.ForRouter(plan)
+                                : BirdConfigGenerator.ForHost(plan)
+                            : forRouter
+                                ? FrrConfigGenerator.ForRouter(plan)
+                                : FrrConfigGenerator.ForHost(plan)
                     );
                 });
             });
     }
 
-    private static Verb Status(Globals globals)
+    private static Verb Status(GlobalOptions globals)
     {
         var control = Flags.One(
             "--control",
@@ -98,21 +105,21 @@ internal static class BgpCommands
             "ipvlanctl bgp status"
         )
             .With(control)
-            .Does(globals, async s =>
+            .WithAction(globals, async s =>
             {
-                var peers = await new BgpDaemons(s.Around.Run) { Control = s.Get(control) }.Peers();
-                return await s.Ask(HttpMethod.Get, Path, null, body =>
+                var peers = await new BgpDaemonClient(s.Environment.Run) { ControlPath = s.Get(control) }.GetPeers();
+                return await s.SendAndHandle(HttpMethod.Get, Path, null, body =>
                 {
                     if (s.Json)
-                        return s.Print(Json(body, peers));
-                    Text(Session.Read(body, c => c.BgpDetail), peers, s.Page);
-                    return ExitCode.Done;
+                        return s.Print(FormatJson(body, peers));
+                    WriteStatus(Session.Read(body, c => c.BgpDetail), peers, s.Page);
+                    return ExitCode.Success;
                 });
             });
     }
 
-    private static string Json(byte[] node, IReadOnlyList<BgpPeer> peers) =>
-        JsonText.Text(json =>
+    private static string FormatJson(byte[] node, IReadOnlyList<BgpPeer> peers) =>
+        JsonText.Serialize(json =>
         {
             json.WriteStartObject();
             json.WritePropertyName("node");
@@ -135,10 +142,10 @@ internal static class BgpCommands
             json.WriteEndObject();
         });
 
-    private static void Text(BgpDetail node, IReadOnlyList<BgpPeer> peers, Page page)
+    private static void WriteStatus(BgpDetail node, IReadOnlyList<BgpPeer> peers, OutputTarget page)
     {
         if (node.Withheld.Length > 0)
-            page.Out.WriteLine($"No routes are announced: {Table.Printable(node.Withheld)}\n");
+            page.Out.WriteLine($"No routes are announced: {Table.Sanitize(node.Withheld)}\n");
         var blocks = new Table("NETWORK", "BLOCK", "NEXT HOP", "PARENT");
         foreach (var network in node.Networks)
         {
@@ -162,17 +169,17 @@ internal static class BgpCommands
             return;
         }
 
-        var all = node.Withheld.Length > 0 ? [] : node.Networks.SelectMany(n => n.Blocks).ToList();
+        var allBlocks = node.Withheld.Length > 0 ? [] : node.Networks.SelectMany(n => n.Blocks).ToList();
         var routers = new Table("ROUTER", "DAEMON", "STATE", "ANNOUNCED", "MISSING");
         foreach (var peer in peers)
         {
-            var due = all.Where(peer.IsOfFamily).ToList();
-            var missing = due.Except(peer.Announced).ToList();
+            var expected = allBlocks.Where(peer.IsSameFamily).ToList();
+            var missing = expected.Except(peer.Announced).ToList();
             routers.Add(
                 peer.Router,
                 peer.Daemon,
                 peer.State,
-                $"{due.Count - missing.Count} of {due.Count}",
+                $"{expected.Count - missing.Count} of {expected.Count}",
                 string.Join(", ", missing)
             );
         }
@@ -180,7 +187,7 @@ internal static class BgpCommands
         routers.Write(page);
     }
 
-    private static Option<uint?> As(string name, string description)
+    private static Option<uint?> CreateAsOption(string name, string description)
     {
         const uint Transitional = 23456; // AS_TRANS, the placeholder for four-byte AS numbers.
         var option = new Option<uint?>(name)
@@ -205,8 +212,9 @@ internal static class BgpCommands
         return option;
     }
 
-    private static string Typed(Session session) =>
+    private static string FormatCommandLine(Session session) =>
         $"ipvlanctl {string.Join(' ', session.Parsed.Tokens.Select(t => t.Value))}";
 
-    private static int Wrong(Session session, string text) => session.Complain(text, "usage", ExitCode.Usage);
+    private static int ReportUsageError(Session session, string text) =>
+        session.ReportError(text, "usage", ExitCode.Usage);
 }

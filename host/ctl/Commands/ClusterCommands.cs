@@ -11,7 +11,7 @@ internal static class ClusterCommands
 {
     private const string Path = "v1/cluster";
 
-    public static Verb Build(Globals globals) =>
+    public static Verb Build(GlobalOptions globals) =>
         new Verb(
             "cluster",
             "Manage the cluster's hosts and its registry of networks and address blocks",
@@ -26,14 +26,14 @@ internal static class ClusterCommands
             Merge(globals)
         );
 
-    private static Verb Status(Globals globals) =>
+    private static Verb Status(GlobalOptions globals) =>
         new Verb("status", "Show the cluster status as seen by this host", "ipvlanctl cluster status")
         {
             Fields = c => c.ClusterStatus,
-        }.Does(globals, s => s.Show(Path, c => c.ClusterStatus, Text));
+        }.WithAction(globals, s => s.Show(Path, c => c.ClusterStatus, WriteStatus));
 
-    private static Verb List(Globals globals) =>
-        Hosts()
+    private static Verb List(GlobalOptions globals) =>
+        CreateHostList()
             .Build(
                 new Verb(
                     "ls",
@@ -43,34 +43,30 @@ internal static class ClusterCommands
                 )
                 {
                     Fields = c => c.MemberDetail,
-                }.Also("list"),
+                }.WithAlias("list"),
                 globals,
                 _ => Path
             );
 
-    private static Verb Leave(Globals globals) =>
-        new Verb(
-            "leave",
-            "Withdraw this host's routes and leave the cluster",
-            "ipvlanctl cluster leave"
-        ).Does(globals, s => s.Do(HttpMethod.Post, $"{Path}/leave", "left", () => Left(s)));
+    private static Verb Leave(GlobalOptions globals) =>
+        new Verb("leave", "Withdraw this host's routes and leave the cluster", "ipvlanctl cluster leave").WithAction(
+            globals,
+            s => s.Execute(HttpMethod.Post, $"{Path}/leave", "left", () => GetLeaveProgress(s))
+        );
 
     /// <summary>Describes the blocks and routes that this host has yet to release.</summary>
-    private static async Task<string> Left(Session session)
+    private static async Task<string> GetLeaveProgress(Session session)
     {
-        if (await session.Send(HttpMethod.Get, Path) is not Answered(var body))
+        if (await session.Send(HttpMethod.Get, Path) is not NodeCallSuccess(var body))
             return "leaving";
         var cluster = Session.Read(body, c => c.ClusterStatus);
         var self = cluster.Members.FirstOrDefault(m => m.Host == cluster.Self);
         return self is null ? "leaving" : $"leaving: {self.Blocks} blocks and {self.Routes} routes to release";
     }
 
-    private static Verb Forget(Globals globals)
+    private static Verb Forget(GlobalOptions globals)
     {
-        var host = Flags.Ref(
-            "HOST",
-            "Name, ID or unique ID prefix of a permanently lost host"
-        );
+        var host = Flags.Ref("HOST", "Name, ID or unique ID prefix of a permanently lost host");
         return new Verb(
             "forget",
             "Remove and fence a failed host. Its routes are withdrawn, and its address blocks can be reallocated "
@@ -78,30 +74,34 @@ internal static class ClusterCommands
             "ipvlanctl cluster forget h3"
         )
             .With(host)
-            .Does(globals, s => s.Do(HttpMethod.Post, $"{Path}/forget/{Session.Escape(s.Get(host))}", s.Get(host)));
+            .WithAction(globals, s =>
+                s.Execute(HttpMethod.Post, $"{Path}/forget/{Session.Escape(s.Get(host))}", s.Get(host))
+            );
     }
 
-    private static Verb Form(Globals globals) =>
+    private static Verb Form(GlobalOptions globals) =>
         new Verb(
             "form",
             "Re-form the cluster without a quorum. Run this on one host only, and only if the missing hosts are "
                 + "permanently lost",
             "ipvlanctl cluster form"
-        ).Does(globals, s => s.Do(HttpMethod.Post, $"{Path}/form", "formed"));
+        ).WithAction(globals, s => s.Execute(HttpMethod.Post, $"{Path}/form", "formed"));
 
-    private static Verb Promote(Globals globals) =>
+    private static Verb Promote(GlobalOptions globals) =>
         new Verb(
             "promote",
             "Move the cluster registry to this host, for maintenance or after the registry host fails",
             "ipvlanctl cluster promote"
-        ).Does(globals, s =>
-            s.Ask(HttpMethod.Post, $"{Path}/promote", null, body => s.Draw(body, s.Json, c => c.PromoteReply, Promoted))
+        ).WithAction(globals, s =>
+            s.SendAndHandle(HttpMethod.Post, $"{Path}/promote", null, body =>
+                s.Render(body, s.Json, c => c.PromoteReply, WritePromoteResult)
+            )
         );
 
-    private static void Promoted(PromoteReply reply, Page page)
+    private static void WritePromoteResult(PromoteReply reply, OutputTarget page)
     {
-        page.Out.WriteLine($"The registry runs on {Table.Printable(reply.Host)}.");
-        foreach (var host in reply.WaitingFor.Select(h => Table.Printable(h)))
+        page.Out.WriteLine($"The registry runs on {Table.Sanitize(reply.Host)}.");
+        foreach (var host in reply.WaitingFor.Select(h => Table.Sanitize(h)))
         {
             page.Out.WriteLine(
                 $"Allocation is paused until {host} reports its state. Start that host, or run "
@@ -110,7 +110,7 @@ internal static class ClusterCommands
         }
     }
 
-    private static Verb Merge(Globals globals)
+    private static Verb Merge(GlobalOptions globals)
     {
         var address = new Argument<string?>("ADDRESS")
         {
@@ -125,20 +125,20 @@ internal static class ClusterCommands
             "ipvlanctl cluster merge"
         )
             .With(address, dryRun)
-            .Does(globals, s =>
-                s.Ask(
+            .WithAction(globals, s =>
+                s.SendAndHandle(
                     HttpMethod.Post,
                     $"{Path}/merge",
                     JsonSerializer.SerializeToUtf8Bytes(
                         new(s.Parsed.GetValue(address), s.Get(dryRun)),
                         ContractJson.Default.MergeRequest
                     ),
-                    body => s.Draw(body, s.Json, c => c.MergeReply, Merged)
+                    body => s.Render(body, s.Json, c => c.MergeReply, WriteMergeResult)
                 )
             );
     }
 
-    private static void Merged(MergeReply reply, Page page)
+    private static void WriteMergeResult(MergeReply reply, OutputTarget page)
     {
         if (reply.Hosts.Count == 0)
         {
@@ -146,31 +146,31 @@ internal static class ClusterCommands
             return;
         }
 
-        page.Out.WriteLine($"Joining hosts:     {Names(reply.Hosts)}");
-        page.Out.WriteLine($"Imported networks: {Names(reply.Imported)}");
-        page.Out.WriteLine($"Unified networks:  {Names(reply.Unified)}");
+        page.Out.WriteLine($"Joining hosts:     {FormatNames(reply.Hosts)}");
+        page.Out.WriteLine($"Imported networks: {FormatNames(reply.Imported)}");
+        page.Out.WriteLine($"Unified networks:  {FormatNames(reply.Unified)}");
         page.Out.WriteLine(reply.DryRun ? "No conflicts. Nothing was changed (dry run)." : "Merged.");
 
-        static string Names(IReadOnlyList<string> names) =>
-            names.Count == 0 ? "none" : string.Join(", ", names.Select(n => Table.Printable(n)));
+        static string FormatNames(IReadOnlyList<string> names) =>
+            names.Count == 0 ? "none" : string.Join(", ", names.Select(n => Table.Sanitize(n)));
     }
 
-    private static void Text(ClusterStatus cluster, Page page)
+    private static void WriteStatus(ClusterStatus cluster, OutputTarget page)
     {
         if (!string.IsNullOrEmpty(cluster.Problem))
-            page.Out.WriteLine($"{Table.Printable(cluster.Problem)}\n");
+            page.Out.WriteLine($"{Table.Sanitize(cluster.Problem)}\n");
         new Fields().Add("Self", cluster.Self).Add("Registry", cluster.Registry).Write(page);
         page.Out.WriteLine();
-        Hosts().Draw(cluster.Members, page);
+        CreateHostList().Render(cluster.Members, page);
     }
 
-    private static Listing<MemberDetail> Hosts() =>
+    private static ListCommandBuilder<MemberDetail> CreateHostList() =>
         new(
             c => c.MemberDetail,
             "names",
             new("HOST", "host"),
             new("ADDRESS", "address"),
-            new("STATUS", "status") { Text = Standing },
+            new("STATUS", "status") { Formatter = FormatStatus },
             new("REACHABLE", "reachable"),
             new("REGISTRY", "registry"),
             new("BLOCKS", "blocks"),
@@ -179,12 +179,15 @@ internal static class ClusterCommands
             new("WHY", "why")
         )
         {
-            Within = "members",
+            RowsProperty = "members",
         };
 
-    private static string Standing(JsonElement host)
+    private static string FormatStatus(JsonElement host)
     {
-        var (status, other) = (JsonFields.Value(host, "status"), JsonFields.Text(JsonFields.Value(host, "copyOf")));
-        return other.Length == 0 ? JsonFields.Text(status) : $"{JsonFields.Text(status)}, a copy of {other}";
+        var (status, copyOf) = (
+            JsonFields.GetValue(host, "status"),
+            JsonFields.Format(JsonFields.GetValue(host, "copyOf"))
+        );
+        return copyOf.Length == 0 ? JsonFields.Format(status) : $"{JsonFields.Format(status)}, a copy of {copyOf}";
     }
 }

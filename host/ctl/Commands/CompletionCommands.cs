@@ -25,7 +25,7 @@ internal static class CompletionCommands
 
     private const string Zsh = "autoload -U +X bashcompinit && bashcompinit\n" + Bash;
 
-    public static Verb Script(Globals globals)
+    public static Verb Script(GlobalOptions globals)
     {
         var shell = new Argument<string>("SHELL") { Description = "bash or zsh" };
         shell.CompletionSources.Add("bash", "zsh");
@@ -34,17 +34,13 @@ internal static class CompletionCommands
             if (result.Tokens.Any(t => t.Value is not ("bash" or "zsh")))
                 result.AddError($"SHELL: unsupported shell '{result.Tokens[0].Value}'. Must be bash or zsh");
         });
-        return new Verb(
-            "completions",
-            "Print a shell completion script",
-            "source <(ipvlanctl completions bash)"
-        )
+        return new Verb("completions", "Print a shell completion script", "source <(ipvlanctl completions bash)")
             .With(shell)
-            .Does(globals, s => Task.FromResult(s.Print(s.Get(shell) == "zsh" ? Zsh : Bash)));
+            .WithAction(globals, s => Task.FromResult(s.Print(s.Get(shell) == "zsh" ? Zsh : Bash)));
     }
 
     /// <summary>Builds the hidden command that the completion scripts call.</summary>
-    public static Verb Complete(Globals globals, Command root)
+    public static Verb Complete(GlobalOptions globals, Command root)
     {
         var position = new Argument<int>("POSITION");
         var line = new Argument<string>("LINE");
@@ -53,27 +49,31 @@ internal static class CompletionCommands
             Hidden = true,
         }
             .With(position, line)
-            .Does(globals, async s => s.Print(await Next(root, globals, s.Get(line), s.Get(position))));
+            .WithAction(globals, async s => s.Print(await GetCompletions(root, globals, s.Get(line), s.Get(position))));
     }
 
-    private static async Task<string> Next(Command root, Globals globals, string line, int position)
+    private static async Task<string> GetCompletions(Command root, GlobalOptions globals, string line, int position)
     {
-        KnownNames.Offer(root);
-        var (spaced, flag) = Apart(line, position);
+        NameCompleter.RegisterPlaceholders(root);
+        var (spaced, flag) = SplitFlagValue(line, position);
         var parsed = root.Parse(spaced);
-        var words = await KnownNames.Named(parsed.GetCompletions(position).Select(c => c.Label), parsed, globals);
-        return string.Concat(words.Select(w => $"{flag}{w}\n"));
+        var completions = await NameCompleter.ExpandPlaceholders(
+            parsed.GetCompletions(position).Select(c => c.Label),
+            parsed,
+            globals
+        );
+        return string.Concat(completions.Select(w => $"{flag}{w}\n"));
     }
 
     /// <summary>Rewrites <c>--driver=ipv</c> as <c>--driver ipv</c>, which System.CommandLine can complete.</summary>
     /// <returns>The rewritten line and the prefix to restore on each completion.</returns>
-    private static (string Line, string Flag) Apart(string line, int position)
+    private static (string Line, string Flag) SplitFlagValue(string line, int position)
     {
-        var typed = line[..Math.Clamp(position, 0, line.Length)];
-        var start = typed.LastIndexOf(' ') + 1;
-        var equals = typed.IndexOf('=', start);
-        return equals > 0 && typed.AsSpan(start).StartsWith("--")
-            ? ($"{line[..equals]} {line[(equals + 1)..]}", typed[start..(equals + 1)])
+        var input = line[..Math.Clamp(position, 0, line.Length)];
+        var start = input.LastIndexOf(' ') + 1;
+        var equals = input.IndexOf('=', start);
+        return equals > 0 && input.AsSpan(start).StartsWith("--")
+            ? ($"{line[..equals]} {line[(equals + 1)..]}", input[start..(equals + 1)])
             : (line, "");
     }
 }

@@ -8,9 +8,9 @@ internal static class EndpointCommands
 {
     private const string Path = "v1/endpoints";
 
-    private const string Burst = "burst size (default: 250 ms of traffic at the rate limit)";
+    private const string BurstHelp = "burst size (default: 250 ms of traffic at the rate limit)";
 
-    public static Verb Build(Globals globals) =>
+    public static Verb Build(GlobalOptions globals) =>
         new Verb("endpoint", "Manage endpoints (container network interfaces)", "ipvlanctl endpoint ls").With(
             Join(globals),
             Leave(globals),
@@ -19,7 +19,7 @@ internal static class EndpointCommands
             Inspect(globals)
         );
 
-    private static Verb Join(Globals globals)
+    private static Verb Join(GlobalOptions globals)
     {
         var network = Flags.Ref("NETWORK", "Name, ID or unique ID prefix");
         var netns = Flags.One(
@@ -39,16 +39,16 @@ internal static class EndpointCommands
         );
         var device = Flags.One("--ifname", "NAME", "Interface name inside the namespace");
         device.DefaultValueFactory = _ => "eth0";
-        var route = Flags.Among(
+        var route = Flags.Choice(
             "--default-route",
             "Use this network for the container's default route (default: yes, unless another network provides one)",
             "yes",
             "no"
         );
         var ingress = Flags.Bits("--ingress-rate", "RATE", "Inbound rate limit per second, such as 100mbit");
-        var ingressBurst = Flags.Bits("--ingress-burst", "BITS", $"Inbound {Burst}");
+        var ingressBurst = Flags.Bits("--ingress-burst", "BITS", $"Inbound {BurstHelp}");
         var egress = Flags.Bits("--egress-rate", "RATE", "Outbound rate limit per second, such as 1gbit");
-        var egressBurst = Flags.Bits("--egress-burst", "BITS", $"Outbound {Burst}");
+        var egressBurst = Flags.Bits("--egress-burst", "BITS", $"Outbound {BurstHelp}");
         return new Verb(
             "join",
             "Create an endpoint in a network namespace, allocate its addresses and print its ID",
@@ -59,29 +59,41 @@ internal static class EndpointCommands
         )
         {
             Fields = c => c.EndpointDetail,
-            Waiting = "allocating addresses and creating the interface",
+            ProgressText = "allocating addresses and creating the interface",
         }
             .With(network, netns, name, ip, ip6, addresses, device, route)
             .With(ingress, ingressBurst, egress, egressBurst)
-            .Does(globals, async s =>
+            .WithAction(globals, async s =>
             {
-                var typed = s.Get(netns)!;
-                if (await NamespaceOf.Typed(typed, s.Around) is not { } space)
+                var input = s.Get(netns)!;
+                if (await NetnsArgumentResolver.Resolve(input, s.Environment) is not { } namespacePath)
                 {
-                    return s.Complain(
-                        $"--netns {typed}: machine not found. List running machines with 'machinectl list'",
+                    return s.ReportError(
+                        $"--netns {input}: machine not found. List running machines with 'machinectl list'",
                         "machine-unknown",
                         ExitCode.Refused
                     );
                 }
 
-                return await s.Make(
+                return await s.Create(
                     Path,
-                    new JoinEndpointRequest(s.Get(network), space, s.Get(name), s.Get(ip), s.Get(ip6), s.Get(device)!)
+                    new JoinEndpointRequest(
+                        s.Get(network),
+                        namespacePath,
+                        s.Get(name),
+                        s.Get(ip),
+                        s.Get(ip6),
+                        s.Get(device)!
+                    )
                     {
-                        Addresses = Flags.Parts(s.Get(addresses)) is { Count: > 0 } all ? all : null,
-                        DefaultRoute = s.Get(route) is { } wanted ? wanted == "yes" : null,
-                        Bandwidth = Limits(s.Get(ingress), s.Get(ingressBurst), s.Get(egress), s.Get(egressBurst)),
+                        Addresses = Flags.SplitValues(s.Get(addresses)) is { Count: > 0 } requested ? requested : null,
+                        DefaultRoute = s.Get(route) is { } choice ? choice == "yes" : null,
+                        Bandwidth = ParseBandwidth(
+                            s.Get(ingress),
+                            s.Get(ingressBurst),
+                            s.Get(egress),
+                            s.Get(egressBurst)
+                        ),
                     },
                     c => (c.JoinEndpointRequest, c.EndpointDetail),
                     reply => reply.Id
@@ -90,7 +102,7 @@ internal static class EndpointCommands
     }
 
     /// <returns>The limits, or null if none was specified.</returns>
-    private static EndpointBandwidth? Limits(
+    private static EndpointBandwidth? ParseBandwidth(
         string? ingress,
         string? ingressBurst,
         string? egress,
@@ -106,32 +118,34 @@ internal static class EndpointCommands
                 EgressBurst = Flags.Bits(egressBurst),
             };
 
-    private static Verb Leave(Globals globals)
+    private static Verb Leave(GlobalOptions globals)
     {
-        var names = Refs();
+        var names = CreateEndpointsArgument();
         return new Verb(
             "leave",
             "Detach endpoints from their namespaces without releasing their addresses",
             "ipvlanctl endpoint leave web"
         )
             .With(names)
-            .Does(globals, s =>
-                Session.Each(s.Get(names), n => s.Do(HttpMethod.Post, $"{Path}/{Session.Escape(n)}/leave", n))
+            .WithAction(globals, s =>
+                Session.RunForEach(s.Get(names), n =>
+                    s.Execute(HttpMethod.Post, $"{Path}/{Session.Escape(n)}/leave", n)
+                )
             );
     }
 
-    private static Verb Remove(Globals globals)
+    private static Verb Remove(GlobalOptions globals)
     {
-        var names = Refs();
+        var names = CreateEndpointsArgument();
         return new Verb("rm", "Remove endpoints and release their addresses", "ipvlanctl endpoint rm web db")
-            .Also("remove")
+            .WithAlias("remove")
             .With(names)
-            .Does(globals, s =>
-                Session.Each(s.Get(names), n => s.Do(HttpMethod.Delete, $"{Path}/{Session.Escape(n)}", n))
+            .WithAction(globals, s =>
+                Session.RunForEach(s.Get(names), n => s.Execute(HttpMethod.Delete, $"{Path}/{Session.Escape(n)}", n))
             );
     }
 
-    private static Verb List(Globals globals)
+    private static Verb List(GlobalOptions globals)
     {
         var network = Flags.One("--network", "NETWORK", "Only list endpoints in this network");
         var verb = new Verb(
@@ -144,12 +158,14 @@ internal static class EndpointCommands
         {
             Fields = c => c.EndpointSummary,
         };
-        return EndpointText.List().Build(verb.Also("list").With(network), globals, s => Query(s.Get(network)));
+        return EndpointFormatter
+            .List()
+            .Build(verb.WithAlias("list").With(network), globals, s => BuildQuery(s.Get(network)));
     }
 
-    private static Verb Inspect(Globals globals)
+    private static Verb Inspect(GlobalOptions globals)
     {
-        var names = Refs();
+        var names = CreateEndpointsArgument();
         return new Verb(
             "inspect",
             "Show endpoint details (JSON by default)",
@@ -161,11 +177,14 @@ internal static class EndpointCommands
             Fields = c => c.EndpointDetail,
         }
             .With(names)
-            .Does(globals, s => Inspecting.Inspect(s, Path, s.Get(names), c => c.EndpointDetail, EndpointText.Detail));
+            .WithAction(globals, s =>
+                InspectCommand.Inspect(s, Path, s.Get(names), c => c.EndpointDetail, EndpointFormatter.WriteDetail)
+            );
     }
 
-    private static Argument<string[]> Refs() => Flags.Refs("ENDPOINT", "Name, ID or unique ID prefix");
+    private static Argument<string[]> CreateEndpointsArgument() =>
+        Flags.Refs("ENDPOINT", "Name, ID or unique ID prefix");
 
-    private static string Query(string? network) =>
+    private static string BuildQuery(string? network) =>
         network is null ? Path : $"{Path}?network={Session.Escape(network)}";
 }

@@ -13,18 +13,14 @@ namespace IpvlanActors.Ctl.Commands;
 internal static class EventCommands
 {
     private const string Path = "v1/events?only=journal";
-    private const string Beginning = "0";
+    private const string StartCursor = "0";
 
     /// <summary>The caller name of operations that ipvland started itself.</summary>
-    private const string Nobody = "ipvland";
+    private const string SystemCaller = "ipvland";
 
-    public static Verb Build(Globals globals)
+    public static Verb Build(GlobalOptions globals)
     {
-        var follow = Flags.Switch(
-            "--follow",
-            "Stream new events, reconnecting if ipvland restarts",
-            aliases: "-f"
-        );
+        var follow = Flags.Switch("--follow", "Stream new events, reconnecting if ipvland restarts", aliases: "-f");
         var from = Flags.One(
             "--from",
             "N",
@@ -44,7 +40,7 @@ internal static class EventCommands
         });
         var network = Flags.One("--network", "NETWORK", "Only show events for this network");
         var endpoint = Flags.One("--endpoint", "ENDPOINT", "Only show events for this endpoint");
-        var filter = Filtering.Option(() => ContractJson.Default.JournalMessage, _ => []);
+        var filter = FilterOptionFactory.Create(() => ContractJson.Default.JournalMessage, _ => []);
         var verb = new Verb(
             "events",
             "Show this host's events. On the registry host, also show cluster-wide events",
@@ -67,41 +63,48 @@ internal static class EventCommands
             }
         });
         return verb.With(follow, from, network, endpoint, filter)
-            .Does(globals, s =>
+            .WithAction(globals, s =>
             {
-                var wanted = Filter.Of(s.Get(filter) ?? [], ContractJson.Default.JournalMessage);
-                return Run(s, s.Get(follow), s.Get(from), Query(s.Get(network), s.Get(endpoint)), wanted);
+                var eventFilter = Filter.Parse(s.Get(filter) ?? [], ContractJson.Default.JournalMessage);
+                return Run(s, s.Get(follow), s.Get(from), BuildQuery(s.Get(network), s.Get(endpoint)), eventFilter);
             });
     }
 
-    private static async Task<int> Run(Session session, bool follow, string? from, string query, Filter wanted)
+    private static async Task<int> Run(Session session, bool follow, string? from, string query, Filter eventFilter)
     {
-        var (last, connected) = (from ?? (follow ? null : Beginning), false);
+        var (lastEventId, connected) = (from ?? (follow ? null : StartCursor), false);
         while (true)
         {
-            var answer = await session.Follow($"{Path}{query}&follow={(follow ? "true" : "false")}", last, item =>
-            {
-                connected = true;
-                last = item.EventId ?? last;
-                Show(session, item, wanted);
-            });
-            if (answer is not Answered && (!follow || !connected || answer is Declined { IsPassing: false }))
-                return session.Complain(answer);
+            var response = await session.Follow(
+                $"{Path}{query}&follow={(follow ? "true" : "false")}",
+                lastEventId,
+                item =>
+                {
+                    connected = true;
+                    lastEventId = item.EventId ?? lastEventId;
+                    Show(session, item, eventFilter);
+                }
+            );
+            if (
+                response is not NodeCallSuccess
+                && (!follow || !connected || response is NodeCallError { IsTransient: false })
+            )
+                return session.ReportError(response);
             if (!follow)
-                return ExitCode.Done;
-            await session.ComeBack();
+                return ExitCode.Success;
+            await session.WaitBeforeReconnect();
         }
     }
 
-    private static void Show(Session session, SseItem<string> item, Filter wanted)
+    private static void Show(Session session, SseItem<string> item, Filter eventFilter)
     {
         switch (item.EventType)
         {
             case EventNames.Journal:
-                Write(session, item.Data, wanted);
+                Write(session, item.Data, eventFilter);
                 break;
             case EventNames.Reset:
-                session.Note(
+                session.WriteNote(
                     "cursor not found in this node's journal. It belongs to another host, or the journal was restored "
                         + "from a backup. Showing new events only"
                 );
@@ -111,45 +114,45 @@ internal static class EventCommands
         session.Out.Flush();
     }
 
-    private static void Write(Session session, string data, Filter wanted)
+    private static void Write(Session session, string data, Filter eventFilter)
     {
         using var message = JsonDocument.Parse(data);
-        if (!wanted.Takes(message.RootElement))
+        if (!eventFilter.Matches(message.RootElement))
             return;
         if (session.Json)
             session.Out.WriteLine(PrintableText.Escape(data));
         else if (session.Template is { } template)
             template.Write([message.RootElement], session.Page, _ => null);
         else
-            session.Out.WriteLine(Line(Session.Read(data, c => c.JournalMessage)));
+            session.Out.WriteLine(FormatEvent(Session.Read(data, c => c.JournalMessage)));
     }
 
     /// <summary>Formats an event like <c>journal show</c>, with its position in the whole journal.</summary>
-    private static string Line(JournalMessage e) =>
-        Table.Printable(
+    private static string FormatEvent(JournalMessage e) =>
+        Table.Sanitize(
             string.Create(
                 CultureInfo.InvariantCulture,
                 $"{e.At.UtcDateTime:yyyy-MM-dd HH:mm:ss.fff'Z'} {e.Cursor.Split('-')[0], 6}  {e.Name, -19} "
-                    + $"{About(e)}{e.Text}{Asked(e)}"
+                    + $"{FormatSubject(e)}{e.Text}{FormatCaller(e)}"
             )
         );
 
-    private static string Asked(JournalMessage e) =>
-        string.IsNullOrEmpty(e.AskedBy) || e.AskedBy == Nobody ? "" : $" [requested by {e.AskedBy}]";
+    private static string FormatCaller(JournalMessage e) =>
+        string.IsNullOrEmpty(e.AskedBy) || e.AskedBy == SystemCaller ? "" : $" [requested by {e.AskedBy}]";
 
     /// <summary>Returns a prefix naming the event's subject, unless the event text already names it.</summary>
-    private static string About(JournalMessage e) =>
+    private static string FormatSubject(JournalMessage e) =>
         (e.EndpointId, e.NetworkId) switch
         {
-            ({ } endpoint, _) => Unless(e, "endpoint", endpoint),
-            (_, { } network) => Unless(e, "network", network),
+            ({ } endpoint, _) => FormatSubjectIfAbsent(e, "endpoint", endpoint),
+            (_, { } network) => FormatSubjectIfAbsent(e, "network", network),
             _ => "",
         };
 
-    private static string Unless(JournalMessage e, string what, string id) =>
-        e.Text.Contains(Table.Short(id), StringComparison.Ordinal) ? "" : $"{what} {Table.Short(id)}: ";
+    private static string FormatSubjectIfAbsent(JournalMessage e, string kind, string id) =>
+        e.Text.Contains(Table.ShortenId(id), StringComparison.Ordinal) ? "" : $"{kind} {Table.ShortenId(id)}: ";
 
-    private static string Query(string? network, string? endpoint) =>
+    private static string BuildQuery(string? network, string? endpoint) =>
         (network is null ? "" : $"&network={Session.Escape(network)}")
         + (endpoint is null ? "" : $"&endpoint={Session.Escape(endpoint)}");
 }

@@ -11,7 +11,7 @@ namespace IpvlanActors.Ctl.Commands;
 /// </summary>
 internal static class JournalCommands
 {
-    public static Verb Build(Globals globals)
+    public static Verb Build(GlobalOptions globals)
     {
         var data = Flags.One(
             "--data",
@@ -26,103 +26,109 @@ internal static class JournalCommands
             "ipvlanctl journal ls"
         ).With(data);
         return verb.With(
-            Pass(
+            CreateForwardedCommand(
                 globals,
                 "ls",
                 "List event streams with their persistence ID, event count and last write, or list one caller's "
                     + "changes",
-                [By()],
+                [CreateByOption()],
                 "ipvlanctl journal ls",
                 "ipvlanctl journal ls --by ops"
             ),
-            Pass(
+            CreateForwardedCommand(
                 globals,
                 "show",
                 "Show a stream's events",
-                [Id(), Number("--from")],
+                [CreateIdArgument(), CreateSequenceOption("--from")],
                 "ipvlanctl journal show db_net --from 10"
             ),
-            Pass(
+            CreateForwardedCommand(
                 globals,
                 "replay",
                 "Replay a stream's events and show the resulting state",
-                [Id(), Number("--to")],
+                [CreateIdArgument(), CreateSequenceOption("--to")],
                 "ipvlanctl journal replay db_net --to 12"
             ),
-            Pass(
+            CreateForwardedCommand(
                 globals,
                 "verify",
                 "Check that every event can be read and decoded",
                 [],
                 "ipvlanctl journal verify --data /var/lib/ipvland"
             ),
-            Pass(
+            CreateForwardedCommand(
                 globals,
                 "backup",
                 "Back up the journal, even while ipvland is running",
-                [File()],
+                [CreateOutputArgument()],
                 "ipvlanctl journal backup /root/journal.db"
             ),
-            Pass(
+            CreateForwardedCommand(
                 globals,
                 "restore",
                 "Restore a stopped node's journal from a backup, keeping a copy of the current journal",
                 [new Argument<string>("FILE") { Description = "A file written by 'ipvlanctl journal backup'" }],
                 "ipvlanctl journal restore /root/journal.db"
             ),
-            Pass(
+            CreateForwardedCommand(
                 globals,
                 "export",
                 "Export events to a file for 'ipvlanctl journal import'",
-                [File(), Flags.Switch("--registry", "Export only the registry and its networks"), Config()],
+                [
+                    CreateOutputArgument(),
+                    Flags.Switch("--registry", "Export only the registry and its networks"),
+                    CreateConfigOption(),
+                ],
                 "ipvlanctl journal export --registry /root/registry.jsonl"
             ),
-            Pass(
+            CreateForwardedCommand(
                 globals,
                 "import",
                 "Import exported events. First stop every ipvland that uses the journal",
-                [Export(), Config()],
+                [CreateInputArgument(), CreateConfigOption()],
                 "ipvlanctl journal import --config /etc/ipvland/ipvland.conf /root/registry.jsonl"
             )
         );
     }
 
-    private static Verb Pass(
-        Globals globals,
+    private static Verb CreateForwardedCommand(
+        GlobalOptions globals,
         string name,
         string description,
         Symbol[] symbols,
         params string[] examples
     ) =>
-        new Verb(name, description, examples) { HandsOn = true }
+        new Verb(name, description, examples) { IsForwarded = true }
             .With(symbols)
-            .Does(globals, s => JournalLocation.HandOver(s, globals));
+            .WithAction(globals, s => JournalLocation.ForwardCommand(s, globals));
 
-    private static Argument<string> Id() =>
+    private static Argument<string> CreateIdArgument() =>
         new("PERSISTENCE-ID")
         {
             Description = "A stream listed by 'ipvlanctl journal ls', or a network or endpoint name",
         };
 
-    private static Option<string?> By() =>
+    private static Option<string?> CreateByOption() =>
         Flags.One(
             "--by",
             "NAME",
             "List changes requested by this user, token, certificate or container. Partial names match"
         );
 
-    private static Argument<string> File() => new("FILE") { Description = "Output file, which must not already exist" };
+    private static Argument<string> CreateOutputArgument() =>
+        new("FILE") { Description = "Output file, which must not already exist" };
 
-    private static Argument<string> Export() => new("FILE") { Description = "A file written by 'journal export'" };
+    private static Argument<string> CreateInputArgument() =>
+        new("FILE") { Description = "A file written by 'journal export'" };
 
-    private static Option<string?> Config() =>
+    private static Option<string?> CreateConfigOption() =>
         Flags.One(
             "--config",
             "FILE",
             "The ipvland configuration file. If it stores the registry in PostgreSQL, that database is used"
         );
 
-    private static Option<string?> Number(string name)
+    private static Option<string?> CreateSequenceOption(string name)
     {
         var option = Flags.One(name, "N", $"{(name == "--to" ? "Last" : "First")} sequence number");
         option.Validators.Add(result =>

@@ -9,9 +9,9 @@ internal static class NetworkCommands
     private const string Path = "v1/networks";
     private const string RemovedPath = "v1/removed-networks";
 
-    public static Verb Build(Globals globals) =>
+    public static Verb Build(GlobalOptions globals) =>
         new Verb("network", "Create, list, show and remove networks", "ipvlanctl network ls").With(
-            NetworkCreate.Build(globals),
+            NetworkCreateCommand.Build(globals),
             List(globals),
             Inspect(globals),
             Remove(globals),
@@ -19,7 +19,7 @@ internal static class NetworkCommands
             Recover(globals)
         );
 
-    private static Verb List(Globals globals)
+    private static Verb List(GlobalOptions globals)
     {
         var verb = new Verb(
             "ls",
@@ -32,10 +32,10 @@ internal static class NetworkCommands
         {
             Fields = c => c.NetworkSummary,
         };
-        return NetworkText.List().Build(verb.Also("list"), globals, _ => Path);
+        return NetworkFormatter.List().Build(verb.WithAlias("list"), globals, _ => Path);
     }
 
-    private static Verb Inspect(Globals globals)
+    private static Verb Inspect(GlobalOptions globals)
     {
         var names = Flags.Refs("NETWORK", "Name, ID or unique ID prefix");
         return new Verb(
@@ -49,29 +49,31 @@ internal static class NetworkCommands
             Fields = c => c.NetworkDetail,
         }
             .With(names)
-            .Does(globals, s => Inspecting.Inspect(s, Path, s.Get(names), c => c.NetworkDetail, NetworkText.Detail));
-    }
-
-    private static Verb Remove(Globals globals)
-    {
-        var names = Flags.Refs("NETWORK", "Name, ID or unique ID prefix");
-        return new Verb("rm", "Remove networks that have no endpoints", "ipvlanctl network rm db_net isolated1")
-            .Also("remove")
-            .With(names)
-            .Does(globals, s =>
-                Session.Each(s.Get(names), n => s.Do(HttpMethod.Delete, $"{Path}/{Session.Escape(n)}", n))
+            .WithAction(globals, s =>
+                InspectCommand.Inspect(s, Path, s.Get(names), c => c.NetworkDetail, NetworkFormatter.WriteDetail)
             );
     }
 
-    private static Verb Removed(Globals globals) =>
-        new Listing<RemovedNetworkSummary>(
+    private static Verb Remove(GlobalOptions globals)
+    {
+        var names = Flags.Refs("NETWORK", "Name, ID or unique ID prefix");
+        return new Verb("rm", "Remove networks that have no endpoints", "ipvlanctl network rm db_net isolated1")
+            .WithAlias("remove")
+            .With(names)
+            .WithAction(globals, s =>
+                Session.RunForEach(s.Get(names), n => s.Execute(HttpMethod.Delete, $"{Path}/{Session.Escape(n)}", n))
+            );
+    }
+
+    private static Verb Removed(GlobalOptions globals) =>
+        new ListCommandBuilder<RemovedNetworkSummary>(
             c => c.RemovedNetworkSummary,
             "IDs",
             new("NETWORK ID", "id"),
             new("NAME", "name"),
             new("REMOVED", "removed")
             {
-                Text = r => Session.Read(r, c => c.RemovedNetworkSummary).Removed.UtcDateTime.ToString("u"),
+                Formatter = r => Session.Read(r, c => c.RemovedNetworkSummary).Removed.UtcDateTime.ToString("u"),
             }
         ).Build(
             new Verb("removed", "List recently removed networks", "ipvlanctl network removed")
@@ -82,7 +84,7 @@ internal static class NetworkCommands
             _ => RemovedPath
         );
 
-    private static Verb Recover(Globals globals)
+    private static Verb Recover(GlobalOptions globals)
     {
         var names = Flags.Refs("REMOVED", "Name, ID or unique ID prefix of a removed network");
         return new Verb(
@@ -91,8 +93,10 @@ internal static class NetworkCommands
             "ipvlanctl network recover db_net"
         )
             .With(names)
-            .Does(globals, s =>
-                Session.Each(s.Get(names), n => s.Do(HttpMethod.Post, $"{RemovedPath}/{Session.Escape(n)}/recover", n))
+            .WithAction(globals, s =>
+                Session.RunForEach(s.Get(names), n =>
+                    s.Execute(HttpMethod.Post, $"{RemovedPath}/{Session.Escape(n)}/recover", n)
+                )
             );
     }
 }

@@ -10,11 +10,11 @@ namespace IpvlanActors.Ctl.Commands;
 /// <summary>The <c>status</c>, <c>doctor</c>, <c>uninstall</c> and <c>version</c> commands.</summary>
 internal static class NodeCommands
 {
-    private static string OwnVersion =>
+    private static string ClientVersion =>
         typeof(NodeCommands).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion
         ?? "?";
 
-    public static Verb Status(Globals globals) =>
+    public static Verb Status(GlobalOptions globals) =>
         new Verb(
             "status",
             "Show the node's state, problems and resource counts",
@@ -24,68 +24,64 @@ internal static class NodeCommands
         )
         {
             Fields = c => c.NodeStatus,
-        }.Does(globals, s => s.Show("v1/status", c => c.NodeStatus, Text));
+        }.WithAction(globals, s => s.Show("v1/status", c => c.NodeStatus, WriteText));
 
-    public static Verb Doctor(Globals globals) =>
+    public static Verb Doctor(GlobalOptions globals) =>
         new Verb(
             "doctor",
             "Diagnose this host and suggest fixes, even if ipvland is stopped. Exits with 1 if it finds an error",
             "ipvlanctl doctor"
         )
         {
-            Waiting = "checking this host and querying its peers",
+            ProgressText = "checking this host and querying its peers",
         }
             .With(
                 Flags.One("--config", "FILE", "Configuration file to use instead of the default if ipvland is stopped"),
                 Flags.One("--data", "DIR", "Data directory to use instead of the configured one if ipvland is stopped")
             )
-            .Does(globals, Doctor);
+            .WithAction(globals, Doctor);
 
-    public static Verb Uninstall(Globals globals) =>
+    public static Verb Uninstall(GlobalOptions globals) =>
         new Verb(
             "uninstall",
             "Remove all links, routes and marks that ipvland created in the kernel. Stop ipvland first",
             "ipvlanctl uninstall --dry-run"
         )
         {
-            HandsOn = true,
+            IsForwarded = true,
         }
             .With(
                 Flags.One("--data", "DIR", "Data directory (default: the configured directory)"),
                 Flags.Switch("--dry-run", "Show what would be removed without removing it")
             )
-            .Does(globals, s => Task.FromResult(Handover.Become(s)));
+            .WithAction(globals, s => Task.FromResult(DaemonCommandForwarder.Exec(s)));
 
-    public static Verb Version(Globals globals) =>
-        new Verb(
-            "version",
-            "Show the version of ipvlanctl, and of ipvland if it is running",
-            "ipvlanctl version"
-        )
-            .Also("--version")
-            .Does(globals, Version);
+    public static Verb Version(GlobalOptions globals) =>
+        new Verb("version", "Show the version of ipvlanctl, and of ipvland if it is running", "ipvlanctl version")
+            .WithAlias("--version")
+            .WithAction(globals, Version);
 
-    private static void Text(NodeStatus node, Page page) =>
+    private static void WriteText(NodeStatus node, OutputTarget page) =>
         new Fields()
             .Add("Host", $"{node.Host} ({node.HostId}, incarnation {node.Incarnation})")
             .Add("State", node.State)
             .Add("Problems", node.Problems)
-            .Add("Warnings", Warnings(node.Conditions))
+            .Add("Warnings", GetWarnings(node.Conditions))
             .Add("Networks", $"{node.Networks}")
             .Add("Endpoints", $"{node.Endpoints}")
-            .Add("Routes", $"{node.Routes}{ByPath(node.Paths)}")
+            .Add("Routes", $"{node.Routes}{FormatPathCounts(node.Paths)}")
             .Add("Journal", $"{node.JournalEvents} events in {node.DataDirectory}")
-            .Add("Certificates", WithoutRole(node.HostsWithoutRole))
+            .Add("Certificates", FormatHostsWithoutRole(node.HostsWithoutRole))
             .Add("Started", node.Started)
             .Add("Ready", FormattableString.Invariant($"after {node.ReadySeconds:0.###} s"))
             .Write(page);
 
     /// <param name="conditions">Null if the node is too old to report them.</param>
-    private static string[] Warnings(IReadOnlyList<ConditionDetail>? conditions) =>
+    private static string[] GetWarnings(IReadOnlyList<ConditionDetail>? conditions) =>
         [.. (conditions ?? []).Where(c => c.Severity == "warning").Select(c => c.Text)];
 
     /// <param name="paths">Null if the node is too old to report them.</param>
-    private static string ByPath(IReadOnlyDictionary<string, int>? paths)
+    private static string FormatPathCounts(IReadOnlyDictionary<string, int>? paths)
     {
         if (paths?.Keys.Any(p => p != "native") != true)
             return "";
@@ -94,7 +90,7 @@ internal static class NodeCommands
     }
 
     /// <param name="hosts">Null if the node is too old to report them.</param>
-    private static string WithoutRole(IReadOnlyList<string>? hosts) =>
+    private static string FormatHostsWithoutRole(IReadOnlyList<string>? hosts) =>
         hosts is { Count: > 0 }
             ? $"{hosts.Count} without a role ({string.Join(", ", hosts)}). Run 'ipvlanctl doctor'"
             : "";
@@ -104,19 +100,21 @@ internal static class NodeCommands
     /// cause.
     /// </summary>
     private static async Task<int> Doctor(Session session) =>
-        await session.SendAndWait(HttpMethod.Get, "v1/doctor") switch
+        await session.SendWithProgress(HttpMethod.Get, "v1/doctor") switch
         {
-            Answered(var body) => session.Reading(() =>
+            NodeCallSuccess(var body) => session.CatchInvalidResponse(() =>
             {
-                session.Draw(body, session.Json, c => c.DoctorReport, Text);
-                return Session.Read(body, c => c.DoctorReport).Healthy ? ExitCode.Done : ExitCode.Refused;
+                session.Render(body, session.Json, c => c.DoctorReport, WriteText);
+                return Session.Read(body, c => c.DoctorReport).Healthy ? ExitCode.Success : ExitCode.Refused;
             }),
-            NotReached answer when !Handover.IsThere(session) => session.Complain(answer),
-            NotReached => Handover.Become(session),
-            var answer => session.Complain(answer),
+            NodeCallUnreachable response when !DaemonCommandForwarder.IsDaemonInstalled(session) => session.ReportError(
+                response
+            ),
+            NodeCallUnreachable => DaemonCommandForwarder.Exec(session),
+            var response => session.ReportError(response),
         };
 
-    private static void Text(DoctorReport report, Page page)
+    private static void WriteText(DoctorReport report, OutputTarget page)
     {
         var table = new Table("LEVEL", "CHECK", "FINDING");
         foreach (var finding in report.Findings)
@@ -131,40 +129,40 @@ internal static class NodeCommands
 
     private static async Task<int> Version(Session session)
     {
-        var answer = await session.Send(HttpMethod.Get, "v1/version");
-        return session.Reading(() => Version(session, answer));
+        var response = await session.Send(HttpMethod.Get, "v1/version");
+        return session.CatchInvalidResponse(() => Version(session, response));
     }
 
-    private static int Version(Session session, Answer answer)
+    private static int Version(Session session, NodeCallResult response)
     {
         if (session.Json)
-            session.Out.Write(JsonText.Text(json => Version(json, answer)));
+            session.Out.Write(JsonText.Serialize(json => Version(json, response)));
         else
-            new Fields().Add("ipvlanctl", OwnVersion).Add("ipvland", Told(answer)).Write(session.Page);
-        return ExitCode.Done;
+            new Fields().Add("ipvlanctl", ClientVersion).Add("ipvland", FormatVersion(response)).Write(session.Page);
+        return ExitCode.Success;
     }
 
     /// <summary>Writes the versions of both ipvlanctl and the node.</summary>
-    private static void Version(Utf8JsonWriter json, Answer answer)
+    private static void Version(Utf8JsonWriter json, NodeCallResult response)
     {
         json.WriteStartObject();
-        json.WriteString("ipvlanctl", OwnVersion);
+        json.WriteString("ipvlanctl", ClientVersion);
         json.WritePropertyName("ipvland");
-        if (answer is Answered(var body))
+        if (response is NodeCallSuccess(var body))
             JsonText.Copy(body, json);
         else
             json.WriteNullValue();
         json.WriteEndObject();
     }
 
-    private static string Told(Answer answer) =>
-        answer switch
+    private static string FormatVersion(NodeCallResult response) =>
+        response switch
         {
-            Answered(var body) => Told(Session.Read(body, c => c.VersionReply)),
-            Declined(var reasons) => $"unknown: {reasons[0].Text}",
-            NotReached(var text) => $"unreachable: {text}",
+            NodeCallSuccess(var body) => FormatVersion(Session.Read(body, c => c.VersionReply)),
+            NodeCallError(var reasons) => $"unknown: {reasons[0].Text}",
+            NodeCallUnreachable(var text) => $"unreachable: {text}",
             _ => "unknown",
         };
 
-    private static string Told(VersionReply node) => $"{node.Version} (kernel {node.Kernel}, {node.Runtime})";
+    private static string FormatVersion(VersionReply node) => $"{node.Version} (kernel {node.Kernel}, {node.Runtime})";
 }

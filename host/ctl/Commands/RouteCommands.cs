@@ -8,10 +8,10 @@ internal static class RouteCommands
 {
     private const string Path = "v1/routes";
 
-    public static Verb Build(Globals globals) =>
+    public static Verb Build(GlobalOptions globals) =>
         new Verb("route", "Show routes between hosts", "ipvlanctl route ls").With(List(globals));
 
-    private static Verb List(Globals globals)
+    private static Verb List(GlobalOptions globals)
     {
         var host = Flags.One("--host", "HOST", "Only list routes advertised by HOST");
         var verb = new Verb(
@@ -24,12 +24,12 @@ internal static class RouteCommands
         {
             Fields = c => c.RouteDetail,
         };
-        return Routes().Build(verb.Also("list").With(host), globals, s => Query(s.Get(host)));
+        return CreateRouteList().Build(verb.WithAlias("list").With(host), globals, s => BuildQuery(s.Get(host)));
     }
 
-    private static string Query(string? host) => host is null ? Path : $"{Path}?host={Session.Escape(host)}";
+    private static string BuildQuery(string? host) => host is null ? Path : $"{Path}?host={Session.Escape(host)}";
 
-    private static Listing<RouteDetail> Routes() =>
+    private static ListCommandBuilder<RouteDetail> CreateRouteList() =>
         new(
             c => c.RouteDetail,
             "prefixes",

@@ -10,81 +10,81 @@ namespace IpvlanActors.Ctl.Commands;
 internal static class TopCommand
 {
     private const string Path = "v1/events";
-    private const int WidthOfPaper = 120;
-    private static readonly TimeSpan Frame = TimeSpan.FromMilliseconds(500);
+    private const int DefaultWidth = 120;
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(500);
 
-    public static Verb Build(Globals globals) =>
+    public static Verb Build(GlobalOptions globals) =>
         new Verb(
             "top",
             "Show a live view of hosts, networks, endpoints and routes. Prints once if stdout is not a terminal",
             "ipvlanctl top"
-        ).Does(globals, s => s.Json ? Dump(s)
-            : s.Around.Terminal() is null ? Once(s)
-            : Live(s));
+        ).WithAction(globals, s => s.Json ? WriteJson(s)
+            : s.Environment.Terminal() is null ? RunOnce(s)
+            : RunLive(s));
 
     /// <summary>Prints one line of JSON per state item.</summary>
-    private static async Task<int> Dump(Session session)
+    private static async Task<int> WriteJson(Session session)
     {
-        var answer = await session.Follow($"{Path}?only=state&follow=false", null, item =>
+        var response = await session.Follow($"{Path}?only=state&follow=false", null, item =>
         {
             if (item.EventType == EventNames.State)
                 session.Out.WriteLine(PrintableText.Escape(item.Data));
         });
-        return answer is Answered ? ExitCode.Done : session.Complain(answer);
+        return response is NodeCallSuccess ? ExitCode.Success : session.ReportError(response);
     }
 
-    private static async Task<int> Once(Session session)
+    private static async Task<int> RunOnce(Session session)
     {
-        var picture = new NodePicture(Seconds);
-        var answer = await session.Follow($"{Path}?only=state&follow=false", null, picture.Take);
-        return answer is Answered
-            ? session.Print(TopText.Draw(picture, WidthOfPaper, int.MaxValue / 2, colours: false))
-            : session.Complain(answer);
+        var model = new TopViewModel(GetMonotonicSeconds);
+        var response = await session.Follow($"{Path}?only=state&follow=false", null, model.Apply);
+        return response is NodeCallSuccess
+            ? session.Print(TopRenderer.Render(model, DefaultWidth, int.MaxValue / 2, colours: false))
+            : session.ReportError(response);
     }
 
-    private static async Task<int> Live(Session session)
+    private static async Task<int> RunLive(Session session)
     {
-        var (picture, gate) = (new NodePicture(Seconds), new Lock());
-        var following = Follow(session, picture, gate);
+        var (model, gate) = (new TopViewModel(GetMonotonicSeconds), new Lock());
+        var streamTask = Follow(session, model, gate);
         if (
-            await Task.WhenAny(following, Task.Delay(Frame, CancellationToken.None)) == following
-            && await following is { } first
+            await Task.WhenAny(streamTask, Task.Delay(RefreshInterval, CancellationToken.None)) == streamTask
+            && await streamTask is { } failure
         )
         {
-            return session.Complain(first);
+            return session.ReportError(failure);
         }
 
-        using var screen = new Screen(session.Around);
-        while (!screen.Ended.IsCancellationRequested)
+        using var screen = new Screen(session.Environment);
+        while (!screen.Interrupted.IsCancellationRequested)
         {
             var (width, height) = screen.Size;
             lock (gate)
-                screen.Show(TopText.Draw(picture, width, height, session.HasColours));
-            await screen.Wait(Frame);
-            if (following.IsCompleted)
-                following = Return(session, picture, gate);
+                screen.Show(TopRenderer.Render(model, width, height, session.HasColours));
+            await screen.Wait(RefreshInterval);
+            if (streamTask.IsCompleted)
+                streamTask = Reconnect(session, model, gate);
         }
 
-        return ExitCode.Done;
+        return ExitCode.Success;
     }
 
-    private static async Task<Answer?> Return(Session session, NodePicture picture, Lock gate)
+    private static async Task<NodeCallResult?> Reconnect(Session session, TopViewModel model, Lock gate)
     {
         lock (gate)
-            picture.IsStale = true;
-        await session.ComeBack();
-        return await Follow(session, picture, gate);
+            model.IsStale = true;
+        await session.WaitBeforeReconnect();
+        return await Follow(session, model, gate);
     }
 
-    private static async Task<Answer?> Follow(Session session, NodePicture picture, Lock gate)
+    private static async Task<NodeCallResult?> Follow(Session session, TopViewModel model, Lock gate)
     {
-        var answer = await session.Follow(Path, null, item =>
+        var response = await session.Follow(Path, null, item =>
         {
             lock (gate)
-                picture.Take(item);
+                model.Apply(item);
         });
-        return answer is Answered ? null : answer;
+        return response is NodeCallSuccess ? null : response;
     }
 
-    private static double Seconds() => Stopwatch.GetTimestamp() / (double)Stopwatch.Frequency;
+    private static double GetMonotonicSeconds() => Stopwatch.GetTimestamp() / (double)Stopwatch.Frequency;
 }

@@ -13,32 +13,32 @@ internal static class CommandLine
     private static readonly ParserConfiguration Parser = new() { ResponseFileTokenReplacer = null };
 
     public static Task<int> Invoke(string[] args, TextWriter output, TextWriter error) =>
-        Invoke(args, new Surroundings(output, error));
+        Invoke(args, new CliEnvironment(output, error));
 
-    public static async Task<int> Invoke(string[] args, Surroundings around)
+    public static async Task<int> Invoke(string[] args, CliEnvironment environment)
     {
-        var root = Build(around);
-        var (spelled, wrong) = Spelling.Out(args, root);
-        var parsed = root.Parse(spelled, Parser);
-        string[] errors = parsed.Action is HelpWithExamples ? [] : [.. wrong, .. Usage.Errors(parsed)];
+        var root = Build(environment);
+        var (normalized, switchErrors) = ArgumentNormalizer.Normalize(args, root);
+        var parsed = root.Parse(normalized, Parser);
+        string[] errors = parsed.Action is HelpWithExamples ? [] : [.. switchErrors, .. Usage.GetErrors(parsed)];
         if (errors.Length > 0)
-            return Refuse(errors, parsed.CommandResult.Command, around.Error);
+            return ReportUsageErrors(errors, parsed.CommandResult.Command, environment.Error);
 
         // Ctrl-C needs no cleanup, so no handler is installed. SIGINT terminates the process (status 130).
         return await parsed.InvokeAsync(
             new InvocationConfiguration
             {
-                Output = around.Out,
-                Error = around.Error,
+                Output = environment.Out,
+                Error = environment.Error,
                 EnableDefaultExceptionHandler = false,
                 ProcessTerminationTimeout = null,
             }
         );
     }
 
-    public static Verb Build(Surroundings around)
+    public static Verb Build(CliEnvironment environment)
     {
-        var globals = new Globals(around);
+        var globals = new GlobalOptions(environment);
         var root = new Verb(
             "ipvlanctl",
             "Manage the networks, endpoints and routes of an ipvland node through its API socket.",
@@ -62,11 +62,11 @@ internal static class CommandLine
         return root;
     }
 
-    private static int Refuse(IEnumerable<string> errors, Command command, TextWriter error)
+    private static int ReportUsageErrors(IEnumerable<string> errors, Command command, TextWriter error)
     {
         foreach (var text in errors)
             error.WriteLine($"ipvlanctl: {PrintableText.Escape(text)} [usage]");
-        error.WriteLine(Usage.Hint(command));
+        error.WriteLine(Usage.FormatHint(command));
         return ExitCode.Usage;
     }
 }

@@ -37,7 +37,7 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
                     verb.Options.Any(o => o.Name == "--filter")
                         ? "Fields for --format '{{.field}}' and --filter field=value (case-insensitive)"
                         : "Fields for --format '{{.field}}' (case-insensitive)",
-                    Table.Fold(string.Join(", ", JsonFields.Of(fields(ContractJson.Default))), Width)
+                    Table.Wrap(string.Join(", ", JsonFields.GetNames(fields(ContractJson.Default))), Width)
                 );
             }
 

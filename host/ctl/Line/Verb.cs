@@ -18,10 +18,10 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
     public Func<ContractJson, JsonTypeInfo>? Fields { get; init; }
 
     /// <summary>The progress text shown on a terminal while the command waits.</summary>
-    public string Waiting { get; init; } = "waiting for ipvland";
+    public string ProgressText { get; init; } = "waiting for ipvland";
 
     /// <summary>Whether another program runs the command, in which case it also validates unknown arguments.</summary>
-    public bool HandsOn
+    public bool IsForwarded
     {
         get;
         init
@@ -32,7 +32,7 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
     }
 
     /// <summary>Adds a Docker-compatible alias, such as <c>list</c> for <c>ls</c>.</summary>
-    public Verb Also(string alias)
+    public Verb WithAlias(string alias)
     {
         Aliases.Add(alias);
         return this;
@@ -53,12 +53,12 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
         return this;
     }
 
-    public Verb Does(Globals globals, Func<Session, Task<int>> run)
+    public Verb WithAction(GlobalOptions globals, Func<Session, Task<int>> run)
     {
         Validators.Add(result =>
         {
             if (result.GetResult(globals.Format) is { Tokens: [{ Value: { Length: > 0 } format }] })
-                Check(format, result.AddError);
+                ValidateFormat(format, result.AddError);
         });
         SetAction(
             async (parsed, cancel) =>
@@ -70,13 +70,13 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
         return this;
     }
 
-    private void Check(string format, Action<string> refuse)
+    private void ValidateFormat(string format, Action<string> addError)
     {
-        if (!Template.IsOne(format))
+        if (!Template.IsTemplate(format))
             return;
         if (Fields is null)
-            refuse($"--format: '{format}' must be table or json");
-        else if (Template.Read(format, Fields(ContractJson.Default)).Wrong is { } wrong)
-            refuse($"--format: {wrong}");
+            addError($"--format: '{format}' must be table or json");
+        else if (Template.Parse(format, Fields(ContractJson.Default)).Wrong is { } error)
+            addError($"--format: {error}");
     }
 }

@@ -9,10 +9,10 @@ internal static partial class DaemonProgram
 
     /// <summary>Searches the directory of ipvlanctl first, because a binary there has the same version.</summary>
     /// <param name="path">The PATH variable.</param>
-    public static string? Find(string besides, string? path) =>
+    public static string? Find(string preferredDirectory, string? path) =>
         (path ?? "")
             .Split(':', StringSplitOptions.RemoveEmptyEntries)
-            .Prepend(besides)
+            .Prepend(preferredDirectory)
             .Select(folder => Path.Combine(folder, Name))
             .FirstOrDefault(File.Exists);
 

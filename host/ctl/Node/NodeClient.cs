@@ -11,14 +11,14 @@ namespace IpvlanActors.Ctl.Node;
 internal sealed class NodeClient : IDisposable
 {
     /// <summary>The maximum total retry delay when the node is overloaded.</summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxTotalRetryDelay = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan Breath = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ConnectRetryInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly string _socket;
     private readonly HttpClient _http;
 
-    public NodeClient(string socket, TimeSpan patience)
+    public NodeClient(string socket, TimeSpan timeout)
     {
         _socket = socket;
         _http = new HttpClient(
@@ -32,18 +32,18 @@ internal sealed class NodeClient : IDisposable
         )
         {
             BaseAddress = new Uri("http://ipvland/"),
-            Timeout = patience,
+            Timeout = timeout,
         };
     }
 
     /// <summary>Whether the client is waiting to retry after a Retry-After response.</summary>
-    public bool IsPutOff { get; private set; }
+    public bool IsWaitingToRetry { get; private set; }
 
-    public async Task<Answer> Send(HttpMethod method, string path, byte[]? body, CancellationToken cancel)
+    public async Task<NodeCallResult> Send(HttpMethod method, string path, byte[]? body, CancellationToken cancel)
     {
         try
         {
-            for (var left = LongestWait; ; )
+            for (var remaining = MaxTotalRetryDelay; ; )
             {
                 using var request = new HttpRequestMessage(method, path);
                 if (body is not null)
@@ -57,48 +57,53 @@ internal sealed class NodeClient : IDisposable
                 using var response = await _http.SendAsync(request, cancel);
                 var bytes = await response.Content.ReadAsByteArrayAsync(cancel);
                 if (response.IsSuccessStatusCode)
-                    return new Answered(bytes);
+                    return new NodeCallSuccess(bytes);
                 // Retry-After means that the request was not executed, so it is safe to retry.
-                if (response.Headers.RetryAfter?.Delta is not { } pause || (left -= pause) < TimeSpan.Zero)
-                    return new Declined(Reasons(bytes, $"{method} /{path}", (int)response.StatusCode));
-                IsPutOff = true;
-                await Task.Delay(pause, cancel);
-                IsPutOff = false;
+                if (response.Headers.RetryAfter?.Delta is not { } delay || (remaining -= delay) < TimeSpan.Zero)
+                    return new NodeCallError(ReadReasons(bytes, $"{method} /{path}", (int)response.StatusCode));
+                IsWaitingToRetry = true;
+                await Task.Delay(delay, cancel);
+                IsWaitingToRetry = false;
             }
         }
-        catch (HttpRequestException gone)
+        catch (HttpRequestException error)
         {
-            return new NotReached(Unreachable.Text(_socket, gone.InnerException));
+            return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
         }
-        catch (OperationCanceledException late) when (late.InnerException is TimeoutException)
+        catch (OperationCanceledException error) when (error.InnerException is TimeoutException)
         {
-            return new NotReached(Unreachable.Text(_socket, late.InnerException));
+            return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
         }
     }
 
     /// <summary>
     /// Passes server-sent events to the callback until the stream ends or fails, and returns the outcome.
     /// </summary>
-    /// <param name="last">The ID of the last event received, if any.</param>
-    public async Task<Answer> Follow(string path, string? last, Action<SseItem<string>> each, CancellationToken cancel)
+    /// <param name="lastEventId">The ID of the last event received, if any.</param>
+    public async Task<NodeCallResult> Follow(
+        string path,
+        string? lastEventId,
+        Action<SseItem<string>> onEvent,
+        CancellationToken cancel
+    )
     {
         try
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, path);
-            if (last is not null)
-                request.Headers.TryAddWithoutValidation("Last-Event-ID", last);
+            if (lastEventId is not null)
+                request.Headers.TryAddWithoutValidation("Last-Event-ID", lastEventId);
             using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancel);
             if (!response.IsSuccessStatusCode)
             {
-                return new Declined(
-                    Reasons(
+                return new NodeCallError(
+                    ReadReasons(
                         await response.Content.ReadAsByteArrayAsync(cancel),
                         $"GET /{path.Split('?')[0]}",
                         (int)response.StatusCode
                     )
                 )
                 {
-                    IsPassing = response.StatusCode >= HttpStatusCode.InternalServerError,
+                    IsTransient = response.StatusCode >= HttpStatusCode.InternalServerError,
                 };
             }
 
@@ -108,37 +113,37 @@ internal sealed class NodeClient : IDisposable
                 .GetAsyncEnumerator(cancel);
             while (true)
             {
-                var (more, broken) = await Next(items);
+                var (more, readError) = await ReadNext(items);
                 if (!more)
                 {
-                    return broken is null
-                        ? new Answered([])
-                        : new NotReached(Unreachable.Text(_socket, broken.InnerException));
+                    return readError is null
+                        ? new NodeCallSuccess([])
+                        : new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, readError.InnerException));
                 }
 
-                each(items.Current);
+                onEvent(items.Current);
             }
         }
-        catch (HttpRequestException gone)
+        catch (HttpRequestException error)
         {
-            return new NotReached(Unreachable.Text(_socket, gone.InnerException));
+            return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
         }
-        catch (OperationCanceledException late) when (late.InnerException is TimeoutException)
+        catch (OperationCanceledException error) when (error.InnerException is TimeoutException)
         {
-            return new NotReached(Unreachable.Text(_socket, late.InnerException));
+            return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
         }
     }
 
     /// <summary>Reads the next event. Catches only read errors, so output errors are not blamed on the node.</summary>
-    private static async Task<(bool More, Exception? Broken)> Next(IAsyncEnumerator<SseItem<string>> items)
+    private static async Task<(bool More, Exception? Broken)> ReadNext(IAsyncEnumerator<SseItem<string>> items)
     {
         try
         {
             return (await items.MoveNextAsync(), null);
         }
-        catch (Exception gone) when (gone is HttpRequestException or IOException)
+        catch (Exception error) when (error is HttpRequestException or IOException)
         {
-            return (false, gone);
+            return (false, error);
         }
     }
 
@@ -151,16 +156,16 @@ internal sealed class NodeClient : IDisposable
         {
             try
             {
-                return await ConnectNow(path, cancel);
+                return await ConnectOnce(path, cancel);
             }
-            catch (SocketException full) when (full.SocketErrorCode == SocketError.WouldBlock)
+            catch (SocketException error) when (error.SocketErrorCode == SocketError.WouldBlock)
             {
-                await Task.Delay(Breath, cancel);
+                await Task.Delay(ConnectRetryInterval, cancel);
             }
         }
     }
 
-    private static async Task<Stream> ConnectNow(string path, CancellationToken cancel)
+    private static async Task<Stream> ConnectOnce(string path, CancellationToken cancel)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
@@ -179,7 +184,7 @@ internal sealed class NodeClient : IDisposable
     /// Returns at least one reason. Falls back to the HTTP status if the body is unreadable, as it may be from a node
     /// of another version.
     /// </summary>
-    private static IReadOnlyList<ProblemReason> Reasons(byte[] body, string request, int status)
+    private static IReadOnlyList<ProblemReason> ReadReasons(byte[] body, string request, int status)
     {
         var problem = Read(body);
         return problem switch

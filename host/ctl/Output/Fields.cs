@@ -21,13 +21,13 @@ internal sealed class Fields
     public Fields Add(string name, DateTimeOffset time) => Add(name, time.UtcDateTime.ToString("u"));
 
     /// <summary>Writes the lines, omitting a name that repeats the previous one.</summary>
-    public void Write(Page page)
+    public void Write(OutputTarget page)
     {
         var width = _lines.Count == 0 ? 0 : _lines.Max(l => l.Name.Length + 1) + Table.Gap;
         var last = "";
         foreach (var (name, value) in _lines)
         {
-            page.Out.WriteLine($"{(name == last ? "" : name + ":").PadRight(width)}{Table.Printable(value)}");
+            page.Out.WriteLine($"{(name == last ? "" : name + ":").PadRight(width)}{Table.Sanitize(value)}");
             last = name;
         }
     }

@@ -11,7 +11,7 @@ namespace IpvlanActors.Ctl.Output;
 internal sealed class Filter
 {
     /// <summary>Fields that allow a partial match.</summary>
-    private static readonly string[] Loose =
+    private static readonly string[] SubstringFields =
     [
         "id",
         "name",
@@ -24,61 +24,67 @@ internal sealed class Filter
         "since",
     ];
 
-    private readonly ILookup<string, string> _wanted;
+    private readonly ILookup<string, string> _criteria;
 
-    private Filter(IEnumerable<(string Field, string Value)> wanted) =>
-        _wanted = wanted.ToLookup(w => w.Field, w => w.Value);
+    private Filter(IEnumerable<(string Field, string Value)> criteria) =>
+        _criteria = criteria.ToLookup(w => w.Field, w => w.Value);
 
     /// <summary>Builds a filter from expressions that have already been validated.</summary>
-    public static Filter Of(IEnumerable<string> typed, JsonTypeInfo type) =>
-        new(typed.Select(Pair).Select(p => (Field(p.Key, type)!.Name, p.Value)));
+    public static Filter Parse(IEnumerable<string> input, JsonTypeInfo type) =>
+        new(input.Select(ParsePair).Select(p => (Field(p.Key, type)!.Name, p.Value)));
 
     /// <summary>Returns the filter keys. List fields use the singular, such as subnet or label.</summary>
-    private static IReadOnlyList<string> Keys(JsonTypeInfo type) => [.. type.Properties.Select(Key)];
+    private static IReadOnlyList<string> GetKeys(JsonTypeInfo type) => [.. type.Properties.Select(Key)];
 
-    /// <param name="words">Returns a field's allowed values if they form a fixed set.</param>
+    /// <param name="getAllowedValues">Returns a field's allowed values if they form a fixed set.</param>
     /// <returns>An error with the input, the rule and the alternatives, or null if the filter is valid.</returns>
-    public static string? Wrong(string typed, JsonTypeInfo type, Func<string, IReadOnlyList<string>> words)
+    public static string? Validate(
+        string input,
+        JsonTypeInfo type,
+        Func<string, IReadOnlyList<string>> getAllowedValues
+    )
     {
-        var (key, value) = Pair(typed);
+        var (key, value) = ParsePair(input);
         if (Field(key, type) is not { } field)
-            return $"unknown key in '{typed}'. Valid keys: {string.Join(", ", Keys(type))}";
+            return $"unknown key in '{input}'. Valid keys: {string.Join(", ", GetKeys(type))}";
         if (value.Length == 0)
-            return $"'{typed}' has no value. Use {Key(field)}=VALUE";
+            return $"'{input}' has no value. Use {Key(field)}=VALUE";
         if (field.PropertyType == typeof(bool))
-            return Truth(value) is null ? $"'{typed}' must be {Key(field)}=yes or {Key(field)}=no" : null;
+            return ParseBoolean(value) is null ? $"'{input}' must be {Key(field)}=yes or {Key(field)}=no" : null;
         if (field.PropertyType == typeof(int) || field.PropertyType == typeof(long))
         {
             return long.TryParse(value, CultureInfo.InvariantCulture, out _)
                 ? null
-                : $"'{typed}' requires a number, such as {Key(field)}=0";
+                : $"'{input}' requires a number, such as {Key(field)}=0";
         }
 
-        return words(field.Name) is { Count: > 0 } known && !known.Contains(value, StringComparer.OrdinalIgnoreCase)
-            ? $"'{typed}': {Key(field)} must be one of {string.Join(", ", known)}"
+        return
+            getAllowedValues(field.Name) is { Count: > 0 } known
+            && !known.Contains(value, StringComparer.OrdinalIgnoreCase)
+            ? $"'{input}': {Key(field)} must be one of {string.Join(", ", known)}"
             : null;
     }
 
-    public bool Takes(JsonElement row) => _wanted.All(w => Fits(w.Key, JsonFields.Value(row, w.Key), w));
+    public bool Matches(JsonElement row) => _criteria.All(w => MatchesField(w.Key, JsonFields.GetValue(row, w.Key), w));
 
-    private static bool Fits(string field, JsonElement value, IEnumerable<string> wanted) =>
+    private static bool MatchesField(string field, JsonElement value, IEnumerable<string> criteria) =>
         value.ValueKind switch
         {
-            JsonValueKind.Object => wanted.All(w =>
-                Pair(w) is var (key, text)
-                && value.TryGetProperty(key, out var there)
-                && (key.Length == w.Length || there.GetString() == text)
+            JsonValueKind.Object => criteria.All(w =>
+                ParsePair(w) is var (key, text)
+                && value.TryGetProperty(key, out var actual)
+                && (key.Length == w.Length || actual.GetString() == text)
             ),
-            JsonValueKind.Array => value.EnumerateArray().Any(v => wanted.Contains(JsonFields.Text(v))),
-            JsonValueKind.True or JsonValueKind.False => wanted.Any(w => Truth(w) == value.GetBoolean()),
-            _ when Loose.Contains(field) => wanted.Any(w =>
-                JsonFields.Text(value).Contains(w, StringComparison.OrdinalIgnoreCase)
+            JsonValueKind.Array => value.EnumerateArray().Any(v => criteria.Contains(JsonFields.Format(v))),
+            JsonValueKind.True or JsonValueKind.False => criteria.Any(w => ParseBoolean(w) == value.GetBoolean()),
+            _ when SubstringFields.Contains(field) => criteria.Any(w =>
+                JsonFields.Format(value).Contains(w, StringComparison.OrdinalIgnoreCase)
             ),
-            _ => wanted.Contains(JsonFields.Text(value), StringComparer.OrdinalIgnoreCase),
+            _ => criteria.Contains(JsonFields.Format(value), StringComparer.OrdinalIgnoreCase),
         };
 
     private static JsonPropertyInfo? Field(string key, JsonTypeInfo type) =>
-        JsonFields.Property(key, type)
+        JsonFields.FindProperty(key, type)
         ?? type.Properties.FirstOrDefault(p => Key(p).Equals(key, StringComparison.OrdinalIgnoreCase));
 
     public static string Key(JsonPropertyInfo field) =>
@@ -86,7 +92,7 @@ internal sealed class Filter
         : field.Name.EndsWith("sses", StringComparison.Ordinal) ? field.Name[..^2]
         : field.Name[..^1];
 
-    private static bool? Truth(string text) =>
+    private static bool? ParseBoolean(string text) =>
         text.ToLowerInvariant() switch
         {
             "true" or "yes" or "1" => true,
@@ -94,6 +100,8 @@ internal sealed class Filter
             _ => null,
         };
 
-    private static (string Key, string Value) Pair(string text) =>
-        text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at ? (text[..at], text[(at + 1)..]) : (text, "");
+    private static (string Key, string Value) ParsePair(string text) =>
+        text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var index
+            ? (text[..index], text[(index + 1)..])
+            : (text, "");
 }

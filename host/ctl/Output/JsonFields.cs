@@ -9,25 +9,25 @@ namespace IpvlanActors.Ctl.Output;
 /// </summary>
 internal static class JsonFields
 {
-    public static IReadOnlyList<string> Of(JsonTypeInfo type) => [.. type.Properties.Select(p => p.Name)];
+    public static IReadOnlyList<string> GetNames(JsonTypeInfo type) => [.. type.Properties.Select(p => p.Name)];
 
     /// <summary>Resolves a field path case-insensitively, so that Docker's .ID matches id.</summary>
     /// <returns>The JSON property names, outermost first, or an error.</returns>
-    public static (string[] Path, string? Wrong) Find(IEnumerable<string> typed, JsonTypeInfo type)
+    public static (string[] Path, string? Wrong) Find(IEnumerable<string> input, JsonTypeInfo type)
     {
         var path = new List<string>();
-        foreach (var word in typed)
+        foreach (var segment in input)
         {
             if (type.Kind == JsonTypeInfoKind.Dictionary || type.Type == typeof(JsonElement))
             {
-                path.Add(word); // Any key is valid.
+                path.Add(segment); // Any key is valid.
                 continue;
             }
 
             if (type.Kind != JsonTypeInfoKind.Object)
                 return ([], $"'{path[^1]}' has no nested fields. Use {{{{json .{string.Join('.', path)}}}}}");
-            if (Property(word, type) is not { } property)
-                return ([], $"unknown field '{word}'. Valid fields: {string.Join(", ", Of(type))}");
+            if (FindProperty(segment, type) is not { } property)
+                return ([], $"unknown field '{segment}'. Valid fields: {string.Join(", ", GetNames(type))}");
             path.Add(property.Name);
             type = type.Options.GetTypeInfo(property.PropertyType);
         }
@@ -35,11 +35,11 @@ internal static class JsonFields
         return ([.. path], null);
     }
 
-    public static JsonPropertyInfo? Property(string name, JsonTypeInfo type) =>
+    public static JsonPropertyInfo? FindProperty(string name, JsonTypeInfo type) =>
         type.Properties.FirstOrDefault(p => p.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Returns the value at a path, or Undefined if a node of another version omits it.</summary>
-    public static JsonElement Value(JsonElement row, params ReadOnlySpan<string> path)
+    public static JsonElement GetValue(JsonElement row, params ReadOnlySpan<string> path)
     {
         foreach (var name in path)
         {
@@ -51,36 +51,36 @@ internal static class JsonFields
     }
 
     /// <summary>Formats a table cell, with Booleans as yes or no and IDs optionally shortened.</summary>
-    public static string Cell(JsonElement row, bool isWhole, params ReadOnlySpan<string> path) =>
-        Value(row, path) switch
+    public static string FormatCell(JsonElement row, bool noTruncate, params ReadOnlySpan<string> path) =>
+        GetValue(row, path) switch
         {
             { ValueKind: JsonValueKind.True } => "yes",
             { ValueKind: JsonValueKind.False } => "no",
-            var id when !isWhole && path is [.., "id" or "networkId" or "hostId" or "endpointId"] => Table.Short(
-                Text(id)
+            var id when !noTruncate && path is [.., "id" or "networkId" or "hostId" or "endpointId"] => Table.ShortenId(
+                Format(id)
             ),
-            var other => Text(other),
+            var other => Format(other),
         };
 
     /// <summary>Formats a value for display. Lists are comma-separated and nested values are printed as JSON.</summary>
-    public static string Text(JsonElement value) =>
+    public static string Format(JsonElement value) =>
         value.ValueKind switch
         {
             JsonValueKind.Undefined or JsonValueKind.Null => "",
             JsonValueKind.String => value.GetString()!,
             JsonValueKind.True => "true",
             JsonValueKind.False => "false",
-            JsonValueKind.Array when value.EnumerateArray().All(IsPlain) => string.Join(
+            JsonValueKind.Array when value.EnumerateArray().All(IsScalar) => string.Join(
                 ',',
-                value.EnumerateArray().Select(Text)
+                value.EnumerateArray().Select(Format)
             ),
-            JsonValueKind.Object when value.EnumerateObject().All(p => IsPlain(p.Value)) => string.Join(
+            JsonValueKind.Object when value.EnumerateObject().All(p => IsScalar(p.Value)) => string.Join(
                 ',',
-                value.EnumerateObject().Select(p => $"{p.Name}={Text(p.Value)}")
+                value.EnumerateObject().Select(p => $"{p.Name}={Format(p.Value)}")
             ),
-            _ => JsonText.Line(value),
+            _ => JsonText.FormatCompact(value),
         };
 
-    private static bool IsPlain(JsonElement value) =>
+    private static bool IsScalar(JsonElement value) =>
         value.ValueKind is not (JsonValueKind.Array or JsonValueKind.Object);
 }

@@ -8,24 +8,24 @@ namespace IpvlanActors.Ctl.Output;
 /// <summary>Pretty-prints the node's JSON, preserving unknown properties.</summary>
 internal static class JsonText
 {
-    private static readonly JsonWriterOptions Readable = new()
+    private static readonly JsonWriterOptions IndentedOptions = new()
     {
         Indented = true,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    private static readonly JsonWriterOptions Short = Readable with { Indented = false };
+    private static readonly JsonWriterOptions CompactOptions = IndentedOptions with { Indented = false };
 
     /// <summary>Formats a value on one line. An undefined value is printed as null.</summary>
-    public static string Line(JsonElement value) =>
-        value.ValueKind == JsonValueKind.Undefined ? "null" : Text(value.WriteTo, Short);
+    public static string FormatCompact(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Undefined ? "null" : Serialize(value.WriteTo, CompactOptions);
 
     /// <summary>Formats a response body. An empty body yields an empty string.</summary>
-    public static string Of(byte[] reply) => reply.Length == 0 ? "" : Text(json => Copy(reply, json));
+    public static string Format(byte[] reply) => reply.Length == 0 ? "" : Serialize(json => Copy(reply, json));
 
     /// <summary>Formats any number of responses as an array, like <c>docker inspect</c>.</summary>
-    public static string Array(IEnumerable<byte[]> replies) =>
-        Text(json =>
+    public static string FormatArray(IEnumerable<byte[]> replies) =>
+        Serialize(json =>
         {
             json.WriteStartArray();
             foreach (var reply in replies)
@@ -33,8 +33,8 @@ internal static class JsonText
             json.WriteEndArray();
         });
 
-    public static string Array(IEnumerable<JsonElement> rows) =>
-        Text(json =>
+    public static string FormatArray(IEnumerable<JsonElement> rows) =>
+        Serialize(json =>
         {
             json.WriteStartArray();
             foreach (var row in rows)
@@ -42,8 +42,8 @@ internal static class JsonText
             json.WriteEndArray();
         });
 
-    public static string Array(IEnumerable<string> texts) =>
-        Text(json =>
+    public static string FormatArray(IEnumerable<string> texts) =>
+        Serialize(json =>
         {
             json.WriteStartArray();
             foreach (var text in texts)
@@ -51,7 +51,7 @@ internal static class JsonText
             json.WriteEndArray();
         });
 
-    public static string Text(Action<Utf8JsonWriter> write) => Text(write, Readable) + "\n";
+    public static string Serialize(Action<Utf8JsonWriter> write) => Serialize(write, IndentedOptions) + "\n";
 
     public static void Copy(byte[] reply, Utf8JsonWriter json)
     {
@@ -59,7 +59,7 @@ internal static class JsonText
         document.RootElement.WriteTo(json);
     }
 
-    private static string Text(Action<Utf8JsonWriter> write, JsonWriterOptions options)
+    private static string Serialize(Action<Utf8JsonWriter> write, JsonWriterOptions options)
     {
         using var buffer = new MemoryStream();
         using (var json = new Utf8JsonWriter(buffer, options))

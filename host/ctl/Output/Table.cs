@@ -9,31 +9,39 @@ namespace IpvlanActors.Ctl.Output;
 internal sealed class Table(params string[] headers)
 {
     public const int Gap = 3;
-    private const int ShortId = 12;
+    private const int ShortIdLength = 12;
 
     /// <summary>The column gap used when space is tight.</summary>
     private const int SmallGap = 2;
 
     /// <summary>The minimum useful column width.</summary>
-    private const int Readable = 10;
+    private const int MinColumnWidth = 10;
 
-    private static readonly string[] Exact = ["NETWORK ID", "ENDPOINT ID", "SUBNETS", "ADDRESSES", "PREFIX", "BLOCK"];
-    private static readonly string[] States = ["STATE", "STATUS", "KERNEL", "LEVEL"];
+    private static readonly string[] UntruncatedColumns =
+    [
+        "NETWORK ID",
+        "ENDPOINT ID",
+        "SUBNETS",
+        "ADDRESSES",
+        "PREFIX",
+        "BLOCK",
+    ];
+    private static readonly string[] StateColumns = ["STATE", "STATUS", "KERNEL", "LEVEL"];
 
     private readonly List<string[]> _rows = [];
 
     /// <summary>Shortens an ID for display. JSON and --quiet output use the full ID.</summary>
-    public static string Short(string id) => id.Length > ShortId ? id[..ShortId] : id;
+    public static string ShortenId(string id) => id.Length > ShortIdLength ? id[..ShortIdLength] : id;
 
-    public void Add(params string[] cells) => _rows.Add([.. cells.Select(Printable)]);
+    public void Add(params string[] cells) => _rows.Add([.. cells.Select(Sanitize)]);
 
-    public void Write(Page page)
+    public void Write(OutputTarget page)
     {
         var widths = headers.Select((h, c) => _rows.Select(r => r[c].Length).Append(h.Length).Max()).ToArray();
-        var gap = page.Width is { } room ? Fit(widths, room) : Gap;
+        var gap = page.Width is { } maxWidth ? Fit(widths, maxWidth) : Gap;
         if (gap is null)
         {
-            WriteOneByOne(page);
+            WriteVertically(page);
             return;
         }
 
@@ -43,13 +51,13 @@ internal sealed class Table(params string[] headers)
     }
 
     /// <summary>Sanitizes control characters, because names and reasons may come from other hosts.</summary>
-    public static string Printable(string text) => PrintableText.Of(text);
+    public static string Sanitize(string text) => PrintableText.Sanitize(text);
 
     /// <summary>Wraps sentences and lists, and truncates words that are wider than the column.</summary>
-    public static IReadOnlyList<string> Fold(string text, int width)
+    public static IReadOnlyList<string> Wrap(string text, int width)
     {
         var lines = new List<string>();
-        foreach (var part in Parts(text))
+        foreach (var part in SplitWords(text))
         {
             if (lines.Count > 0 && $"{lines[^1]}{part}".TrimEnd().Length <= width)
                 lines[^1] += part;
@@ -61,7 +69,7 @@ internal sealed class Table(params string[] headers)
     }
 
     /// <summary>Splits the text after each space or comma.</summary>
-    private static IEnumerable<string> Parts(string text)
+    private static IEnumerable<string> SplitWords(string text)
     {
         for (var start = 0; start < text.Length; )
         {
@@ -73,34 +81,34 @@ internal sealed class Table(params string[] headers)
 
     /// <summary>Shrinks the columns to fit, widest first.</summary>
     /// <returns>The column gap, or null if the columns cannot fit.</returns>
-    private int? Fit(int[] widths, int room)
+    private int? Fit(int[] widths, int maxWidth)
     {
-        var (gaps, least) = (widths.Length - 1, widths.Select(Least).ToArray());
-        if (widths.Sum() + (Gap * gaps) <= room)
+        var (gaps, minWidths) = (widths.Length - 1, widths.Select(GetMinWidth).ToArray());
+        if (widths.Sum() + (Gap * gaps) <= maxWidth)
             return Gap;
-        for (var over = widths.Sum() + (SmallGap * gaps) - room; over > 0; over--)
+        for (var excess = widths.Sum() + (SmallGap * gaps) - maxWidth; excess > 0; excess--)
         {
-            var wide = Enumerable.Range(0, widths.Length).Where(c => widths[c] > least[c]).ToArray();
-            if (wide.Length == 0)
+            var shrinkable = Enumerable.Range(0, widths.Length).Where(c => widths[c] > minWidths[c]).ToArray();
+            if (shrinkable.Length == 0)
                 return null;
-            widths[wide.MaxBy(c => widths[c])]--;
+            widths[shrinkable.MaxBy(c => widths[c])]--;
         }
 
         return SmallGap;
     }
 
     /// <summary>Returns a column's minimum width. IDs and addresses are useless when truncated.</summary>
-    private int Least(int width, int column) =>
+    private int GetMinWidth(int width, int column) =>
         Math.Max(
             headers[column].Length,
-            Exact.Contains(headers[column])
-                ? _rows.SelectMany(r => Parts(r[column])).Select(p => p.Length).DefaultIfEmpty().Max()
-                : Math.Min(width, Readable)
+            UntruncatedColumns.Contains(headers[column])
+                ? _rows.SelectMany(r => SplitWords(r[column])).Select(p => p.Length).DefaultIfEmpty().Max()
+                : Math.Min(width, MinColumnWidth)
         );
 
-    private void Write(string[] row, int[] widths, int gap, Page page)
+    private void Write(string[] row, int[] widths, int gap, OutputTarget page)
     {
-        var cells = row.Select((cell, c) => Fold(cell, widths[c])).ToArray();
+        var cells = row.Select((cell, c) => Wrap(cell, widths[c])).ToArray();
         for (var line = 0; line < cells.Max(c => c.Count); line++)
         {
             var text = cells.Select(
@@ -108,8 +116,8 @@ internal sealed class Table(params string[] headers)
                 {
                     var part = cell.ElementAtOrDefault(line) ?? "";
                     var padding = new string(' ', widths[c] + gap - part.Length);
-                    return page.Colours && part.Length > 0 && States.Contains(headers[c])
-                        ? Moods.Coloured(part, Moods.Of(row[c])) + padding
+                    return page.Colours && part.Length > 0 && StateColumns.Contains(headers[c])
+                        ? StateColours.Colourize(part, StateColours.GetSeverity(row[c])) + padding
                         : part + padding;
                 }
             );
@@ -117,7 +125,7 @@ internal sealed class Table(params string[] headers)
         }
     }
 
-    private void WriteOneByOne(Page page)
+    private void WriteVertically(OutputTarget page)
     {
         foreach (var row in _rows)
         {

@@ -9,7 +9,7 @@ namespace IpvlanActors.Ctl.Output;
 /// </summary>
 internal sealed class Template
 {
-    private const string TableWord = "table";
+    private const string TableKeyword = "table";
     private readonly bool _isTable;
     private readonly List<List<Part>> _cells =
     [
@@ -19,62 +19,62 @@ internal sealed class Template
     private Template(bool isTable) => _isTable = isTable;
 
     /// <summary>Returns whether a --format value is a template rather than table or json.</summary>
-    public static bool IsOne(string? format) => format is not (null or TableWord or "json");
+    public static bool IsTemplate(string? format) => format is not (null or TableKeyword or "json");
 
     /// <returns>The template, or an error with the invalid part, the rule and an example.</returns>
-    public static (Template Template, string? Wrong) Read(string text, JsonTypeInfo type)
+    public static (Template Template, string? Wrong) Parse(string text, JsonTypeInfo type)
     {
-        var example = Example(type);
-        var isTable = text.StartsWith(TableWord + ' ', StringComparison.Ordinal);
-        var (template, rest) = (new Template(isTable), isTable ? text[TableWord.Length..].TrimStart() : text);
-        if (!rest.Contains("{{", StringComparison.Ordinal))
+        var example = BuildExample(type);
+        var isTable = text.StartsWith(TableKeyword + ' ', StringComparison.Ordinal);
+        var (template, remaining) = (new Template(isTable), isTable ? text[TableKeyword.Length..].TrimStart() : text);
+        if (!remaining.Contains("{{", StringComparison.Ordinal))
             return (template, $"'{text}' must be table, json or a template such as {example}");
-        while (rest.IndexOf("{{", StringComparison.Ordinal) is >= 0 and var open)
+        while (remaining.IndexOf("{{", StringComparison.Ordinal) is >= 0 and var open)
         {
-            var end = rest.IndexOf("}}", open, StringComparison.Ordinal);
+            var end = remaining.IndexOf("}}", open, StringComparison.Ordinal);
             if (end < 0)
-                return (template, $"'{rest[open..]}' is missing its closing braces. Example: {example}");
-            var (part, typed) = (rest[open..(end + 2)], rest[(open + 2)..end].Trim());
-            var isJson = typed.StartsWith("json ", StringComparison.Ordinal);
-            var field = isJson ? typed["json ".Length..].Trim() : typed;
+                return (template, $"'{remaining[open..]}' is missing its closing braces. Example: {example}");
+            var (part, input) = (remaining[open..(end + 2)], remaining[(open + 2)..end].Trim());
+            var isJson = input.StartsWith("json ", StringComparison.Ordinal);
+            var field = isJson ? input["json ".Length..].Trim() : input;
             if (!field.StartsWith('.') || field.Any(char.IsWhiteSpace))
             {
                 return (
                     template,
                     $"unsupported expression '{part}'. Templates support text, \\t, {{{{.field}}}}, "
                         + $"{{{{json .field}}}} and {{{{json .}}}}, such as {example}. Valid fields: "
-                        + $"{string.Join(", ", JsonFields.Of(type))}"
+                        + $"{string.Join(", ", JsonFields.GetNames(type))}"
                 );
             }
 
-            var (path, wrong) = JsonFields.Find(field == "." ? [] : field[1..].Split('.'), type);
-            if (wrong is not null)
-                return (template, $"'{part}': {wrong}. Example: {example}");
-            template.Add(rest[..open]);
+            var (path, error) = JsonFields.Find(field == "." ? [] : field[1..].Split('.'), type);
+            if (error is not null)
+                return (template, $"'{part}': {error}. Example: {example}");
+            template.Add(remaining[..open]);
             template._cells[^1].Add(new(path, isJson || path.Length == 0));
-            rest = rest[(end + 2)..];
+            remaining = remaining[(end + 2)..];
         }
 
-        template.Add(rest);
+        template.Add(remaining);
         return (template, null);
     }
 
-    public static string Example(JsonTypeInfo type) =>
-        $"'{string.Join(' ', JsonFields.Of(type).Take(2).Select(f => $"{{{{.{f}}}}}"))}'";
+    public static string BuildExample(JsonTypeInfo type) =>
+        $"'{string.Join(' ', JsonFields.GetNames(type).Take(2).Select(f => $"{{{{.{f}}}}}"))}'";
 
     /// <param name="header">Returns a field's header in the default table, if it has one.</param>
-    public void Write(IEnumerable<JsonElement> rows, Page page, Func<string, string?> header)
+    public void Write(IEnumerable<JsonElement> rows, OutputTarget page, Func<string, string?> header)
     {
         if (!_isTable)
         {
             foreach (var row in rows)
-                page.Out.WriteLine(string.Concat(_cells[0].Select(p => p.Text(row))));
+                page.Out.WriteLine(string.Concat(_cells[0].Select(p => p.Format(row))));
             return;
         }
 
-        var table = new Table([.. _cells.Select(c => string.Concat(c.Select(p => p.Header(header))))]);
+        var table = new Table([.. _cells.Select(c => string.Concat(c.Select(p => p.FormatHeader(header))))]);
         foreach (var row in rows)
-            table.Add([.. _cells.Select(c => string.Concat(c.Select(p => p.Cell(row, page.IsWhole))))]);
+            table.Add([.. _cells.Select(c => string.Concat(c.Select(p => p.FormatCell(row, page.NoTruncate))))]);
         table.Write(page);
     }
 
@@ -95,21 +95,21 @@ internal sealed class Template
         public Part(string[] path, bool isJson)
             : this("") => (_path, _isJson) = (path, isJson);
 
-        public string Text(JsonElement row) =>
+        public string Format(JsonElement row) =>
             _path is null ? text
-            : _isJson ? JsonText.Line(JsonFields.Value(row, _path))
-            : Table.Printable(JsonFields.Text(JsonFields.Value(row, _path)));
+            : _isJson ? JsonText.FormatCompact(JsonFields.GetValue(row, _path))
+            : Table.Sanitize(JsonFields.Format(JsonFields.GetValue(row, _path)));
 
-        public string Cell(JsonElement row, bool isWhole) =>
-            _path is null || _isJson ? Text(row) : JsonFields.Cell(row, isWhole, _path);
+        public string FormatCell(JsonElement row, bool noTruncate) =>
+            _path is null || _isJson ? Format(row) : JsonFields.FormatCell(row, noTruncate, _path);
 
-        public string Header(Func<string, string?> known) =>
+        public string FormatHeader(Func<string, string?> getHeader) =>
             _path is null ? text
             : _path.Length == 0 ? "JSON"
-            : known(_path[^1]) ?? Spaced(_path[^1]);
+            : getHeader(_path[^1]) ?? ToHeader(_path[^1]);
 
         /// <summary>Converts a field name to a header, such as networkId to NETWORK ID.</summary>
-        private static string Spaced(string name) =>
+        private static string ToHeader(string name) =>
             string.Concat(name.Select(c => char.IsUpper(c) ? $" {c}" : $"{char.ToUpperInvariant(c)}"));
     }
 }

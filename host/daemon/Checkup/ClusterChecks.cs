@@ -12,19 +12,19 @@ namespace IpvlanActors.Daemon.Checkup;
 /// <summary>Checks for problems between this host and the rest of the cluster.</summary>
 internal static class ClusterChecks
 {
-    private static readonly TimeSpan FewDays = TimeSpan.FromDays(30);
-    private static readonly TimeSpan MuchTime = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan DatabasePatience = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan SeedPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30);
+    private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DatabaseTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan SeedTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Checks whether the listeners are loopback-only, protected by certificates or open to anyone.</summary>
-    public static IEnumerable<DoctorFinding> Listeners(DaemonSettings settings, DateTime now)
+    public static IEnumerable<DoctorFinding> CheckListeners(DaemonSettings settings, DateTime now)
     {
         if (settings.ApiTcp is { } api)
-            yield return Api(api, now);
+            yield return CheckApiCertificate(api, now);
         if (settings.Tls is { } files)
         {
-            yield return Certificate(files, now);
+            yield return CheckHostCertificate(files, now);
         }
         else if (!IPAddress.IsLoopback(settings.Bind))
         {
@@ -47,12 +47,12 @@ internal static class ClusterChecks
         }
     }
 
-    public static async Task<IReadOnlyList<DoctorFinding>> Seeds(IReadOnlyList<string> seeds)
+    public static async Task<IReadOnlyList<DoctorFinding>> CheckSeeds(IReadOnlyList<string> seeds)
     {
-        var tried = await Task.WhenAll(seeds.Select(async seed => (Seed: seed, Why: await WhyNot(seed))));
+        var results = await Task.WhenAll(seeds.Select(async seed => (Seed: seed, Why: await GetConnectError(seed))));
         return
         [
-            .. tried
+            .. results
                 .Where(t => t.Why is not null)
                 .Select(t =>
                     Finding.Warning(
@@ -62,63 +62,65 @@ internal static class ClusterChecks
                             + "ipvland.cluster.seeds."
                     )
                 ),
-            .. tried.Where(t => t.Why is null).Select(t => Finding.Fine("seeds", $"seed {t.Seed} is reachable")),
+            .. results.Where(t => t.Why is null).Select(t => Finding.Passed("seeds", $"seed {t.Seed} is reachable")),
         ];
     }
 
     /// <summary>Checks database access on every host that may run the registry, which can move at any time.</summary>
-    public static async Task<IReadOnlyList<DoctorFinding>> Database(DaemonSettings settings)
+    public static async Task<IReadOnlyList<DoctorFinding>> CheckDatabase(DaemonSettings settings)
     {
         if (settings is not { Registry: true, Journal.IsShared: true })
             return [];
         var journal = settings.Journal;
-        return await journal.WhyAway(DatabasePatience) is { } why
+        return await journal.GetUnavailableReason(DatabaseTimeout) is { } reason
             ?
             [
                 Finding.Error(
                     "database",
-                    $"the registry database ({journal.Name}) is unavailable from this host: {why}",
+                    $"the registry database ({journal.Name}) is unavailable from this host: {reason}",
                     "Restore access to the database, or correct ipvland.registry.connection-string. Running containers "
                         + "are not affected."
                 ),
             ]
-            : [Finding.Fine("database", $"{journal.Name} is reachable")];
+            : [Finding.Passed("database", $"{journal.Name} is reachable")];
     }
 
-    public static IEnumerable<DoctorFinding> Members(ReadModels models)
+    public static IEnumerable<DoctorFinding> CheckHostNames(ReadModels models)
     {
         var hosts = models.Catalogue.Current.Hosts;
-        foreach (var same in hosts.GroupBy(h => h.Value.Name, StringComparer.Ordinal).Where(g => g.Count() > 1))
+        foreach (var duplicates in hosts.GroupBy(h => h.Value.Name, StringComparer.Ordinal).Where(g => g.Count() > 1))
         {
-            var text = $"{same.Count()} hosts are named {same.Key}, so parent@{same.Key} applies to all of them";
-            var gone = same.Where(h => !models.Cluster.Current.Members.Any(m => m.Host == h.Key && m.Reachable))
+            var text =
+                $"{duplicates.Count()} hosts are named {duplicates.Key}, so parent@{duplicates.Key} applies to all of them";
+            var unreachable = duplicates
+                .Where(h => !models.Cluster.Current.Members.Any(m => m.Host == h.Key && m.Reachable))
                 .Select(h => h.Key.ToString())
                 .ToList();
             yield return Finding.Warning(
                 "names",
                 text,
-                gone.Count == 0
+                unreachable.Count == 0
                     ? "Set a unique ipvland.host.name on each host."
                     : "If these are different machines, set a unique ipvland.host.name on each. If one was reinstalled "
                         + "or lost its data directory, remove its old, unreachable identity with 'ipvlanctl cluster "
-                        + $"forget {gone[0]}'. Its address blocks, which containers may still use, then move to the "
-                        + $"running {same.Key}."
+                        + $"forget {unreachable[0]}'. Its address blocks, which containers may still use, then move to the "
+                        + $"running {duplicates.Key}."
             );
         }
     }
 
     /// <summary>Returns the names of the hosts whose certificates have no role.</summary>
-    public static IReadOnlyList<string> WithoutRole(ReadModels models) =>
+    public static IReadOnlyList<string> GetHostsWithoutRole(ReadModels models) =>
         [
             .. models
                 .Cluster.Current.Members.Where(m => m.HasNoRole)
-                .Select(m => NodeProblems.Name(m, models))
+                .Select(m => NodeProblems.GetMemberName(m, models))
                 .Order(StringComparer.Ordinal),
         ];
 
-    public static IEnumerable<DoctorFinding> Roles(ReadModels models)
+    public static IEnumerable<DoctorFinding> CheckRoles(ReadModels models)
     {
-        if (WithoutRole(models) is not { Count: > 0 } hosts)
+        if (GetHostsWithoutRole(models) is not { Count: > 0 } hosts)
             yield break;
         yield return Finding.Warning(
             "tls",
@@ -132,7 +134,7 @@ internal static class ClusterChecks
     /// <summary>
     /// Checks clock skew. Cluster decisions do not depend on it, but certificate validation and log correlation do.
     /// </summary>
-    public static IEnumerable<DoctorFinding> Clock(ReadModels models)
+    public static IEnumerable<DoctorFinding> CheckClockSkew(ReadModels models)
     {
         if (
             models.Clock.Current.Offset is not { } offset
@@ -143,25 +145,25 @@ internal static class ClusterChecks
             yield break;
         }
 
-        var name = NodeProblems.Name(registry, models);
-        var way =
-            $"{Span(offset.Ahead.Duration())} {(offset.Ahead > TimeSpan.Zero ? "behind" : "ahead of")} that of "
+        var name = NodeProblems.GetMemberName(registry, models);
+        var skew =
+            $"{FormatDuration(offset.Ahead.Duration())} {(offset.Ahead > TimeSpan.Zero ? "behind" : "ahead of")} that of "
             + $"{name}, where the registry runs";
-        yield return offset.IsBeyond(MuchTime)
+        yield return offset.Exceeds(MaxClockSkew)
             ? Finding.Warning(
                 "clock",
-                $"this host's clock is {way}. A certificate may be valid on only one of the two hosts, and their log "
+                $"this host's clock is {skew}. A certificate may be valid on only one of the two hosts, and their log "
                     + "timestamps cannot be compared",
                 "Enable NTP on both hosts. 'timedatectl' shows whether a clock is synchronized. It is safe to correct "
                     + "the clock while ipvland runs."
             )
-            : Finding.Fine(
+            : Finding.Passed(
                 "clock",
-                $"this host's clock is within {Span(offset.Ahead.Duration() + (offset.RoundTrip / 2))} of {name}'s"
+                $"this host's clock is within {FormatDuration(offset.Ahead.Duration() + (offset.RoundTrip / 2))} of {name}'s"
             );
     }
 
-    private static string Span(TimeSpan time) =>
+    private static string FormatDuration(TimeSpan time) =>
         time switch
         {
             { TotalMinutes: < 2 } => FormattableString.Invariant($"{time.TotalSeconds:0.0##} s"),
@@ -170,38 +172,38 @@ internal static class ClusterChecks
             _ => FormattableString.Invariant($"{time.TotalDays:0.#} days"),
         };
 
-    private static DoctorFinding Api(ApiTcp api, DateTime now)
+    private static DoctorFinding CheckApiCertificate(ApiTcp api, DateTime now)
     {
         const string Advice = "Renew the certificate in ipvland.api.tcp.certificate, then run 'ipvlanctl reload'.";
-        var left = api.Certificate.NotAfter - now;
-        return left < TimeSpan.Zero
+        var remaining = api.Certificate.NotAfter - now;
+        return remaining < TimeSpan.Zero
                 ? Finding.Error(
                     "api",
                     $"the API certificate for {api.Bind}:{api.Port} expired on {api.Certificate.NotAfter:yyyy-MM-dd}, "
                         + "so clients reject it",
                     Advice
                 )
-            : left < FewDays
+            : remaining < ExpiryWarningPeriod
                 ? Finding.Warning(
                     "api",
-                    $"the API certificate for {api.Bind}:{api.Port} is valid for another {(int)left.TotalDays} days",
+                    $"the API certificate for {api.Bind}:{api.Port} is valid for another {(int)remaining.TotalDays} days",
                     Advice
                 )
-            : Finding.Fine(
+            : Finding.Passed(
                 "api",
-                $"the API certificate for {api.Bind}:{api.Port} is valid for another {(int)left.TotalDays} days"
+                $"the API certificate for {api.Bind}:{api.Port} is valid for another {(int)remaining.TotalDays} days"
             );
     }
 
-    private static DoctorFinding Certificate(TlsFiles files, DateTime now)
+    private static DoctorFinding CheckHostCertificate(TlsFiles files, DateTime now)
     {
-        const UnixFileMode NotOwner =
+        const UnixFileMode GroupOrOtherAccess =
             UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
         try
         {
-            var left = HostCredentials.Load(files).Certificate.NotAfter - now;
-            var text = $"{files.Certificate} is valid for another {(int)left.TotalDays} days";
-            if (left < FewDays)
+            var remaining = HostCredentials.Load(files).Certificate.NotAfter - now;
+            var text = $"{files.Certificate} is valid for another {(int)remaining.TotalDays} days";
+            if (remaining < ExpiryWarningPeriod)
             {
                 return Finding.Warning(
                     "tls",
@@ -210,9 +212,9 @@ internal static class ClusterChecks
                 );
             }
 
-            return (File.GetUnixFileMode(files.Key) & NotOwner) != 0
+            return (File.GetUnixFileMode(files.Key) & GroupOrOtherAccess) != 0
                 ? Finding.Warning("tls", $"{files.Key} is accessible to other users", $"Run 'chmod 600 {files.Key}'.")
-                : Finding.Fine("tls", text);
+                : Finding.Passed("tls", text);
         }
         catch (CredentialsException e)
         {
@@ -225,14 +227,14 @@ internal static class ClusterChecks
         }
     }
 
-    private static async Task<string?> WhyNot(string seed)
+    private static async Task<string?> GetConnectError(string seed)
     {
         var endpoint = IPEndPoint.Parse(seed);
         using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        using var late = new CancellationTokenSource(SeedPatience);
+        using var timeout = new CancellationTokenSource(SeedTimeout);
         try
         {
-            await socket.ConnectAsync(endpoint, late.Token);
+            await socket.ConnectAsync(endpoint, timeout.Token);
             return null;
         }
         catch (SocketException e)
@@ -241,7 +243,7 @@ internal static class ClusterChecks
         }
         catch (OperationCanceledException)
         {
-            return $"timed out after {SeedPatience.TotalSeconds} s";
+            return $"timed out after {SeedTimeout.TotalSeconds} s";
         }
     }
 

@@ -7,9 +7,9 @@ namespace IpvlanActors.Daemon.Checkup;
 /// <summary>Warns about Docker features that ipvland networks do not implement.</summary>
 internal static class DockerChecks
 {
-    public static IEnumerable<DoctorFinding> Ports(HostView view) =>
+    public static IEnumerable<DoctorFinding> CheckPublishedPorts(HostView view) =>
         from endpoint in view.Endpoints.Values
-        let note = PublishedPorts.Note(endpoint)
+        let note = PublishedPorts.GetNotice(endpoint)
         where note is not null
         let network = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec?.Name
         select Finding.Warning(

@@ -17,38 +17,38 @@ namespace IpvlanActors.Daemon.Checkup;
 /// </summary>
 internal static class Doctor
 {
-    private static readonly DoctorFinding KernelWorks = Finding.Fine(
+    private static readonly DoctorFinding KernelWorks = Finding.Passed(
         "kernel",
         "ipvlan, 802.1q and dummy links are supported"
     );
 
     /// <summary>Refreshes and lists the health conditions, and tests the paths to other hosts.</summary>
-    public static async Task<DoctorReport> Examine(NodeFacts facts)
+    public static async Task<DoctorReport> RunChecks(DaemonContext facts)
     {
         var models = facts.Node.Context.ReadModels;
-        var paths = PathChecks.Try(PathChecks.Ends(models));
-        var tunnels = TunnelChecks.Try(facts.Settings.Fabric, models);
-        var (seeds, database) = (ClusterChecks.Seeds(facts.Settings.Seeds), HealthChecks.RefreshDatabase(facts));
+        var paths = PathChecks.Run(PathChecks.GetTargets(models));
+        var tunnels = TunnelChecks.Run(facts.Settings.Fabric, models);
+        var (seeds, database) = (ClusterChecks.CheckSeeds(facts.Settings.Seeds), HealthChecks.RefreshDatabase(facts));
         List<DoctorFinding> findings =
         [
-            .. await KernelWatch.Refresh(facts, Abilities) ? [KernelWorks] : Array.Empty<DoctorFinding>(),
+            .. await KernelFeatureMonitor.Refresh(facts, ProbeKernel) ? [KernelWorks] : Array.Empty<DoctorFinding>(),
             .. HealthChecks.RefreshDisk(facts),
             .. HealthChecks.RefreshMachine(facts),
-            .. LinkChecks.Of(models.View.Current, models.Kernel.Current.Observed, new("/")),
+            .. LinkChecks.Check(models.View.Current, models.Kernel.Current.Observed, new("/")),
             .. await seeds,
             .. await database,
             .. await paths,
             .. await tunnels,
         ];
-        return Report([.. findings.Union(Node(models))]);
+        return CreateReport([.. findings.Union(CheckNode(models))]);
     }
 
     /// <summary>Runs the checks that do not need a running node.</summary>
-    public static async Task<DoctorReport> ExamineWithoutNode(DaemonSettings settings)
+    public static async Task<DoctorReport> RunOfflineChecks(DaemonSettings settings)
     {
-        var (view, journal) = Journal(settings.JournalPath);
+        var (view, journal) = LoadJournal(settings.JournalPath);
         using var kernel = new LinuxKernel();
-        return Report([
+        return CreateReport([
             Finding.Warning(
                 "node",
                 "the daemon was not queried. Only the machine, configuration and journal were checked",
@@ -56,31 +56,31 @@ internal static class Doctor
                     + "'journalctl -u ipvland'."
             ),
             .. journal,
-            .. await Host(settings, view, kernel.Observe([])),
+            .. await CheckHost(settings, view, kernel.Observe([])),
         ]);
     }
 
-    private static async Task<IEnumerable<DoctorFinding>> Host(
+    private static async Task<IEnumerable<DoctorFinding>> CheckHost(
         DaemonSettings settings,
         HostView view,
         ObservedKernel observed
     )
     {
-        var (seeds, database) = (ClusterChecks.Seeds(settings.Seeds), ClusterChecks.Database(settings));
-        var abilities = await Task.Run(Abilities);
+        var (seeds, database) = (ClusterChecks.CheckSeeds(settings.Seeds), ClusterChecks.CheckDatabase(settings));
+        var features = await Task.Run(ProbeKernel);
         return
         [
-            .. Kernel(abilities),
-            .. KernelWatch.OfPacketSocket(abilities).Select(Finding.Of),
-            .. Directory.Exists(settings.Data) ? HealthChecks.Disk(settings) : [],
-            .. HealthChecks.Machine(settings, view),
-            .. LinkChecks.Of(view, observed, new("/")),
+            .. CheckKernel(features),
+            .. KernelFeatureMonitor.CheckPacketSocket(features).Select(Finding.FromCondition),
+            .. Directory.Exists(settings.Data) ? HealthChecks.CheckDisk(settings) : [],
+            .. HealthChecks.CheckMachine(settings, view),
+            .. LinkChecks.Check(view, observed, new("/")),
             .. await seeds,
             .. await database,
         ];
     }
 
-    private static (HostView View, IReadOnlyList<DoctorFinding> Findings) Journal(string path)
+    private static (HostView View, IReadOnlyList<DoctorFinding> Findings) LoadJournal(string path)
     {
         try
         {
@@ -102,22 +102,18 @@ internal static class Doctor
         }
     }
 
-    internal static DoctorReport Report(List<DoctorFinding> findings) =>
+    internal static DoctorReport CreateReport(List<DoctorFinding> findings) =>
         new(findings.TrueForAll(f => f.Level != Finding.ErrorLevel), findings);
 
-    public static IReadOnlyList<DoctorFinding> Kernel(KernelAbilities abilities) =>
-        abilities.Problems.IsEmpty
+    public static IReadOnlyList<DoctorFinding> CheckKernel(KernelFeatures features) =>
+        features.Problems.IsEmpty
             ? [KernelWorks]
-            :
-            [
-                .. abilities.Problems.Select(p =>
-                    Finding.Error("kernel", "a required kernel feature is missing", p)
-                ),
-            ];
+            : [.. features.Problems.Select(p => Finding.Error("kernel", "a required kernel feature is missing", p))];
 
-    public static IEnumerable<DoctorFinding> Node(ReadModels models) => NodeHealth.Of(models).Select(Finding.Of);
+    public static IEnumerable<DoctorFinding> CheckNode(ReadModels models) =>
+        NodeHealth.Evaluate(models).Select(Finding.FromCondition);
 
-    internal static KernelAbilities Abilities()
+    internal static KernelFeatures ProbeKernel()
     {
         using var kernel = new LinuxKernel();
         return kernel.Probe();
@@ -130,7 +126,8 @@ internal static class Finding
     private const string WarningLevel = "warning";
     public const string ErrorLevel = "error";
 
-    public static DoctorFinding Of(HealthCondition c) => new(c.Check, c.Level, c.Text, c.Advice) { Code = c.Code };
+    public static DoctorFinding FromCondition(HealthCondition c) =>
+        new(c.Check, c.Level, c.Text, c.Advice) { Code = c.Code };
 
     public static HealthCondition ToCondition(DoctorFinding f) =>
         new(f.Code, f.Level == ErrorLevel ? HealthSeverity.Error : HealthSeverity.Warning, f.Text, f.Advice)
@@ -138,7 +135,7 @@ internal static class Finding
             Check = f.Check,
         };
 
-    public static DoctorFinding Fine(string check, string text) => new(check, Ok, text, "") { Code = check };
+    public static DoctorFinding Passed(string check, string text) => new(check, Ok, text, "") { Code = check };
 
     /// <summary>Creates a finding for a potential problem.</summary>
     public static DoctorFinding Warning(string check, string text, string advice) =>

@@ -49,24 +49,24 @@ internal static class DoctorCommand
 
     internal static async Task<int> Run(string? config, string? data, bool json, TextWriter output)
     {
-        var report = await Examine(config, data);
+        var report = await RunChecks(config, data);
         if (json)
             await output.WriteLineAsync(JsonSerializer.Serialize(report, ContractJson.Default.DoctorReport));
         else
-            Tell(report, output);
+            PrintReport(report, output);
         return report.Healthy ? 0 : 1;
     }
 
-    private static async Task<DoctorReport> Examine(string? config, string? data)
+    private static async Task<DoctorReport> RunChecks(string? config, string? data)
     {
         try
         {
             var settings = DaemonSettings.Read(
-                HoconFiles.Load(config ?? NodeCommand.ConfigFile(), Environment.GetEnvironmentVariables()),
+                HoconFiles.Load(config ?? NodeCommand.FindConfigFile(), Environment.GetEnvironmentVariables()),
                 data,
                 socket: null
             );
-            return await Doctor.ExamineWithoutNode(settings);
+            return await Doctor.RunOfflineChecks(settings);
         }
         catch (ConfigException e)
         {
@@ -74,7 +74,7 @@ internal static class DoctorCommand
         }
     }
 
-    private static void Tell(DoctorReport report, TextWriter output)
+    private static void PrintReport(DoctorReport report, TextWriter output)
     {
         var width = report.Findings.Max(f => f.Check.Length);
         foreach (var finding in report.Findings)

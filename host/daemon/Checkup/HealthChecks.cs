@@ -13,52 +13,56 @@ internal static class HealthChecks
     private static readonly MachineFiles Files = new("/");
 
     /// <returns>All findings, including the checks that passed.</returns>
-    public static IReadOnlyList<DoctorFinding> RefreshDisk(NodeFacts facts) =>
-        Record(facts.Node.Context.ReadModels, HealthCodes.Disk, () => Disk(facts.Settings));
+    public static IReadOnlyList<DoctorFinding> RefreshDisk(DaemonContext facts) =>
+        Record(facts.Node.Context.ReadModels, HealthCodes.Disk, () => CheckDisk(facts.Settings));
 
     /// <inheritdoc cref="RefreshDisk"/>
-    public static IReadOnlyList<DoctorFinding> RefreshMachine(NodeFacts facts)
+    public static IReadOnlyList<DoctorFinding> RefreshMachine(DaemonContext facts)
     {
         var models = facts.Node.Context.ReadModels;
         return
         [
-            .. Record(models, "machine", () => Machine(facts.Settings, models.View.Current)),
-            .. Record(models, "links", () => WorkingParents(models)),
+            .. Record(models, "machine", () => CheckMachine(facts.Settings, models.View.Current)),
+            .. Record(models, "links", () => CheckWorkingParents(models)),
             .. Record(models, "members", () =>
-                [.. ClusterChecks.Members(models), .. ClusterChecks.Roles(models), .. ClusterChecks.Clock(models)]
+                [
+                    .. ClusterChecks.CheckHostNames(models),
+                    .. ClusterChecks.CheckRoles(models),
+                    .. ClusterChecks.CheckClockSkew(models),
+                ]
             ),
         ];
     }
 
     /// <inheritdoc cref="RefreshDisk"/>
-    public static async Task<IReadOnlyList<DoctorFinding>> RefreshDatabase(NodeFacts facts)
+    public static async Task<IReadOnlyList<DoctorFinding>> RefreshDatabase(DaemonContext facts)
     {
-        var findings = await ClusterChecks.Database(facts.Settings);
+        var findings = await ClusterChecks.CheckDatabase(facts.Settings);
         facts.DatabaseUnreachableSince = findings.All(f => f.Level == Finding.Ok)
             ? null
             : facts.DatabaseUnreachableSince ?? DateTimeOffset.UtcNow;
         return Record(facts.Node.Context.ReadModels, HealthCodes.Database, () => findings);
     }
 
-    public static IEnumerable<DoctorFinding> Disk(DaemonSettings settings) =>
-        MachineChecks.Disk(settings.Data, new DriveInfo(settings.Data).AvailableFreeSpace);
+    public static IEnumerable<DoctorFinding> CheckDisk(DaemonSettings settings) =>
+        MachineChecks.CheckDisk(settings.Data, new DriveInfo(settings.Data).AvailableFreeSpace);
 
-    public static IEnumerable<DoctorFinding> Machine(DaemonSettings settings, HostView view) =>
+    public static IEnumerable<DoctorFinding> CheckMachine(DaemonSettings settings, HostView view) =>
         [
-            .. MachineChecks.Kernel(Files),
-            .. MachineChecks.FileSystem(Files, settings.Data),
-            .. MachineChecks.NetworkManagers(Files),
-            .. MachineChecks.Clock(Files),
-            .. MachineChecks.Cloud(Files, view),
-            .. MachineChecks.ReversePathFilter(Files, view),
-            .. PodmanChecks.Of(Files, view, Environment.MachineName),
-            .. DockerChecks.Ports(view),
-            .. KubernetesChecks.Of(Files, view),
-            .. ClusterChecks.Listeners(settings, DateTime.Now),
+            .. MachineChecks.CheckKernelLimits(Files),
+            .. MachineChecks.CheckFileSystem(Files, settings.Data),
+            .. MachineChecks.CheckNetworkManagers(Files),
+            .. MachineChecks.CheckClock(Files),
+            .. MachineChecks.CheckCloud(Files, view),
+            .. MachineChecks.CheckReversePathFilter(Files, view),
+            .. PodmanChecks.Check(Files, view, Environment.MachineName),
+            .. DockerChecks.CheckPublishedPorts(view),
+            .. KubernetesChecks.Check(Files, view),
+            .. ClusterChecks.CheckListeners(settings, DateTime.Now),
         ];
 
     /// <summary>Describes a check that threw an exception. It must not count as passed.</summary>
-    public static HealthCondition Failed(string check, Exception cause) =>
+    public static HealthCondition CreateFailureCondition(string check, Exception cause) =>
         HealthCondition.Error(
             HealthCodes.CheckFailed,
             $"the {check} check cannot run: {cause.Message}",
@@ -75,13 +79,13 @@ internal static class HealthChecks
         }
         catch (Exception e)
         {
-            models.Reported.Set(source, [Failed(source, e)]);
+            models.Reported.Set(source, [CreateFailureCondition(source, e)]);
             return [];
         }
     }
 
     /// <summary>Skips parents that the reconciler already reports, or has created since it last read links.</summary>
-    private static IEnumerable<DoctorFinding> WorkingParents(ReadModels models)
+    private static IEnumerable<DoctorFinding> CheckWorkingParents(ReadModels models)
     {
         var (view, report) = (models.View.Current, models.Kernel.Current);
         var reported = report.Problems.Where(p => p.Endpoint is null).SelectMany(p => p.Networks).ToHashSet();
@@ -89,6 +93,6 @@ internal static class HealthChecks
         var networks = view.Networks.Where(n =>
             !reported.Contains(n.Key) && n.Value.Parent is { } parent && up.Contains(parent.Name)
         );
-        return LinkChecks.Of(networks.Select(n => n.Value), report.Observed, Files);
+        return LinkChecks.Check(networks.Select(n => n.Value), report.Observed, Files);
     }
 }

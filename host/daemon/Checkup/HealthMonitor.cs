@@ -13,13 +13,13 @@ internal static class HealthMonitor
     /// <summary>While nothing is wrong and nothing changes, the more expensive checks run once a minute.</summary>
     private const int IntervalsPerFullCheck = 12;
 
-    public static async Task Run(NodeFacts facts, CancellationToken stopped, TimeSpan? interval = null)
+    public static async Task Run(DaemonContext facts, CancellationToken stoppingToken, TimeSpan? interval = null)
     {
         var models = facts.Node.Context.ReadModels;
         using var journal = SqliteDatabase.Open(facts.Settings.JournalPath);
         journal.Written += OnWritten;
         object[] previous = [];
-        for (var tick = 0L; !stopped.IsCancellationRequested; tick++)
+        for (var tick = 0L; !stoppingToken.IsCancellationRequested; tick++)
         {
             var isFull = tick % IntervalsPerFullCheck == 0;
             object[] inputs = [facts.Settings, models.Kernel.Current, models.View.Current.Networks];
@@ -27,11 +27,14 @@ internal static class HealthMonitor
             if (isFull || !inputs.SequenceEqual(previous, ReferenceEqualityComparer.Instance))
                 HealthChecks.RefreshMachine(facts);
             previous = inputs;
-            await journal.ProbeAfterFailure().WaitAsync(stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await journal
+                .ProbeAfterFailure()
+                .WaitAsync(stoppingToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             ReportJournal(models, journal);
             if (isFull || IsDatabaseSuspect(models))
-                await CheckDatabase(facts, stopped);
-            await Task.Delay(interval ?? DefaultInterval, stopped)
+                await CheckDatabase(facts, stoppingToken);
+            await Task.Delay(interval ?? DefaultInterval, stoppingToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -45,29 +48,29 @@ internal static class HealthMonitor
     }
 
     private static bool IsDatabaseSuspect(ReadModels models) =>
-        models.Registration.Current is { IsPending: true } or { IsServed: false }
-        || !models.Reported.Of(HealthCodes.Database).IsEmpty;
+        models.Registration.Current is { IsPending: true } or { IsRegistryAvailable: false }
+        || !models.Reported.Get(HealthCodes.Database).IsEmpty;
 
-    private static async Task CheckDatabase(NodeFacts facts, CancellationToken stopped)
+    private static async Task CheckDatabase(DaemonContext facts, CancellationToken stoppingToken)
     {
         try
         {
-            await HealthChecks.RefreshDatabase(facts).WaitAsync(stopped);
+            await HealthChecks.RefreshDatabase(facts).WaitAsync(stoppingToken);
         }
         catch (Exception e)
         {
-            if (!stopped.IsCancellationRequested)
-                facts.Report(HealthCodes.Database, [HealthChecks.Failed(HealthCodes.Database, e)]);
+            if (!stoppingToken.IsCancellationRequested)
+                facts.Report(HealthCodes.Database, [HealthChecks.CreateFailureCondition(HealthCodes.Database, e)]);
         }
     }
 
     private static void ReportJournal(ReadModels models, SqliteDatabase journal) =>
         models.Reported.Set(
             HealthCodes.JournalUnwritable,
-            journal.WriteFailure is { } cause ? [Unwritable(journal.Path, cause)] : []
+            journal.WriteFailure is { } cause ? [CreateUnwritableCondition(journal.Path, cause)] : []
         );
 
-    private static HealthCondition Unwritable(string path, string cause) =>
+    private static HealthCondition CreateUnwritableCondition(string path, string cause) =>
         HealthCondition.Error(
             HealthCodes.JournalUnwritable,
             $"the journal {path} cannot be written ({cause}), so changes on this host are refused",

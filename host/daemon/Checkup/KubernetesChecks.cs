@@ -7,11 +7,11 @@ namespace IpvlanActors.Daemon.Checkup;
 internal static class KubernetesChecks
 {
     /// <summary>The kubelet directory, as seen from the host and from a pod in the host's PID namespace.</summary>
-    private static readonly string[] Kubelet = ["/var/lib/kubelet", "/proc/1/root/var/lib/kubelet"];
+    private static readonly string[] KubeletDirectories = ["/var/lib/kubelet", "/proc/1/root/var/lib/kubelet"];
 
-    public static IEnumerable<DoctorFinding> Of(MachineFiles machine, HostView view)
+    public static IEnumerable<DoctorFinding> Check(MachineFiles machine, HostView view)
     {
-        if (view.Networks.IsEmpty || !Kubelet.Any(machine.Exists))
+        if (view.Networks.IsEmpty || !KubeletDirectories.Any(machine.Exists))
             yield break;
         yield return Finding.Warning(
             "kubernetes",

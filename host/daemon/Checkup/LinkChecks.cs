@@ -10,10 +10,10 @@ namespace IpvlanActors.Daemon.Checkup;
 /// <summary>Checks the parent links of this host's networks, including their use by other software.</summary>
 internal static class LinkChecks
 {
-    public static IEnumerable<DoctorFinding> Of(HostView view, ObservedKernel kernel, MachineFiles machine) =>
-        Of(view.Networks.Values, kernel, machine);
+    public static IEnumerable<DoctorFinding> Check(HostView view, ObservedKernel kernel, MachineFiles machine) =>
+        Check(view.Networks.Values, kernel, machine);
 
-    public static IEnumerable<DoctorFinding> Of(
+    public static IEnumerable<DoctorFinding> Check(
         IEnumerable<HostNetworkState> attached,
         ObservedKernel kernel,
         MachineFiles machine
@@ -27,17 +27,17 @@ internal static class LinkChecks
         {
             var networks = parent.ToList();
             var findings = kernel.Link(parent.Key) is { } link
-                ? [.. Parent(link, networks, kernel, machine), .. Overlaps(link, networks, kernel)]
+                ? [.. CheckParent(link, networks, kernel, machine), .. CheckOverlaps(link, networks, kernel)]
                 : new List<DoctorFinding>
                 {
                     Finding.Error(
                         "parent",
-                        $"parent {parent.Key} of {Names(networks)} does not exist",
+                        $"parent {parent.Key} of {FormatNames(networks)} does not exist",
                         "Create the link or reconnect the device. Routes and endpoints are restored automatically, "
                             + "except that Docker containers must be restarted."
                     ),
                 };
-            var passed = Finding.Fine(
+            var passed = Finding.Passed(
                 "parent",
                 $"{parent.Key} is up, with no conflicting links on the host (links inside containers are not checked)"
             );
@@ -46,7 +46,7 @@ internal static class LinkChecks
         }
     }
 
-    private static IEnumerable<DoctorFinding> Parent(
+    private static IEnumerable<DoctorFinding> CheckParent(
         ObservedLink link,
         IReadOnlyList<HostNetworkState> networks,
         ObservedKernel kernel,
@@ -57,7 +57,7 @@ internal static class LinkChecks
         {
             yield return Finding.Error(
                 "parent",
-                $"parent {link.Name} of {Names(networks)} is down: the kernel has removed its routes",
+                $"parent {link.Name} of {FormatNames(networks)} is down: the kernel has removed its routes",
                 $"Run 'ip link set {link.Name} up'. The routes are restored automatically."
             );
         }
@@ -65,17 +65,17 @@ internal static class LinkChecks
         {
             yield return Finding.Error(
                 "parent",
-                $"parent {link.Name} of {Names(networks)} has no carrier",
+                $"parent {link.Name} of {FormatNames(networks)} has no carrier",
                 "Check the cable and the switch port or peer device."
             );
         }
 
-        if (kernel.MasterOf(link) is { } master)
+        if (kernel.FindMaster(link) is { } master)
         {
             yield return Finding.Error(
                 "parent",
-                $"parent {link.Name} of {Names(networks)} is a port of {master.Name}, which intercepts its packets",
-                $"Either {ParentRules.InPlaceOf(link.Name, master)}, or run 'ip link set {link.Name} nomaster'."
+                $"parent {link.Name} of {FormatNames(networks)} is a port of {master.Name}, which intercepts its packets",
+                $"Either {ParentRules.SuggestAlternative(link.Name, master)}, or run 'ip link set {link.Name} nomaster'."
             );
         }
 
@@ -84,7 +84,7 @@ internal static class LinkChecks
             yield return Finding.Error(
                 "parent",
                 $"{other.Name} is a {other.Kind} link on {link.Name}. A parent cannot have both {other.Kind} and "
-                    + $"ipvlan links, so {Names(networks)} cannot be joined",
+                    + $"ipvlan links, so {FormatNames(networks)} cannot be joined",
                 $"Run 'ip link del {other.Name}', or use another parent."
             );
         }
@@ -115,11 +115,11 @@ internal static class LinkChecks
         }
 
         foreach (
-            var finding in WayOut(
+            var finding in CheckDefaultRoute(
                 link.Name,
                 [
                     .. networks.Where(n =>
-                        n.Spec is { IsRouted: true, WantsDefaultRoute: true } spec && spec.SubnetsOf(IpFamily.V4).Any()
+                        n.Spec is { IsRouted: true, WantsDefaultRoute: true } spec && spec.GetSubnets(IpFamily.V4).Any()
                     ),
                 ],
                 machine
@@ -130,7 +130,7 @@ internal static class LinkChecks
         }
 
         foreach (
-            var finding in MachineChecks.Ipv6(
+            var finding in MachineChecks.CheckIpv6(
                 machine,
                 link.Name,
                 networks.Any(n => n.Spec!.Subnets.Any(s => s.Prefix.Family == IpFamily.V6))
@@ -146,24 +146,24 @@ internal static class LinkChecks
     /// parent's routes. Without a match it treats the destination as on-link, and ARP fails. The columns of
     /// /proc/net/route are link, destination, gateway, flags, three counters and mask.
     /// </summary>
-    private static IEnumerable<DoctorFinding> WayOut(
+    private static IEnumerable<DoctorFinding> CheckDefaultRoute(
         LinkName parent,
         IReadOnlyList<HostNetworkState> routed,
         MachineFiles machine
     )
     {
         const string Zero = "00000000";
-        var ways = machine
-            .Lines("/proc/net/route")
+        var defaultLinks = machine
+            .ReadLines("/proc/net/route")
             .Select(l => l.Split('\t'))
             .Where(c => c.Length > 7 && c[1] == Zero && c[7] == Zero)
             .Select(c => c[0])
             .ToList();
-        if (routed.Count > 0 && ways.Count > 0 && !ways.Contains(parent.Value))
+        if (routed.Count > 0 && defaultLinks.Count > 0 && !defaultLinks.Contains(parent.Value))
         {
             yield return Finding.Warning(
                 "default-route",
-                $"this host's IPv4 default route uses {ways[0]}, not {parent}, so containers in {Names(routed)} can "
+                $"this host's IPv4 default route uses {defaultLinks[0]}, not {parent}, so containers in {FormatNames(routed)} can "
                     + $"only reach IPv4 destinations that have a route on {parent}",
                 $"If {parent} has a router, run 'ip route add default via ROUTER dev {parent} metric 1000'. The host "
                     + "keeps using its current default route. Otherwise re-create the network with another parent or "
@@ -173,7 +173,7 @@ internal static class LinkChecks
     }
 
     /// <summary>Finds overlaps with host addresses that changed after the network was attached.</summary>
-    private static IEnumerable<DoctorFinding> Overlaps(
+    private static IEnumerable<DoctorFinding> CheckOverlaps(
         ObservedLink parent,
         IReadOnlyList<HostNetworkState> networks,
         ObservedKernel kernel
@@ -203,6 +203,6 @@ internal static class LinkChecks
         }
     }
 
-    private static string Names(IReadOnlyList<HostNetworkState> networks) =>
+    private static string FormatNames(IReadOnlyList<HostNetworkState> networks) =>
         (networks.Count == 1 ? "network " : "networks ") + string.Join(", ", networks.Select(n => n.Spec!.Name));
 }

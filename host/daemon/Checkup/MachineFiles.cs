@@ -5,21 +5,21 @@ namespace IpvlanActors.Daemon.Checkup;
 /// <summary>Reads files in /proc, /sys, /run and /etc. Tests substitute their own root directory.</summary>
 internal sealed class MachineFiles(string root)
 {
-    public bool Exists(string path) => Path.Exists(At(path));
+    public bool Exists(string path) => Path.Exists(Resolve(path));
 
     /// <summary>Returns the first line, or null if the file is missing or unreadable.</summary>
-    public string? Line(string path) => Lines(path) is [var first, ..] ? first : null;
+    public string? ReadFirstLine(string path) => ReadLines(path) is [var first, ..] ? first : null;
 
-    public long? Number(string path) =>
-        long.TryParse(Line(path), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+    public long? ReadNumber(string path) =>
+        long.TryParse(ReadFirstLine(path), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
             ? number
             : null;
 
-    public IReadOnlyList<string> Lines(string path)
+    public IReadOnlyList<string> ReadLines(string path)
     {
         try
         {
-            return File.Exists(At(path)) ? File.ReadAllLines(At(path)) : [];
+            return File.Exists(Resolve(path)) ? File.ReadAllLines(Resolve(path)) : [];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -28,10 +28,10 @@ internal sealed class MachineFiles(string root)
     }
 
     /// <summary>Lists matching files, without the root directory prefix.</summary>
-    public IEnumerable<string> Files(string folder, string pattern) =>
-        Directory.Exists(At(folder))
-            ? Directory.EnumerateFiles(At(folder), pattern).Select(f => folder + "/" + Path.GetFileName(f))
+    public IEnumerable<string> ListFiles(string folder, string pattern) =>
+        Directory.Exists(Resolve(folder))
+            ? Directory.EnumerateFiles(Resolve(folder), pattern).Select(f => folder + "/" + Path.GetFileName(f))
             : [];
 
-    private string At(string path) => Path.Join(root, path);
+    private string Resolve(string path) => Path.Join(root, path);
 }

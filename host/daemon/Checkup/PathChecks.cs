@@ -8,7 +8,7 @@ using IpvlanActors.Runtime.Watching;
 namespace IpvlanActors.Daemon.Checkup;
 
 /// <summary>An address of another host, on a link that this host shares with it.</summary>
-internal sealed record PathEnd(string Host, Ip Address, LinkName Link, int Mtu);
+internal sealed record PathProbeTarget(string Host, Ip Address, LinkName Link, int Mtu);
 
 /// <summary>
 /// Checks that full-MTU packets reach the other hosts on a link. A switch, VLAN or tunnel with a smaller MTU silently
@@ -17,34 +17,34 @@ internal sealed record PathEnd(string Host, Ip Address, LinkName Link, int Mtu);
 internal static class PathChecks
 {
     /// <summary>Returns the probe targets: route next hops and on-link cluster members.</summary>
-    public static IReadOnlyList<PathEnd> Ends(ReadModels models)
+    public static IReadOnlyList<PathProbeTarget> GetTargets(ReadModels models)
     {
         var (kernel, catalogue) = (models.Kernel.Current.Observed, models.Catalogue.Current);
         var hops = models
-            .Routes.Current.Told.Where(t => t.Verdict.IsAccepted)
-            .Select(t => (Host: catalogue.HostName(t.Owner), Hop: Hop.Of(t.Verdict.Route)))
-            .Where(t => t.Hop is { IsBeyond: false })
-            .Select(t => End(t.Host, t.Hop!.Value.Address, kernel.Link(t.Hop.Value.Link)));
+            .Routes.Current.Advertised.Where(t => t.Verdict.IsAccepted)
+            .Select(t => (Host: catalogue.HostName(t.Owner), Hop: Hop.FromRoute(t.Verdict.Route)))
+            .Where(t => t.Hop is { IsTunnelled: false })
+            .Select(t => CreateTarget(t.Host, t.Hop!.Value.Address, kernel.Link(t.Hop.Value.Link)));
         var members = models
             .Cluster.Current.Members.Where(m => !m.IsSelf)
-            .Select(m => (Host: NodeProblems.Name(m, models), m.Ip))
+            .Select(m => (Host: NodeProblems.GetMemberName(m, models), m.Ip))
             .Where(m => m.Ip is not null)
-            .Select(m => End(m.Host, m.Ip!.Value, OnLink(m.Ip.Value, kernel)));
-        return [.. hops.Concat(members).OfType<PathEnd>().DistinctBy(e => (e.Address, e.Link))];
+            .Select(m => CreateTarget(m.Host, m.Ip!.Value, FindConnectedLink(m.Ip.Value, kernel)));
+        return [.. hops.Concat(members).OfType<PathProbeTarget>().DistinctBy(e => (e.Address, e.Link))];
     }
 
-    public static async Task<IReadOnlyList<DoctorFinding>> Try(IReadOnlyList<PathEnd> ends)
+    public static async Task<IReadOnlyList<DoctorFinding>> Run(IReadOnlyList<PathProbeTarget> targets)
     {
-        var reached = await Task.WhenAll(
-            ends.Select(async end => (end, await PathProbe.Largest(end.Address, end.Link, end.Mtu)))
+        var results = await Task.WhenAll(
+            targets.Select(async end => (end, await PathProbe.MeasureMtu(end.Address, end.Link, end.Mtu)))
         );
-        return [.. Of(reached)];
+        return [.. Evaluate(results)];
     }
 
-    /// <param name="reached">The largest packet echoed by each target, or 0 if none was.</param>
-    public static IEnumerable<DoctorFinding> Of(IReadOnlyCollection<(PathEnd End, int Largest)> reached)
+    /// <param name="results">The largest packet echoed by each target, or 0 if none was.</param>
+    public static IEnumerable<DoctorFinding> Evaluate(IReadOnlyCollection<(PathProbeTarget End, int Largest)> results)
     {
-        foreach (var (end, largest) in reached.Where(r => r.Largest > 0 && r.Largest < r.End.Mtu))
+        foreach (var (end, largest) in results.Where(r => r.Largest > 0 && r.Largest < r.End.Mtu))
         {
             yield return Finding.Error(
                 "path-mtu",
@@ -55,16 +55,16 @@ internal static class PathChecks
             );
         }
 
-        foreach (var link in reached.Where(r => r.Largest >= r.End.Mtu).GroupBy(r => (r.End.Link, r.End.Mtu)))
+        foreach (var link in results.Where(r => r.Largest >= r.End.Mtu).GroupBy(r => (r.End.Link, r.End.Mtu)))
         {
-            yield return Finding.Fine(
+            yield return Finding.Passed(
                 "path-mtu",
                 $"packets of {link.Key.Mtu} bytes reach {string.Join(", ", link.Select(r => r.End.Host).Distinct())} "
                     + $"over {link.Key.Link}"
             );
         }
 
-        foreach (var (end, _) in reached.Where(r => r.Largest == 0))
+        foreach (var (end, _) in results.Where(r => r.Largest == 0))
         {
             yield return Finding.Warning(
                 "path-mtu",
@@ -74,13 +74,13 @@ internal static class PathChecks
         }
     }
 
-    private static PathEnd? End(string host, Ip address, ObservedLink? link) =>
+    private static PathProbeTarget? CreateTarget(string host, Ip address, ObservedLink? link) =>
         link is { IsLoopback: false, Up: true } ? new(host, address, link.Name, link.Mtu) : null;
 
     /// <summary>The link whose subnet the address is in.</summary>
-    private static ObservedLink? OnLink(Ip address, ObservedKernel kernel) =>
+    private static ObservedLink? FindConnectedLink(Ip address, ObservedKernel kernel) =>
         kernel.Addresses.FirstOrDefault(a => a.Address.Prefix.Contains(address) && a.Address.Address != address)
-            is { } on
-            ? kernel.Link(on.LinkIndex)
+            is { } local
+            ? kernel.Link(local.LinkIndex)
             : null;
 }

@@ -7,21 +7,21 @@ namespace IpvlanActors.Daemon.Checkup;
 internal static class PodmanChecks
 {
     /// <summary>The label in which the plugin records the host whose Podman created the network.</summary>
-    private const string MakerLabel = "podman";
+    private const string CreatorLabel = "podman";
 
-    private const string Networks = "/etc/containers/networks";
+    private const string NetworksDirectory = "/etc/containers/networks";
     private const string Setting = "netavark_plugin_dirs";
 
     /// <summary>The directories in which the plugin may be installed.</summary>
-    private static readonly string[] Folders = ["/usr/lib/netavark", "/usr/local/lib/netavark"];
+    private static readonly string[] PluginDirectories = ["/usr/lib/netavark", "/usr/local/lib/netavark"];
 
     /// <param name="host">This machine's host name.</param>
-    public static IEnumerable<DoctorFinding> Of(MachineFiles machine, HostView view, string host)
+    public static IEnumerable<DoctorFinding> Check(MachineFiles machine, HostView view, string host)
     {
         var names = view
-            .Networks.Values.Where(n => n.Spec?.Labels.GetValueOrDefault(MakerLabel) == host)
+            .Networks.Values.Where(n => n.Spec?.Labels.GetValueOrDefault(CreatorLabel) == host)
             .Select(n => n.Spec!.Name)
-            .Where(name => !machine.Exists($"{Networks}/{name}.json"));
+            .Where(name => !machine.Exists($"{NetworksDirectory}/{name}.json"));
         foreach (var name in names)
         {
             yield return Finding.Warning(
@@ -31,20 +31,20 @@ internal static class PodmanChecks
             );
         }
 
-        foreach (var file in Configurations(machine).Where(f => LeavesUsOut(machine.Lines(f))))
+        foreach (var file in GetConfigFiles(machine).Where(f => OmitsPluginDirectory(machine.ReadLines(f))))
         {
             yield return Finding.Warning(
                 "podman",
                 $"{Setting} in {file} omits ipvland's directory, so Podman cannot find the plugin",
-                $"Add \"{Folders[0]}\" to the list, or \"{Folders[1]}\" if ipvland was installed from source."
+                $"Add \"{PluginDirectories[0]}\" to the list, or \"{PluginDirectories[1]}\" if ipvland was installed from source."
             );
         }
     }
 
-    private static IEnumerable<string> Configurations(MachineFiles machine) =>
-        machine.Files("/etc/containers/containers.conf.d", "*.conf").Prepend("/etc/containers/containers.conf");
+    private static IEnumerable<string> GetConfigFiles(MachineFiles machine) =>
+        machine.ListFiles("/etc/containers/containers.conf.d", "*.conf").Prepend("/etc/containers/containers.conf");
 
-    private static bool LeavesUsOut(IReadOnlyList<string> lines) =>
+    private static bool OmitsPluginDirectory(IReadOnlyList<string> lines) =>
         lines.Any(l => l.TrimStart().StartsWith(Setting, StringComparison.Ordinal))
-        && !lines.Any(l => Folders.Any(f => l.Contains(f, StringComparison.Ordinal)));
+        && !lines.Any(l => PluginDirectories.Any(f => l.Contains(f, StringComparison.Ordinal)));
 }

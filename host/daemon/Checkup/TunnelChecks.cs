@@ -19,40 +19,40 @@ internal static class TunnelChecks
     private const string Check = "tunnel";
 
     /// <summary>The maximum number of peers to test. A local fault shows with any peer.</summary>
-    private const int Most = 32;
+    private const int MaxPeers = 32;
 
-    public static async Task<IReadOnlyList<DoctorFinding>> Try(Fabric fabric, ReadModels models)
+    public static async Task<IReadOnlyList<DoctorFinding>> Run(Fabric fabric, ReadModels models)
     {
-        var peers = Peers(models);
-        if (fabric.End is not { } self || peers.Length == 0)
+        var peers = GetPeers(models);
+        if (fabric.LocalVtep is not { } self || peers.Length == 0)
             return [];
-        if (!TunnelInside.Has(self))
+        if (!TunnelInnerAddress.IsAssigned(self))
         {
             var text = $"no tunnel was tested: {Ownership.TunnelBridge} has no IPv6 address here";
             return [Finding.Warning(Check, text, "Enable IPv6 on that link to test the tunnels.")];
         }
 
         Random.Shared.Shuffle(peers);
-        var tried = await Task.WhenAll(
-            peers.Take(Most).Select(async p => (p, await TunnelProbe.Try(self with { Address = p.Address })))
+        var results = await Task.WhenAll(
+            peers.Take(MaxPeers).Select(async p => (p, await TunnelProbe.Run(self with { Address = p.Address })))
         );
-        return [.. Of(tried, peers.Length, self, LinkOf(self, models.Kernel.Current.Observed))];
+        return [.. Evaluate(results, peers.Length, self, FindUnderlayLink(self, models.Kernel.Current.Observed))];
     }
 
-    /// <param name="all">The total number of peers, including untested ones.</param>
+    /// <param name="peerCount">The total number of peers, including untested ones.</param>
     /// <param name="link">The link through which this host reaches its peers.</param>
-    public static IEnumerable<DoctorFinding> Of(
-        IReadOnlyCollection<(TunnelPeer Peer, TunnelCarries Carries)> tried,
-        int all,
-        TunnelEnd self,
+    public static IEnumerable<DoctorFinding> Evaluate(
+        IReadOnlyCollection<(TunnelPeer Peer, TunnelProbeResult Carries)> results,
+        int peerCount,
+        TunnelEndpoint self,
         string link
     )
     {
         var offload = $"ethtool -K {link} tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off";
-        foreach (var (peer, carries) in tried)
+        foreach (var (peer, result) in results)
         {
             var name = $"{peer.Name} ({peer.Address})";
-            if (carries == TunnelCarries.SmallPackets)
+            if (result == TunnelProbeResult.SmallPackets)
             {
                 yield return Finding.Error(
                     Check,
@@ -62,7 +62,7 @@ internal static class TunnelChecks
                         + "path drops large packets: see the path-mtu check on the other host."
                 );
             }
-            else if (carries == TunnelCarries.PingsOnly)
+            else if (result == TunnelProbeResult.PingsOnly)
             {
                 yield return Finding.Error(
                     Check,
@@ -72,7 +72,7 @@ internal static class TunnelChecks
                         + $"checksums: run '{offload}' on both hosts."
                 );
             }
-            else if (carries == TunnelCarries.Nothing)
+            else if (result == TunnelProbeResult.Nothing)
             {
                 yield return Finding.Error(
                     Check,
@@ -83,31 +83,31 @@ internal static class TunnelChecks
             }
         }
 
-        var fine = tried.Where(t => t.Carries == TunnelCarries.Everything).Select(t => t.Peer.Name).ToList();
-        if (fine.Count == 0)
+        var healthy = results.Where(t => t.Carries == TunnelProbeResult.Everything).Select(t => t.Peer.Name).ToList();
+        if (healthy.Count == 0)
             yield break;
-        var names = string.Join(", ", fine.Order(StringComparer.Ordinal));
-        var rest = all > tried.Count ? $"; {tried.Count} of {all} tunnels were tested" : "";
-        yield return Finding.Fine(Check, $"full-size TCP packets pass through the tunnel to {names}{rest}");
+        var names = string.Join(", ", healthy.Order(StringComparer.Ordinal));
+        var suffix = peerCount > results.Count ? $"; {results.Count} of {peerCount} tunnels were tested" : "";
+        yield return Finding.Passed(Check, $"full-size TCP packets pass through the tunnel to {names}{suffix}");
     }
 
     /// <summary>Returns the reachable tunnel peers. The cluster checks report unreachable ones.</summary>
-    private static TunnelPeer[] Peers(ReadModels models)
+    private static TunnelPeer[] GetPeers(ReadModels models)
     {
-        var hosts = models.Hops.Current.Where(h => h.IsBeyond).Select(h => h.Address).ToHashSet();
+        var hosts = models.Hops.Current.Where(h => h.IsTunnelled).Select(h => h.Address).ToHashSet();
         return
         [
             .. models
                 .Cluster.Current.Members.Where(m =>
                     m is { IsSelf: false, Reachable: true, Ip: { } ip } && hosts.Contains(ip)
                 )
-                .Select(m => new TunnelPeer(NodeProblems.Name(m, models), m.Ip!.Value)),
+                .Select(m => new TunnelPeer(NodeProblems.GetMemberName(m, models), m.Ip!.Value)),
         ];
     }
 
-    private static string LinkOf(TunnelEnd self, ObservedKernel kernel) =>
-        kernel.Addresses.FirstOrDefault(a => a.Address.Address == self.Address) is { } on
-        && kernel.Link(on.LinkIndex) is { } link
+    private static string FindUnderlayLink(TunnelEndpoint self, ObservedKernel kernel) =>
+        kernel.Addresses.FirstOrDefault(a => a.Address.Address == self.Address) is { } local
+        && kernel.Link(local.LinkIndex) is { } link
             ? link.Name.Value
             : "LINK";
 }

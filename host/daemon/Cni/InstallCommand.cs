@@ -13,16 +13,16 @@ internal static class InstallCommand
     private const string PluginName = "ipvland";
 
     /// <summary>The suffix for partly written files, which runtimes must not read as configuration.</summary>
-    private const string Unfinished = ".new";
+    private const string TempSuffix = ".new";
 
-    private static readonly string[] Endings = [".conflist", ".conf", ".json"];
+    private static readonly string[] ConfigExtensions = [".conflist", ".conf", ".json"];
 
     /// <summary>Packages keep all plugins in one directory, while a build has a separate one for this plugin.</summary>
     private static readonly string[] PluginFolders = ["../cni", "cni"];
 
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    private const UnixFileMode Program =
+    private const UnixFileMode ExecutableMode =
         Readable
         | UnixFileMode.UserWrite
         | UnixFileMode.UserExecute
@@ -31,18 +31,18 @@ internal static class InstallCommand
 
     public static Command Build()
     {
-        var plugins = new Option<string>("--bin")
+        var pluginDirectory = new Option<string>("--bin")
         {
             Description = "CNI plugin directory of the container runtime",
             HelpName = "DIR",
             DefaultValueFactory = _ => "/opt/cni/bin",
         };
-        var given = new Option<string?>("--networks")
+        var sourceDirectory = new Option<string?>("--networks")
         {
             Description = "Also install any network configurations found in this directory",
             HelpName = "DIR",
         };
-        var configurations = new Option<string>("--conf")
+        var configDirectory = new Option<string>("--conf")
         {
             Description = "CNI configuration directory of the container runtime",
             HelpName = "DIR",
@@ -54,16 +54,16 @@ internal static class InstallCommand
                 + "to run again, even while containers are starting."
         )
         {
-            plugins,
-            given,
-            configurations,
+            pluginDirectory,
+            sourceDirectory,
+            configDirectory,
         };
         command.SetAction(parsed =>
             Run(
-                PluginBeside(AppContext.BaseDirectory),
-                parsed.GetRequiredValue(plugins),
-                parsed.GetValue(given),
-                parsed.GetRequiredValue(configurations),
+                FindPlugin(AppContext.BaseDirectory),
+                parsed.GetRequiredValue(pluginDirectory),
+                parsed.GetValue(sourceDirectory),
+                parsed.GetRequiredValue(configDirectory),
                 Console.Out,
                 Console.Error
             )
@@ -71,27 +71,27 @@ internal static class InstallCommand
         return command;
     }
 
-    /// <param name="given">The directory of configurations to install, or null for only the plugin.</param>
+    /// <param name="sourceDirectory">The directory of configurations to install, or null for only the plugin.</param>
     /// <returns>
     /// 0 on success, 1 if a write failed, or 2 if a configuration is invalid and nothing was changed.
     /// </returns>
     internal static int Run(
         string plugin,
-        string plugins,
-        string? given,
-        string configurations,
+        string pluginDirectory,
+        string? sourceDirectory,
+        string configDirectory,
         TextWriter output,
         TextWriter error
     )
     {
         try
         {
-            var networks = given is null ? [] : Networks(given);
-            Put(plugin, Path.Combine(plugins, PluginName), Program, output);
+            var networks = sourceDirectory is null ? [] : FindNetworkConfigs(sourceDirectory);
+            InstallFile(plugin, Path.Combine(pluginDirectory, PluginName), ExecutableMode, output);
             foreach (var file in networks)
             {
-                var target = Path.Combine(configurations, Path.GetFileName(file));
-                Put(file, target, Readable | UnixFileMode.UserWrite, output);
+                var target = Path.Combine(configDirectory, Path.GetFileName(file));
+                InstallFile(file, target, Readable | UnixFileMode.UserWrite, output);
             }
 
             return 0;
@@ -108,26 +108,26 @@ internal static class InstallCommand
         }
     }
 
-    private static string PluginBeside(string program) =>
+    private static string FindPlugin(string program) =>
         PluginFolders
             .Select(folder => Path.GetFullPath(Path.Combine(program, folder, PluginName)))
             .FirstOrDefault(File.Exists)
         ?? Path.Combine(program, "cni", PluginName);
 
     /// <exception cref="ConfigException">A configuration is malformed or names no plugin.</exception>
-    private static List<string> Networks(string folder)
+    private static List<string> FindNetworkConfigs(string folder)
     {
         var files = Directory
             .EnumerateFiles(folder)
-            .Where(f => Endings.Contains(Path.GetExtension(f)))
+            .Where(f => ConfigExtensions.Contains(Path.GetExtension(f)))
             .Order(StringComparer.Ordinal)
             .ToList();
         foreach (var file in files)
-            Check(file);
+            Validate(file);
         return files;
     }
 
-    private static void Check(string file)
+    private static void Validate(string file)
     {
         try
         {
@@ -150,7 +150,7 @@ internal static class InstallCommand
     }
 
     /// <summary>Replaces a file atomically. Processes that have the old file open keep its contents.</summary>
-    private static void Put(string source, string target, UnixFileMode mode, TextWriter output)
+    private static void InstallFile(string source, string target, UnixFileMode mode, TextWriter output)
     {
         var bytes = File.ReadAllBytes(source);
         if (
@@ -163,11 +163,11 @@ internal static class InstallCommand
         }
 
         Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-        var unfinished = target + Unfinished;
-        File.Delete(unfinished);
+        var tempPath = target + TempSuffix;
+        File.Delete(tempPath);
         using (
             var file = new FileStream(
-                unfinished,
+                tempPath,
                 new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write }
             )
         )
@@ -177,7 +177,7 @@ internal static class InstallCommand
             file.Flush(flushToDisk: true);
         }
 
-        File.Move(unfinished, target, overwrite: true);
+        File.Move(tempPath, target, overwrite: true);
         output.WriteLine($"{target} installed");
     }
 }

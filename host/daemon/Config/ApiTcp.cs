@@ -19,7 +19,7 @@ public sealed record ApiTcp(
 {
     private const string Key = "ipvland.api.tcp";
 
-    private static readonly string[] Others = ["certificate", "key", "tokens", "client-ca"];
+    private static readonly string[] DependentKeys = ["certificate", "key", "tokens", "client-ca"];
 
     /// <summary>All certificates in the certificate file. The intermediates are sent in the handshake.</summary>
     public X509Certificate2Collection Chain { get; init; } = [];
@@ -30,14 +30,14 @@ public sealed record ApiTcp(
     {
         if (!tcp.IsSet("bind"))
         {
-            return Others.FirstOrDefault(tcp.IsSet) is { } alone
+            return DependentKeys.FirstOrDefault(tcp.IsSet) is { } dependentKey
                 ? throw new ConfigException(
-                    $"{Key}.{alone} is set, but {Key}.bind is not. Set bind to enable the TCP API, or remove {alone}."
+                    $"{Key}.{dependentKey} is set, but {Key}.bind is not. Set bind to enable the TCP API, or remove {dependentKey}."
                 )
                 : null;
         }
 
-        var bind = tcp.Address("bind");
+        var bind = tcp.GetAddress("bind");
         if (!tcp.IsSet("certificate") || !tcp.IsSet("key"))
         {
             throw new ConfigException(
@@ -56,21 +56,21 @@ public sealed record ApiTcp(
 
         return new(
             bind,
-            tcp.Port("port"),
+            tcp.GetPort("port"),
             Load($"{Key}.certificate", () =>
-                X509Certificate2.CreateFromPemFile(tcp.Text("certificate"), tcp.Text("key"))
+                X509Certificate2.CreateFromPemFile(tcp.GetString("certificate"), tcp.GetString("key"))
             ),
-            !tcp.IsSet("tokens") ? null : Load($"{Key}.tokens", () => TokenFile.Open(tcp.Text("tokens"))),
+            !tcp.IsSet("tokens") ? null : Load($"{Key}.tokens", () => TokenFile.Open(tcp.GetString("tokens"))),
             !tcp.IsSet("client-ca")
                 ? null
-                : Load($"{Key}.client-ca", () => ClientAuthorities.Load(tcp.Text("client-ca")))
+                : Load($"{Key}.client-ca", () => ClientAuthorities.Load(tcp.GetString("client-ca")))
         )
         {
-            Chain = Load($"{Key}.certificate", () => All(tcp.Text("certificate"))),
+            Chain = Load($"{Key}.certificate", () => LoadChain(tcp.GetString("certificate"))),
         };
     }
 
-    private static X509Certificate2Collection All(string file)
+    private static X509Certificate2Collection LoadChain(string file)
     {
         var certificates = new X509Certificate2Collection();
         certificates.ImportFromPemFile(file);

@@ -9,7 +9,7 @@ namespace IpvlanActors.Daemon.Config;
 /// </summary>
 internal static partial class ConfigCheck
 {
-    private const int WrongConfiguration = 2;
+    private const int InvalidConfigExitCode = 2;
 
     public static Command Build()
     {
@@ -28,7 +28,7 @@ internal static partial class ConfigCheck
         };
         command.SetAction(parsed =>
             Run(
-                parsed.GetValue(file) ?? NodeCommand.ConfigFile(),
+                parsed.GetValue(file) ?? NodeCommand.FindConfigFile(),
                 Environment.GetEnvironmentVariables(),
                 Console.Out,
                 Console.Error
@@ -39,43 +39,47 @@ internal static partial class ConfigCheck
 
     public static int Run(string? file, IDictionary environment, TextWriter output, TextWriter error)
     {
-        var problems = Problems(file, environment);
+        var problems = FindProblems(file, environment);
         foreach (var problem in problems)
             error.WriteLine(problem);
         if (problems.Count > 0)
         {
             error.WriteLine($"{problems.Count} {(problems.Count == 1 ? "error" : "errors")}: ipvland would not start.");
-            return WrongConfiguration;
+            return InvalidConfigExitCode;
         }
 
-        var (config, lines) = (HoconFiles.Load(file, environment), Lines(file));
+        var (config, lines) = (HoconFiles.Load(file, environment), GetLineNumbers(file));
         foreach (var setting in HoconFiles.Settings.Order(StringComparer.Ordinal))
         {
-            var origin = Origin(setting, file, lines, environment) ?? "default";
-            output.WriteLine($"{setting} = {Shown(config, setting), -32} # {origin}");
+            var origin = GetOrigin(setting, file, lines, environment) ?? "default";
+            output.WriteLine($"{setting} = {FormatValue(config, setting), -32} # {origin}");
         }
 
         return 0;
     }
 
     /// <summary>Finds all errors by resetting each invalid setting to its default and validating again.</summary>
-    public static IReadOnlyList<string> Problems(string? file, IDictionary environment)
+    public static IReadOnlyList<string> FindProblems(string? file, IDictionary environment)
     {
-        var (problems, corrected) = (new List<string>(), new HashSet<string>(StringComparer.Ordinal));
+        var (problems, resetSettings) = (new List<string>(), new HashSet<string>(StringComparer.Ordinal));
         try
         {
             var settings = file is null ? [] : HoconFiles.Read(file);
-            problems.AddRange(settings.Select(s => HoconFiles.Unknown(s, file!)).OfType<string>());
+            problems.AddRange(settings.Select(s => HoconFiles.GetUnknownSettingError(s, file!)).OfType<string>());
             var lines = settings.ToDictionary(s => s.Path, s => s.Line, StringComparer.Ordinal);
             while (true)
             {
-                var wrong = FindNext(settings.Where(s => HoconFiles.Settings.Contains(s.Path)), environment, corrected);
-                if (wrong is null)
+                var error = FindNextError(
+                    settings.Where(s => HoconFiles.Settings.Contains(s.Path)),
+                    environment,
+                    resetSettings
+                );
+                if (error is null)
                     return problems;
-                var origin = wrong.Setting is { } at ? Origin(at, file, lines, environment) : file;
-                if (!corrected.Any(c => wrong.Message.Contains(c, StringComparison.Ordinal))) // Skip follow-on errors.
-                    problems.Add(origin is null ? wrong.Message : $"{origin}: {wrong.Message}");
-                if (wrong.Setting is not { } setting || !corrected.Add(setting))
+                var origin = error.Setting is { } settingName ? GetOrigin(settingName, file, lines, environment) : file;
+                if (!resetSettings.Any(c => error.Message.Contains(c, StringComparison.Ordinal))) // Skip follow-on errors.
+                    problems.Add(origin is null ? error.Message : $"{origin}: {error.Message}");
+                if (error.Setting is not { } setting || !resetSettings.Add(setting))
                     return problems;
             }
         }
@@ -85,19 +89,22 @@ internal static partial class ConfigCheck
         }
     }
 
-    private static ConfigException? FindNext(
+    private static ConfigException? FindNextError(
         IEnumerable<FileSetting> settings,
         IDictionary environment,
-        HashSet<string> corrected
+        HashSet<string> resetSettings
     )
     {
-        var others = new Hashtable(environment);
-        foreach (var setting in corrected)
-            others.Remove(HoconFiles.NameOf(setting));
-        var config = HoconFiles.Over(HoconFiles.Reference, settings.Where(s => !corrected.Contains(s.Path)));
+        var variables = new Hashtable(environment);
+        foreach (var setting in resetSettings)
+            variables.Remove(HoconFiles.GetVariableName(setting));
+        var config = HoconFiles.ApplyOverrides(
+            HoconFiles.Reference,
+            settings.Where(s => !resetSettings.Contains(s.Path))
+        );
         try
         {
-            DaemonSettings.Read(HoconFiles.FromEnvironment(others, config), null, null);
+            DaemonSettings.Read(HoconFiles.FromEnvironment(variables, config), null, null);
             return null;
         }
         catch (ConfigException e)
@@ -106,26 +113,26 @@ internal static partial class ConfigCheck
         }
     }
 
-    private static Dictionary<string, int> Lines(string? file) =>
+    private static Dictionary<string, int> GetLineNumbers(string? file) =>
         file is null ? [] : HoconFiles.Read(file).ToDictionary(s => s.Path, s => s.Line, StringComparer.Ordinal);
 
     /// <returns>The variable or file position that sets the value, or null if the default applies.</returns>
-    private static string? Origin(
+    private static string? GetOrigin(
         string setting,
         string? file,
         Dictionary<string, int> lines,
         IDictionary environment
     ) =>
-        environment[HoconFiles.NameOf(setting)] is string ? HoconFiles.NameOf(setting)
+        environment[HoconFiles.GetVariableName(setting)] is string ? HoconFiles.GetVariableName(setting)
         : lines.TryGetValue(setting, out var line) ? $"{file}:{line}"
         : null;
 
-    private static string Shown(Akka.Configuration.Config config, string setting) =>
+    private static string FormatValue(Akka.Configuration.Config config, string setting) =>
         config.GetString(setting) is { } text
-            ? Password().Replace($"\"{text}\"", "$1=...")
+            ? PasswordRegex().Replace($"\"{text}\"", "$1=...")
             : $"[{string.Join(", ", config.GetStringList(setting).Select(i => $"\"{i}\""))}]";
 
     /// <summary>Matches the password in a database connection string.</summary>
     [GeneratedRegex("(password|pwd)\\s*=\\s*[^;\"]*", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
-    private static partial Regex Password();
+    private static partial Regex PasswordRegex();
 }

@@ -73,37 +73,37 @@ public sealed record DaemonSettings(
     public static DaemonSettings Read(Akka.Configuration.Config config, string? data, string? socket)
     {
         var ipvland = new SettingReader(config.GetConfig("ipvland"), "ipvland");
-        var (cluster, web) = (ipvland.Section("cluster"), ipvland.Section("web"));
-        var host = ipvland.IsSet("host.name") ? ipvland.Text("host.name") : Environment.MachineName;
+        var (cluster, web) = (ipvland.GetSection("cluster"), ipvland.GetSection("web"));
+        var host = ipvland.IsSet("host.name") ? ipvland.GetString("host.name") : Environment.MachineName;
         var settings = new DaemonSettings(
             host,
-            Path.GetFullPath(data ?? ipvland.Text("data")),
-            ipvland.Socket("api.socket", socket),
-            cluster.Address("bind"),
-            cluster.Port("port"),
-            cluster.List("seeds"),
-            ReadRegistry(cluster, ipvland.Section("registry")),
-            ipvland.Time("addresses.cooldown", earlier: "addresses.rest"),
-            ipvland.Time("addresses.block-cooldown", earlier: "addresses.block-rest"),
-            ipvland.Word("log.level", "DEBUG", "INFO", "WARNING", "ERROR"),
-            TlsFiles.Read(ipvland.Section("security.tls"), host),
-            RegistryJournal.Read(ipvland.Section("registry"))
+            Path.GetFullPath(data ?? ipvland.GetString("data")),
+            ipvland.GetSocketPath("api.socket", socket),
+            cluster.GetAddress("bind"),
+            cluster.GetPort("port"),
+            cluster.GetList("seeds"),
+            ReadRegistry(cluster, ipvland.GetSection("registry")),
+            ipvland.GetDuration("addresses.cooldown", legacyKey: "addresses.rest"),
+            ipvland.GetDuration("addresses.block-cooldown", legacyKey: "addresses.block-rest"),
+            ipvland.GetChoice("log.level", "DEBUG", "INFO", "WARNING", "ERROR"),
+            TlsFiles.Read(ipvland.GetSection("security.tls"), host),
+            RegistryJournal.Read(ipvland.GetSection("registry"))
         )
         {
-            Probe = ProbeConfig.Read(cluster.Section("probe")),
+            Probe = ProbeConfig.Read(cluster.GetSection("probe")),
             AutoMerge = cluster.IsOn("auto-merge"),
-            Web = new(web.Address("bind"), web.Port("port")),
+            Web = new(web.GetAddress("bind"), web.GetPort("port")),
             Pools = ReadPools(ipvland),
-            LogFormat = ipvland.Word("log.format", LogLine.Text, LogLine.Json),
+            LogFormat = ipvland.GetChoice("log.format", LogLine.Text, LogLine.Json),
             ServesClients = ReadServesClients(ipvland),
             Collector = ReadCollector(ipvland),
             BgpTable = ReadBgpTable(ipvland),
-            Fabric = ReadFabric(ipvland.Section("fabric"), cluster.Address("bind")),
-            Docker = DockerSettings.Read(ipvland.Section("docker")),
-            ApiGroup = SocketGroup.Read(ipvland.Section("api"), "group"),
-            ApiTcp = ApiTcp.Read(ipvland.Section("api.tcp")),
+            Fabric = ReadFabric(ipvland.GetSection("fabric"), cluster.GetAddress("bind")),
+            Docker = DockerSettings.Read(ipvland.GetSection("docker")),
+            ApiGroup = SocketGroup.Read(ipvland.GetSection("api"), "group"),
+            ApiTcp = ApiTcp.Read(ipvland.GetSection("api.tcp")),
         };
-        settings.Check(ipvland.IsOn("security.insecure-remoting"));
+        settings.Validate(ipvland.IsOn("security.insecure-remoting"));
         return settings;
     }
 
@@ -112,13 +112,15 @@ public sealed record DaemonSettings(
     /// they are invalid.
     /// </summary>
     /// <exception cref="ConfigException">The configuration cannot be read.</exception>
-    public static string ConfiguredData() =>
+    public static string GetConfiguredDataDirectory() =>
         Path.GetFullPath(
-            HoconFiles.Load(NodeCommand.ConfigFile(), Environment.GetEnvironmentVariables()).GetString("ipvland.data")
+            HoconFiles
+                .Load(NodeCommand.FindConfigFile(), Environment.GetEnvironmentVariables())
+                .GetString("ipvland.data")
         );
 
     /// <summary>Validates combinations of settings.</summary>
-    private void Check(bool isInsecure)
+    private void Validate(bool isInsecure)
     {
         if (!IPAddress.IsLoopback(Bind) && Tls is null && !isInsecure)
         {
@@ -153,7 +155,7 @@ public sealed record DaemonSettings(
             );
         }
 
-        Journal.Check(Registry);
+        Journal.Validate(Registry);
         if (Seeds.Count > MaxSeeds)
         {
             throw new ConfigException(
@@ -185,12 +187,13 @@ public sealed record DaemonSettings(
     private static bool ReadRegistry(SettingReader cluster, SettingReader registry)
     {
         const string Key = "registry";
-        if (cluster.Text(Key) != "auto")
-            return cluster.Switch(Key) ?? throw cluster.Wrong(Key, "must be auto, true or false (in lower case).");
-        var self = new IPEndPoint(cluster.Address("bind"), cluster.Port("port"));
-        var places = cluster.List("seeds").Select(s => IPEndPoint.TryParse(s, out var seed) ? seed : null).ToList();
-        return places.Count == 0
-            || (RegistryJournal.Read(registry).IsShared ? places.Contains(self) : self.Equals(places[0]));
+        if (cluster.GetString(Key) != "auto")
+            return cluster.GetBooleanOrNull(Key)
+                ?? throw cluster.InvalidValue(Key, "must be auto, true or false (in lower case).");
+        var self = new IPEndPoint(cluster.GetAddress("bind"), cluster.GetPort("port"));
+        var seeds = cluster.GetList("seeds").Select(s => IPEndPoint.TryParse(s, out var seed) ? seed : null).ToList();
+        return seeds.Count == 0
+            || (RegistryJournal.Read(registry).IsShared ? seeds.Contains(self) : self.Equals(seeds[0]));
     }
 
     private static ImmutableArray<SubnetPool> ReadPools(SettingReader ipvland)
@@ -199,7 +202,7 @@ public sealed record DaemonSettings(
         return
         [
             .. ipvland
-                .List(Key)
+                .GetList(Key)
                 .Select(text =>
                     SubnetPool.TryParse(text, out var pool)
                         ? pool.Value
@@ -214,19 +217,25 @@ public sealed record DaemonSettings(
     private static uint ReadBgpTable(SettingReader ipvland)
     {
         const string Key = "bgp.table";
-        var table = (uint)ipvland.Number(Key, 0, int.MaxValue);
-        return BlockAnnouncements.IsTableOfKernel(table)
-            ? throw ipvland.Wrong(Key, "is reserved by the kernel (253 to 255). Use another table, or 0 for none.")
+        var table = (uint)ipvland.GetInt(Key, 0, int.MaxValue);
+        return BlockAnnouncements.IsReservedTable(table)
+            ? throw ipvland.InvalidValue(
+                Key,
+                "is reserved by the kernel (253 to 255). Use another table, or 0 for none."
+            )
             : table;
     }
 
     /// <summary>Reads the fabric settings. The tunnel endpoint is this host's cluster address.</summary>
     private static Fabric ReadFabric(SettingReader fabric, IPAddress bind)
     {
-        var words = Enum.GetNames<BetweenRacks>().Select(w => w.ToLowerInvariant());
-        var usual = Enum.Parse<BetweenRacks>(fabric.Word("between-racks", [.. words]), ignoreCase: true);
-        var port = (ushort)fabric.Number("port", 1, ushort.MaxValue);
-        return new(usual, IPAddress.IsLoopback(bind) ? null : new(Ip.FromNetworkBytes(bind.GetAddressBytes()), port))
+        var choices = Enum.GetNames<BetweenRacks>().Select(w => w.ToLowerInvariant());
+        var defaultMode = Enum.Parse<BetweenRacks>(fabric.GetChoice("between-racks", [.. choices]), ignoreCase: true);
+        var port = (ushort)fabric.GetInt("port", 1, ushort.MaxValue);
+        return new(
+            defaultMode,
+            IPAddress.IsLoopback(bind) ? null : new(Ip.FromNetworkBytes(bind.GetAddressBytes()), port)
+        )
         {
             HasIPv6 = System.Net.Sockets.Socket.OSSupportsIPv6,
         };
@@ -238,18 +247,22 @@ public sealed record DaemonSettings(
         if (!ipvland.IsSet(Key))
             return null;
         return
-            Uri.TryCreate(ipvland.Text(Key), UriKind.Absolute, out var uri)
+            Uri.TryCreate(ipvland.GetString(Key), UriKind.Absolute, out var uri)
             && uri is { Scheme: "http" or "https", Query: "", Fragment: "" }
             ? uri
-            : throw ipvland.Wrong(Key, "must be the URL of an OTLP/HTTP collector, such as http://127.0.0.1:4318.");
+            : throw ipvland.InvalidValue(
+                Key,
+                "must be the URL of an OTLP/HTTP collector, such as http://127.0.0.1:4318."
+            );
     }
 
     /// <summary>Resolves <c>auto</c> to true if the cluster port requires certificates.</summary>
     private static bool ReadServesClients(SettingReader ipvland)
     {
         const string Key = "client.enabled";
-        return ipvland.Text(Key) == "auto"
+        return ipvland.GetString(Key) == "auto"
             ? ipvland.IsSet("security.tls.ca")
-            : ipvland.Switch(Key) ?? throw ipvland.Wrong(Key, "must be auto, true or false (in lower case).");
+            : ipvland.GetBooleanOrNull(Key)
+                ?? throw ipvland.InvalidValue(Key, "must be auto, true or false (in lower case).");
     }
 }

@@ -14,26 +14,26 @@ internal static class DatabasePassword
     public static string AddTo(string connection, SettingReader registry)
     {
         if (!registry.IsSet(Key))
-            return FromSystemd() is { } file ? With(connection, Read(file)) ?? connection : connection;
+            return FindSystemdCredential() is { } file
+                ? WithPassword(connection, Read(file)) ?? connection
+                : connection;
         if (connection.Length == 0)
         {
-            throw new ConfigException(
-                $"{Setting} is set, but {Connection} is not. Set both or neither."
-            );
+            throw new ConfigException($"{Setting} is set, but {Connection} is not. Set both or neither.");
         }
 
-        if (PostgresPersistence.ProblemOf(connection) is not null)
+        if (PostgresPersistence.Validate(connection) is not null)
             return connection; // Validation rejects the connection string later.
-        return With(connection, Read(registry.Text(Key)))
+        return WithPassword(connection, Read(registry.GetString(Key)))
             ?? throw new ConfigException(
                 $"{Setting} is set, but {Connection} also contains a password. Remove one of them."
             );
     }
 
-    private static string? With(string connection, string password) =>
+    private static string? WithPassword(string connection, string password) =>
         connection.Length == 0 ? null : PostgresPersistence.WithPassword(connection, password);
 
-    private static string? FromSystemd() =>
+    private static string? FindSystemdCredential() =>
         Environment.GetEnvironmentVariable("CREDENTIALS_DIRECTORY") is { Length: > 0 } folder
         && Path.Combine(folder, Credential) is var file
         && File.Exists(file)

@@ -6,21 +6,21 @@ namespace IpvlanActors.Daemon.Config;
 /// <param name="Api">The Engine API socket, or empty to never query dockerd.</param>
 public sealed record DockerSettings(string Enabled, string Socket, string Api, bool AutoCreate)
 {
-    private const string On = "on";
-    private const string No = "off";
-    private const string Auto = "auto";
+    private const string OnValue = "on";
+    private const string OffValue = "off";
+    private const string AutoValue = "auto";
     private const string DockerData = "/var/lib/docker";
 
-    public static DockerSettings Off { get; } = new(No, "", "", AutoCreate: false);
+    public static DockerSettings Off { get; } = new(OffValue, "", "", AutoCreate: false);
 
     /// <summary>
     /// Whether to run the plugin. <c>auto</c> also checks Docker's data directory, because at boot ipvland starts
     /// before dockerd has created its socket directory.
     /// </summary>
-    public bool IsWanted =>
-        Enabled == On
+    public bool IsEnabled =>
+        Enabled == OnValue
         || (
-            Enabled == Auto
+            Enabled == AutoValue
             && (Directory.Exists(Path.GetDirectoryName(Path.GetDirectoryName(Socket))) || Directory.Exists(DockerData))
         );
 
@@ -28,16 +28,19 @@ public sealed record DockerSettings(string Enabled, string Socket, string Api, b
     public static DockerSettings Read(SettingReader docker)
     {
         var enabled =
-            docker.Text("enabled") == Auto
-                ? Auto
-                : docker.Switch("enabled") switch
+            docker.GetString("enabled") == AutoValue
+                ? AutoValue
+                : docker.GetBooleanOrNull("enabled") switch
                 {
-                    true => On,
-                    false => No,
-                    null => throw docker.Wrong("enabled", $"must be {On}, {No} or {Auto} (in lower case)."),
+                    true => OnValue,
+                    false => OffValue,
+                    null => throw docker.InvalidValue(
+                        "enabled",
+                        $"must be {OnValue}, {OffValue} or {AutoValue} (in lower case)."
+                    ),
                 };
-        var api = docker.IsSet("api") ? docker.Socket("api") : "";
-        var settings = new DockerSettings(enabled, docker.Socket("socket"), api, docker.IsOn("auto-create"));
+        var api = docker.IsSet("api") ? docker.GetSocketPath("api") : "";
+        var settings = new DockerSettings(enabled, docker.GetSocketPath("socket"), api, docker.IsOn("auto-create"));
         return settings.AutoCreate && settings.Api.Length == 0
             ? throw new ConfigException(
                 "ipvland.docker.auto-create = on requires ipvland.docker.api. Set it to Docker's API socket, usually "

@@ -12,10 +12,10 @@ public static class HoconFiles
     private const string EnvironmentPrefix = "IPVLAND_";
     private const string Root = "ipvland";
 
-    public static Akka.Configuration.Config Reference { get; } = Embedded("reference.conf");
+    public static Akka.Configuration.Config Reference { get; } = LoadEmbedded("reference.conf");
 
     /// <summary>The names of all settings.</summary>
-    public static IReadOnlySet<string> Settings { get; } = Paths(Reference).ToHashSet(StringComparer.Ordinal);
+    public static IReadOnlySet<string> Settings { get; } = GetPaths(Reference).ToHashSet(StringComparer.Ordinal);
 
     /// <summary>The reference file named in messages: next to the installed binary, or in the source tree.</summary>
     public static string ReferenceFile { get; } =
@@ -23,15 +23,15 @@ public static class HoconFiles
             ? installed
             : "hocon/reference.conf";
 
-    public static Akka.Configuration.Config Host { get; } = Embedded("host.conf");
+    public static Akka.Configuration.Config Host { get; } = LoadEmbedded("host.conf");
 
-    public static Akka.Configuration.Config Cluster { get; } = Embedded("cluster.conf");
+    public static Akka.Configuration.Config Cluster { get; } = LoadEmbedded("cluster.conf");
 
     /// <summary>Overrides <see cref="Cluster"/> when hosts use mutual TLS.</summary>
-    public static Akka.Configuration.Config ClusterTls { get; } = Embedded("cluster-tls.conf");
+    public static Akka.Configuration.Config ClusterTls { get; } = LoadEmbedded("cluster-tls.conf");
 
     /// <summary>Overrides <see cref="Cluster"/> when the registry may move between hosts.</summary>
-    public static Akka.Configuration.Config ClusterSql { get; } = Embedded("cluster-sql.conf");
+    public static Akka.Configuration.Config ClusterSql { get; } = LoadEmbedded("cluster-sql.conf");
 
     /// <param name="file">The user's file, or null to use only the defaults and the environment.</param>
     /// <exception cref="ConfigException">The file cannot be read, or names a setting that does not exist.</exception>
@@ -41,9 +41,9 @@ public static class HoconFiles
         if (file is not null)
         {
             var settings = Read(file);
-            if (settings.Select(s => Unknown(s, file)).FirstOrDefault(w => w is not null) is { } unknown)
+            if (settings.Select(s => GetUnknownSettingError(s, file)).FirstOrDefault(w => w is not null) is { } unknown)
                 throw new ConfigException(unknown);
-            config = Over(config, settings);
+            config = ApplyOverrides(config, settings);
         }
 
         return FromEnvironment(environment, config);
@@ -63,7 +63,7 @@ public static class HoconFiles
     }
 
     /// <summary>Returns an error for an unknown setting, so that typos are not ignored, or null if it exists.</summary>
-    internal static string? Unknown(FileSetting setting, string file)
+    internal static string? GetUnknownSettingError(FileSetting setting, string file)
     {
         if (Settings.Contains(setting.Path))
             return null;
@@ -75,7 +75,7 @@ public static class HoconFiles
             );
     }
 
-    internal static Akka.Configuration.Config Over(
+    internal static Akka.Configuration.Config ApplyOverrides(
         Akka.Configuration.Config config,
         IEnumerable<FileSetting> settings
     ) => ConfigurationFactory.ParseString(string.Join('\n', settings.Select(Write))).WithFallback(config);
@@ -98,8 +98,8 @@ public static class HoconFiles
     /// <exception cref="ConfigException">A variable refers to an unknown setting.</exception>
     internal static Akka.Configuration.Config FromEnvironment(IDictionary environment, Akka.Configuration.Config config)
     {
-        var settings = Settings.ToDictionary(NameOf, StringComparer.Ordinal);
-        RefuseUnknown(environment, settings.Keys);
+        var settings = Settings.ToDictionary(GetVariableName, StringComparer.Ordinal);
+        RejectUnknownVariables(environment, settings.Keys);
         foreach (var (name, path) in settings)
         {
             if (environment[name] is string value)
@@ -110,17 +110,17 @@ public static class HoconFiles
     }
 
     /// <summary>Returns the name of the environment variable for a setting.</summary>
-    internal static string NameOf(string path) =>
+    internal static string GetVariableName(string path) =>
         EnvironmentPrefix + path[(Root.Length + 1)..].ToUpperInvariant().Replace('.', '_').Replace('-', '_');
 
     /// <summary>Rejects unknown variables within known sections. Other variables may serve another purpose.</summary>
-    private static void RefuseUnknown(IDictionary environment, Dictionary<string, string>.KeyCollection known)
+    private static void RejectUnknownVariables(IDictionary environment, Dictionary<string, string>.KeyCollection known)
     {
         var sections = Reference
             .GetConfig(Root)
             .Root.GetObject()
             .Items.Where(i => i.Value.IsObject())
-            .Select(i => $"{NameOf($"{Root}.{i.Key}")}_")
+            .Select(i => $"{GetVariableName($"{Root}.{i.Key}")}_")
             .ToList();
         foreach (
             var name in environment
@@ -143,13 +143,13 @@ public static class HoconFiles
             .Replace("\n", "\\n", StringComparison.Ordinal)
         + '"';
 
-    private static IEnumerable<string> Paths(Akka.Configuration.Config config) =>
-        config.AsEnumerable().SelectMany(e => Paths(e.Key, e.Value));
+    private static IEnumerable<string> GetPaths(Akka.Configuration.Config config) =>
+        config.AsEnumerable().SelectMany(e => GetPaths(e.Key, e.Value));
 
-    private static IEnumerable<string> Paths(string path, Akka.Configuration.Hocon.HoconValue value) =>
-        value.IsObject() ? value.GetObject().Items.SelectMany(i => Paths($"{path}.{i.Key}", i.Value)) : [path];
+    private static IEnumerable<string> GetPaths(string path, Akka.Configuration.Hocon.HoconValue value) =>
+        value.IsObject() ? value.GetObject().Items.SelectMany(i => GetPaths($"{path}.{i.Key}", i.Value)) : [path];
 
-    private static Akka.Configuration.Config Embedded(string name)
+    private static Akka.Configuration.Config LoadEmbedded(string name)
     {
         using var stream = Assembly.GetExecutingAssembly().GetManifestResourceStream("hocon/" + name)
             ?? throw new InvalidOperationException($"hocon/{name} is not embedded.");

@@ -15,18 +15,18 @@ internal sealed record FileSetting(string Path, string? Text, IReadOnlyList<stri
 /// </summary>
 internal sealed class HoconReader
 {
-    private const string Triple = "\"\"\"";
-    private const int MostReferences = 20;
-    private const string NotInKeys = "=:{}[],+#";
+    private const string TripleQuote = "\"\"\"";
+    private const int MaxSubstitutionDepth = 20;
+    private const string KeyDelimiters = "=:{}[],+#";
     private const char End = '\0';
 
     /// <summary>Delimiters that mark a substitution until all settings have been parsed.</summary>
-    private const char From = '\u0001',
-        To = '\u0002';
+    private const char SubstitutionStart = '\u0001',
+        SubstitutionEnd = '\u0002';
 
     private readonly string _text;
     private readonly Dictionary<string, FileSetting> _settings = new(StringComparer.Ordinal);
-    private int _at;
+    private int _position;
     private int _line = 1;
 
     private HoconReader(string text) => _text = text.TrimStart('\uFEFF').ReplaceLineEndings("\n");
@@ -36,161 +36,161 @@ internal sealed class HoconReader
     public static IReadOnlyCollection<FileSetting> Read(string text)
     {
         var reader = new HoconReader(text);
-        reader.SkipBlanks();
-        if (reader.Take('{'))
+        reader.SkipWhitespace();
+        if (reader.TryConsume('{'))
         {
-            reader.Fields("", opened: reader._line);
-            reader.SkipBlanks();
+            reader.ReadFields("", openingLine: reader._line);
+            reader.SkipWhitespace();
         }
         else
         {
-            reader.Fields("", opened: null);
+            reader.ReadFields("", openingLine: null);
         }
 
         return reader.Peek() == End
             ? [.. reader._settings.Values.Select(reader.Resolve)]
-            : throw reader.Wrong($"unmatched '{reader.Peek()}'. Remove it, or add the opening bracket");
+            : throw reader.SyntaxError($"unmatched '{reader.Peek()}'. Remove it, or add the opening bracket");
     }
 
-    /// <param name="opened">The line of the opening brace, or null if the fields extend to the end of the file.</param>
-    private void Fields(string path, int? opened)
+    /// <param name="openingLine">The line of the opening brace, or null if the fields extend to the end of the file.</param>
+    private void ReadFields(string path, int? openingLine)
     {
         while (true)
         {
-            SkipBlanks(andCommas: true);
+            SkipWhitespace(skipCommas: true);
             switch (Peek())
             {
-                case End when opened is { } line:
-                    throw Unended(line);
+                case End when openingLine is { } line:
+                    throw UnterminatedError(line);
                 case End:
                     return;
-                case '}' when opened is not null:
-                    _at++;
+                case '}' when openingLine is not null:
+                    _position++;
                     return;
                 case '}' or ']':
                     return;
                 default:
-                    Field(path);
+                    ReadField(path);
                     break;
             }
         }
     }
 
-    private void Field(string path)
+    private void ReadField(string path)
     {
-        var key = Key();
+        var key = ReadKey();
         var name = path.Length == 0 ? key : $"{path}.{key}";
-        SkipBlanks();
-        var isMore = Peek() == '+';
-        if (isMore)
-            _at++;
+        SkipWhitespace();
+        var isAppend = Peek() == '+';
+        if (isAppend)
+            _position++;
         if (Peek() is '=' or ':')
-            _at++;
-        else if (Peek() != '{' || isMore)
-            throw Wrong($"{name} has no value. Use '{name} = VALUE'");
-        SkipBlanks();
+            _position++;
+        else if (Peek() != '{' || isAppend)
+            throw SyntaxError($"{name} has no value. Use '{name} = VALUE'");
+        SkipWhitespace();
         var line = _line;
-        if (Take('{'))
+        if (TryConsume('{'))
         {
-            Fields(name, line);
+            ReadFields(name, line);
         }
-        else if (Take('['))
+        else if (TryConsume('['))
         {
-            var items = List(name, line);
-            if (isMore && _settings.TryGetValue(name, out var before))
+            var items = ReadList(name, line);
+            if (isAppend && _settings.TryGetValue(name, out var before))
                 items.InsertRange(0, before.Items);
             _settings[name] = new(name, null, items, line);
         }
         else
         {
-            _settings[name] = new(name, Value(name), [], line);
+            _settings[name] = new(name, ReadValue(name), [], line);
         }
     }
 
-    private string Key()
+    private string ReadKey()
     {
         var key = new StringBuilder();
         while (true)
         {
             if (Peek() == '"')
             {
-                key.Append(Quoted());
+                key.Append(ReadQuoted());
                 continue;
             }
 
-            if (Peek() == End || NotInKeys.Contains(Peek(), StringComparison.Ordinal) || char.IsWhiteSpace(Peek()))
+            if (Peek() == End || KeyDelimiters.Contains(Peek(), StringComparison.Ordinal) || char.IsWhiteSpace(Peek()))
                 break;
-            key.Append(_text[_at++]);
+            key.Append(_text[_position++]);
         }
 
         return key.ToString() switch
         {
-            "include" => throw Wrong("'include' is not supported. Copy the included settings into this file"),
-            "" => throw Wrong($"expected a setting name, but found '{Peek()}'"),
+            "include" => throw SyntaxError("'include' is not supported. Copy the included settings into this file"),
+            "" => throw SyntaxError($"expected a setting name, but found '{Peek()}'"),
             var found => found,
         };
     }
 
-    private List<string> List(string name, int opened)
+    private List<string> ReadList(string name, int openingLine)
     {
         var items = new List<string>();
         while (true)
         {
-            SkipBlanks(andCommas: true);
+            SkipWhitespace(skipCommas: true);
             switch (Peek())
             {
                 case End:
-                    throw Unended(opened);
+                    throw UnterminatedError(openingLine);
                 case ']':
-                    _at++;
+                    _position++;
                     return items;
                 case '{' or '[':
-                    throw Wrong($"{name} must be a list of strings, without nested lists or objects");
+                    throw SyntaxError($"{name} must be a list of strings, without nested lists or objects");
                 default:
-                    items.Add(Value(name));
+                    items.Add(ReadValue(name));
                     break;
             }
         }
     }
 
     /// <summary>Reads quoted and unquoted text, keeping inner spaces, up to a line end, comma or bracket.</summary>
-    private string Value(string name)
+    private string ReadValue(string name)
     {
-        var (value, kept) = (new StringBuilder(), 0);
+        var (value, trimmedLength) = (new StringBuilder(), 0);
         while (true)
         {
             switch (Peek())
             {
                 case '"':
-                    value.Append(Quoted());
-                    kept = value.Length;
+                    value.Append(ReadQuoted());
+                    trimmedLength = value.Length;
                     break;
                 case End or '\n' or ',' or '}' or ']' or '#':
                 case '/' when IsComment():
-                    return value.ToString(0, kept);
+                    return value.ToString(0, trimmedLength);
                 case '{' or '[':
-                    throw Wrong($"unexpected bracket in the value of {name}. Put the value in quotes");
-                case '$' when _text.AsSpan(_at).StartsWith("${"):
-                    value.Append(Reference());
-                    kept = value.Length;
+                    throw SyntaxError($"unexpected bracket in the value of {name}. Put the value in quotes");
+                case '$' when _text.AsSpan(_position).StartsWith("${"):
+                    value.Append(ReadSubstitution());
+                    trimmedLength = value.Length;
                     break;
                 default:
-                    value.Append(_text[_at++]);
+                    value.Append(_text[_position++]);
                     if (!char.IsWhiteSpace(value[^1]))
-                        kept = value.Length;
+                        trimmedLength = value.Length;
                     break;
             }
         }
     }
 
-    private string Reference()
+    private string ReadSubstitution()
     {
-        var end = _text.IndexOf('}', _at);
+        var end = _text.IndexOf('}', _position);
         if (end < 0)
-            throw Unended(_line);
-        var name = _text[(_at + 2)..end].Trim();
-        _at = end + 1;
-        return From + name + To;
+            throw UnterminatedError(_line);
+        var name = _text[(_position + 2)..end].Trim();
+        _position = end + 1;
+        return SubstitutionStart + name + SubstitutionEnd;
     }
 
     /// <summary>
@@ -200,72 +200,72 @@ internal sealed class HoconReader
     {
         return setting with
         {
-            Text = setting.Text is null ? null : In(setting.Text, 0),
-            Items = [.. setting.Items.Select(i => In(i, 0))],
+            Text = setting.Text is null ? null : Substitute(setting.Text, 0),
+            Items = [.. setting.Items.Select(i => Substitute(i, 0))],
         };
 
-        string In(string text, int depth)
+        string Substitute(string text, int depth)
         {
-            while (text.IndexOf(From) is >= 0 and var from)
+            while (text.IndexOf(SubstitutionStart) is >= 0 and var from)
             {
-                var to = text.IndexOf(To, from);
+                var to = text.IndexOf(SubstitutionEnd, from);
                 var name = text[(from + 1)..to];
                 var found = _settings.GetValueOrDefault(name.TrimStart('?'))?.Text
                     ?? Environment.GetEnvironmentVariable(name.TrimStart('?'));
                 if (found is null && name[0] != '?')
                     throw new HoconException($"{setting.Path} refers to {name}, which is not set", setting.Line);
-                if (depth > MostReferences)
+                if (depth > MaxSubstitutionDepth)
                     throw new HoconException($"{setting.Path} refers to itself", setting.Line);
-                text = text[..from] + In(found ?? "", depth + 1) + text[(to + 1)..];
+                text = text[..from] + Substitute(found ?? "", depth + 1) + text[(to + 1)..];
             }
 
             return text;
         }
     }
 
-    private string Quoted()
+    private string ReadQuoted()
     {
-        var opened = _line;
-        if (_text.AsSpan(_at).StartsWith(Triple))
+        var openingLine = _line;
+        if (_text.AsSpan(_position).StartsWith(TripleQuote))
         {
-            var from = _at + Triple.Length;
-            var end = _text.IndexOf(Triple, from, StringComparison.Ordinal);
+            var from = _position + TripleQuote.Length;
+            var end = _text.IndexOf(TripleQuote, from, StringComparison.Ordinal);
             if (end < 0)
-                throw Unended(opened);
-            while (end + Triple.Length < _text.Length && _text[end + Triple.Length] == '"')
+                throw UnterminatedError(openingLine);
+            while (end + TripleQuote.Length < _text.Length && _text[end + TripleQuote.Length] == '"')
                 end++; // In a longer run of quotes, the last three close the string.
             _line += _text.AsSpan(from, end - from).Count('\n');
-            _at = end + Triple.Length;
+            _position = end + TripleQuote.Length;
             return _text[from..end];
         }
 
         var text = new StringBuilder();
-        for (_at++; Peek() is not (End or '\n'); _at++)
+        for (_position++; Peek() is not (End or '\n'); _position++)
         {
-            switch (_text[_at])
+            switch (_text[_position])
             {
                 case '"':
-                    _at++;
+                    _position++;
                     return text.ToString();
                 case '\\':
-                    _at++;
-                    text.Append(Escaped());
+                    _position++;
+                    text.Append(ReadEscape());
                     break;
                 default:
-                    text.Append(_text[_at]);
+                    text.Append(_text[_position]);
                     break;
             }
         }
 
-        throw Unended(opened);
+        throw UnterminatedError(openingLine);
     }
 
-    private char Escaped()
+    private char ReadEscape()
     {
         switch (Peek())
         {
             case '"' or '\\' or '/':
-                return _text[_at];
+                return _text[_position];
             case 'n':
                 return '\n';
             case 't':
@@ -277,54 +277,51 @@ internal sealed class HoconReader
             case 'f':
                 return '\f';
             case 'u'
-                when _at + 4 < _text.Length
-                    && ushort.TryParse(_text.AsSpan(_at + 1, 4), NumberStyles.HexNumber, null, out var code):
-                _at += 4;
+                when _position + 4 < _text.Length
+                    && ushort.TryParse(_text.AsSpan(_position + 1, 4), NumberStyles.HexNumber, null, out var code):
+                _position += 4;
                 return (char)code;
             default:
-                throw Wrong($"invalid escape sequence '\\{Peek()}'. Write a backslash as \\\\");
+                throw SyntaxError($"invalid escape sequence '\\{Peek()}'. Write a backslash as \\\\");
         }
     }
 
-    private char Peek() => _at < _text.Length ? _text[_at] : End;
+    private char Peek() => _position < _text.Length ? _text[_position] : End;
 
-    private bool Take(char c)
+    private bool TryConsume(char c)
     {
         if (Peek() != c)
             return false;
-        _at++;
+        _position++;
         return true;
     }
 
-    private bool IsComment() => Peek() == '#' || _text.AsSpan(_at).StartsWith("//");
+    private bool IsComment() => Peek() == '#' || _text.AsSpan(_position).StartsWith("//");
 
-    private void SkipBlanks(bool andCommas = false)
+    private void SkipWhitespace(bool skipCommas = false)
     {
-        for (; _at < _text.Length; _at++)
+        for (; _position < _text.Length; _position++)
         {
-            if (_text[_at] == '\n')
+            if (_text[_position] == '\n')
             {
                 _line++;
             }
             else if (IsComment())
             {
-                while (_at + 1 < _text.Length && _text[_at + 1] != '\n')
-                    _at++;
+                while (_position + 1 < _text.Length && _text[_position + 1] != '\n')
+                    _position++;
             }
-            else if (!char.IsWhiteSpace(_text[_at]) && !(andCommas && _text[_at] == ','))
+            else if (!char.IsWhiteSpace(_text[_position]) && !(skipCommas && _text[_position] == ','))
             {
                 return;
             }
         }
     }
 
-    private static HoconException Unended(int opened) =>
-        new(
-            $"the bracket or quote opened on line {opened} is not closed, or the file is truncated",
-            opened
-        );
+    private static HoconException UnterminatedError(int openingLine) =>
+        new($"the bracket or quote opened on line {openingLine} is not closed, or the file is truncated", openingLine);
 
-    private HoconException Wrong(string why) => new(why, _line);
+    private HoconException SyntaxError(string reason) => new(reason, _line);
 }
 
 /// <param name="line">The 1-based line number.</param>

@@ -5,13 +5,17 @@ namespace IpvlanActors.Daemon.Config;
 public sealed record ProbeConfig(int Port, TimeSpan Interval, int Count)
 {
     /// <summary>The minimum interval. With a shorter one, a busy host would appear to be down.</summary>
-    private static readonly TimeSpan Fastest = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(50);
 
-    private static readonly TimeSpan Slowest = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromMinutes(1);
 
     public static ProbeConfig Off { get; } = new(0, TimeSpan.Zero, 0);
 
     /// <exception cref="ConfigException">A value is invalid.</exception>
     public static ProbeConfig Read(SettingReader probe) =>
-        new(probe.Port("port"), probe.Time("interval", Fastest, Slowest), probe.Number("count", 1, 100));
+        new(
+            probe.GetPort("port"),
+            probe.GetDuration("interval", MinInterval, MaxInterval),
+            probe.GetInt("count", 1, 100)
+        );
 }

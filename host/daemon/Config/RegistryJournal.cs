@@ -22,8 +22,8 @@ public sealed record RegistryJournal(string Kind, string Connection)
     /// <exception cref="ConfigException">The journal kind is unknown, or the password cannot be read.</exception>
     public static RegistryJournal Read(SettingReader registry)
     {
-        var kind = registry.Word("journal", MemberRoles.SqliteRegistry, MemberRoles.PostgresRegistry);
-        return new(kind, DatabasePassword.AddTo(registry.Text("connection-string"), registry));
+        var kind = registry.GetChoice("journal", MemberRoles.SqliteRegistry, MemberRoles.PostgresRegistry);
+        return new(kind, DatabasePassword.AddTo(registry.GetString("connection-string"), registry));
     }
 
     /// <summary>
@@ -34,7 +34,7 @@ public sealed record RegistryJournal(string Kind, string Connection)
     /// <param name="host">
     /// The host whose registry will write, or empty for a tool that must not displace the active registry.
     /// </param>
-    public Akka.Configuration.Config Persistence(string file, string host = "") =>
+    public Akka.Configuration.Config GetPersistenceConfig(string file, string host = "") =>
         !IsShared || Connection.Length == 0 ? SqlitePersistence.ConfigFor(file)
         : host.Length == 0 ? PostgresPersistence.ConfigFor(Connection)
         : PostgresPersistence.ConfigFor(Connection, PersistenceIds.Registry, host);
@@ -42,12 +42,12 @@ public sealed record RegistryJournal(string Kind, string Connection)
     /// <summary>
     /// Creates the monitor that publishes the database status. All cluster actor systems of a process share it.
     /// </summary>
-    public static PostgresMonitor Monitor(ReadModels models) =>
+    public static PostgresMonitor CreateMonitor(ReadModels models) =>
         new(
             status =>
                 models.Database.Current = new(
-                    status.AwaySince is null ? "" : status.ToString(),
-                    status.AwaySince,
+                    status.UnavailableSince is null ? "" : status.ToString(),
+                    status.UnavailableSince,
                     status.Advice,
                     status.Failures
                 ),
@@ -55,7 +55,7 @@ public sealed record RegistryJournal(string Kind, string Connection)
         );
 
     /// <exception cref="ConfigException">The connection string is unusable or is set for SQLite.</exception>
-    public void Check(bool runsHere)
+    public void Validate(bool runsHere)
     {
         if (!IsShared)
         {
@@ -67,7 +67,7 @@ public sealed record RegistryJournal(string Kind, string Connection)
                 );
             }
         }
-        else if (runsHere && PostgresPersistence.ProblemOf(Connection) is { } problem)
+        else if (runsHere && PostgresPersistence.Validate(Connection) is { } problem)
         {
             throw new ConfigException(
                 $"ipvland.registry.connection-string is invalid: {problem}. Example: "
@@ -77,18 +77,19 @@ public sealed record RegistryJournal(string Kind, string Connection)
     }
 
     /// <summary>The database's display name, without user and password.</summary>
-    public string Name => PostgresPersistence.NameOf(Connection);
+    public string Name => PostgresPersistence.GetDisplayName(Connection);
 
     /// <returns>The reason the database is unavailable, or null if it responds.</returns>
-    public Task<string?> WhyAway(TimeSpan patience) => PostgresPersistence.WhyAway(Connection, patience);
+    public Task<string?> GetUnavailableReason(TimeSpan timeout) =>
+        PostgresPersistence.GetConnectionError(Connection, timeout);
 
     /// <summary>Finds networks that have their own journal, excluding those already known.</summary>
     /// <param name="file">The host's own journal.</param>
     public async Task<ImmutableArray<NetworkId>> FindNetworks(string file, Func<NetworkId, bool> isKnown) =>
         IsShared
-            ? JournaledNetworks.Of(await PostgresIds.LastEvents(Connection), isKnown)
-            : await Task.Run(() => JournaledNetworks.In(file, isKnown));
+            ? JournaledNetworks.FromLastEvents(await PostgresIds.GetLastEvents(Connection), isKnown)
+            : await Task.Run(() => JournaledNetworks.Find(file, isKnown));
 
     /// <summary>Queries the identity of the database.</summary>
-    public Task<string> Identify(TimeSpan patience) => PostgresPersistence.Identify(Connection, patience);
+    public Task<string> Identify(TimeSpan timeout) => PostgresPersistence.Identify(Connection, timeout);
 }

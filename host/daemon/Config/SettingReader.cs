@@ -10,29 +10,32 @@ namespace IpvlanActors.Daemon.Config;
 /// <param name="name">The section's full name, for error messages.</param>
 public sealed class SettingReader(Akka.Configuration.Config section, string name)
 {
-    public SettingReader Section(string key) => new(section.GetConfig(key), $"{name}.{key}");
+    public SettingReader GetSection(string key) => new(section.GetConfig(key), $"{name}.{key}");
 
-    public string Text(string key) => section.GetString(key);
+    public string GetString(string key) => section.GetString(key);
 
-    public bool IsSet(string key) => Text(key).Length > 0;
+    public bool IsSet(string key) => GetString(key).Length > 0;
 
-    public int Port(string key) => Number(key, 0, 65535);
+    public int GetPort(string key) => GetInt(key, 0, 65535);
 
-    public int Number(string key, int min, int max) =>
-        int.TryParse(Text(key), NumberStyles.None, CultureInfo.InvariantCulture, out var value)
+    public int GetInt(string key, int min, int max) =>
+        int.TryParse(GetString(key), NumberStyles.None, CultureInfo.InvariantCulture, out var value)
         && value >= min
         && value <= max
             ? value
-            : throw Wrong(key, $"must be a number from {min} to {max}.");
+            : throw InvalidValue(key, $"must be a number from {min} to {max}.");
 
-    public IPAddress Address(string key) =>
-        IPAddress.TryParse(Text(key), out var address) ? address : throw Wrong(key, "is not an IP address.");
+    public IPAddress GetAddress(string key) =>
+        IPAddress.TryParse(GetString(key), out var address)
+            ? address
+            : throw InvalidValue(key, "is not an IP address.");
 
-    public bool IsOn(string key) => Switch(key) ?? throw Wrong(key, "must be true or false (in lower case).");
+    public bool IsOn(string key) =>
+        GetBooleanOrNull(key) ?? throw InvalidValue(key, "must be true or false (in lower case).");
 
     /// <returns>The value, or null if it is not a Boolean.</returns>
-    public bool? Switch(string key) =>
-        Text(key) switch
+    public bool? GetBooleanOrNull(string key) =>
+        GetString(key) switch
         {
             "true" or "on" or "yes" => true,
             "false" or "off" or "no" => false,
@@ -40,11 +43,11 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
         };
 
     /// <returns>The allowed value that matches the setting, ignoring case.</returns>
-    public string Word(string key, params string[] words) =>
-        words.FirstOrDefault(w => w.Equals(Text(key), StringComparison.OrdinalIgnoreCase))
-        ?? throw Wrong(key, $"must be one of {string.Join(", ", words)}.");
+    public string GetChoice(string key, params string[] choices) =>
+        choices.FirstOrDefault(w => w.Equals(GetString(key), StringComparison.OrdinalIgnoreCase))
+        ?? throw InvalidValue(key, $"must be one of {string.Join(", ", choices)}.");
 
-    public TimeSpan Time(string key)
+    public TimeSpan GetDuration(string key)
     {
         try
         {
@@ -52,34 +55,34 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
         }
         catch (Exception e) when (e is FormatException or OverflowException or ArgumentException)
         {
-            throw Wrong(key, "must be a duration, such as 30s, 500ms or 5m.");
+            throw InvalidValue(key, "must be a duration, such as 30s, 500ms or 5m.");
         }
     }
 
-    /// <param name="earlier">The setting's former name, which takes precedence if set.</param>
-    public TimeSpan Time(string key, string earlier) => Time(IsSet(earlier) ? earlier : key);
+    /// <param name="legacyKey">The setting's former name, which takes precedence if set.</param>
+    public TimeSpan GetDuration(string key, string legacyKey) => GetDuration(IsSet(legacyKey) ? legacyKey : key);
 
-    public TimeSpan Time(string key, TimeSpan min, TimeSpan max) =>
-        Time(key) is var time && time >= min && time <= max
+    public TimeSpan GetDuration(string key, TimeSpan min, TimeSpan max) =>
+        GetDuration(key) is var time && time >= min && time <= max
             ? time
-            : throw Wrong(key, $"must be between {min.TotalSeconds:0.###} s and {max.TotalSeconds:0.###} s.");
+            : throw InvalidValue(key, $"must be between {min.TotalSeconds:0.###} s and {max.TotalSeconds:0.###} s.");
 
     /// <summary>
     /// Reads a list or a comma-separated string. Environment variables can only hold strings, which Akka would read as
     /// an empty list.
     /// </summary>
-    public string[] List(string key) =>
-        Text(key) is { } text
+    public string[] GetList(string key) =>
+        GetString(key) is { } text
             ? text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             : [.. section.GetStringList(key)];
 
-    /// <param name="given">A command-line value that overrides the setting.</param>
-    public string Socket(string key, string? given = null)
+    /// <param name="overridePath">A command-line value that overrides the setting.</param>
+    public string GetSocketPath(string key, string? overridePath = null)
     {
         const int MaxSocketPath = 107; // The size of sun_path without the terminating NUL.
-        if ((given ?? Text(key)) is not { Length: > 0 } typed)
-            throw Wrong(key, "is empty. Specify a socket path.");
-        var path = Path.GetFullPath(typed);
+        if ((overridePath ?? GetString(key)) is not { Length: > 0 } value)
+            throw InvalidValue(key, "is empty. Specify a socket path.");
+        var path = Path.GetFullPath(value);
         return path.Length <= MaxSocketPath
             ? path
             : throw new ConfigException(
@@ -87,6 +90,6 @@ public sealed class SettingReader(Akka.Configuration.Config section, string name
             );
     }
 
-    /// <param name="why">The text that follows the setting's name and value.</param>
-    public ConfigException Wrong(string key, string why) => new($"{name}.{key} = {Text(key)} {why}");
+    /// <param name="reason">The text that follows the setting's name and value.</param>
+    public ConfigException InvalidValue(string key, string reason) => new($"{name}.{key} = {GetString(key)} {reason}");
 }

@@ -26,10 +26,10 @@ internal sealed record DockerNetwork(
 /// </summary>
 internal sealed class DockerApi : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>The newest supported Engine API version, that of Docker 27.</summary>
-    private static readonly Version Newest = new(1, 47);
+    private static readonly Version MaxApiVersion = new(1, 47);
 
     private readonly HttpClient _http;
     private readonly string _socket;
@@ -40,12 +40,12 @@ internal sealed class DockerApi : IDisposable
         _http = new(
             new SocketsHttpHandler
             {
-                ConnectCallback = async (_, cancelled) =>
+                ConnectCallback = async (_, cancellationToken) =>
                 {
                     var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
                     try
                     {
-                        await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancelled);
+                        await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancellationToken);
                         return new NetworkStream(connection, ownsSocket: true);
                     }
                     catch
@@ -58,7 +58,7 @@ internal sealed class DockerApi : IDisposable
         )
         {
             BaseAddress = new("http://docker"),
-            Timeout = Patience,
+            Timeout = RequestTimeout,
         };
     }
 
@@ -68,46 +68,46 @@ internal sealed class DockerApi : IDisposable
     /// Returns dockerd's newest Engine API version, or null if it reports none or its socket does not exist.
     /// </summary>
     /// <exception cref="HttpRequestException">dockerd is unreachable.</exception>
-    public async Task<Version?> Version()
+    public async Task<Version?> GetVersion()
     {
         if (!HasSocket)
             return null;
-        using var answer = await _http.GetAsync("/_ping");
+        using var response = await _http.GetAsync("/_ping");
         return
-            answer.Headers.TryGetValues("Api-Version", out var values)
-            && System.Version.TryParse(values.First(), out var its)
-            ? its
+            response.Headers.TryGetValues("Api-Version", out var values)
+            && System.Version.TryParse(values.First(), out var serverVersion)
+            ? serverVersion
             : null;
     }
 
     /// <exception cref="HttpRequestException">dockerd is unreachable or rejected the request.</exception>
-    public async Task<IReadOnlyList<DockerNetwork>> Networks()
+    public async Task<IReadOnlyList<DockerNetwork>> ListNetworks()
     {
-        var list = JsonNode.Parse(await _http.GetStringAsync(await InVersion("/networks")))!.AsArray();
+        var list = JsonNode.Parse(await _http.GetStringAsync(await GetVersionedPath("/networks")))!.AsArray();
         return
         [
             .. list.Select(n => new DockerNetwork(
-                Text(n!, "Id"),
-                Text(n!, "Name"),
-                Text(n!, "Driver"),
+                GetString(n!, "Id"),
+                GetString(n!, "Name"),
+                GetString(n!, "Driver"),
                 n!["Labels"]?.AsObject().ToDictionary(l => l.Key, l => l.Value?.GetValue<string>() ?? "") ?? [],
                 n["Options"]?[NetworkDriver.NetworkKey]?.GetValue<string>(),
                 n["Created"]?.GetValue<DateTimeOffset>() ?? default,
-                [.. SubnetsOf(n)]
+                [.. ParseSubnets(n)]
             )),
         ];
     }
 
     /// <summary>Returns a Docker network's endpoint IDs, or null if the network does not exist.</summary>
     /// <exception cref="HttpRequestException">dockerd is unreachable or rejected the request.</exception>
-    public async Task<IReadOnlyList<string>?> Endpoints(string network)
+    public async Task<IReadOnlyList<string>?> ListEndpoints(string network)
     {
-        using var response = await _http.GetAsync(await InVersion($"/networks/{Uri.EscapeDataString(network)}"));
+        using var response = await _http.GetAsync(await GetVersionedPath($"/networks/{Uri.EscapeDataString(network)}"));
         if (response.StatusCode == HttpStatusCode.NotFound)
             return null;
         response.EnsureSuccessStatusCode();
         var containers = JsonNode.Parse(await response.Content.ReadAsStringAsync())!["Containers"]?.AsObject() ?? [];
-        return [.. containers.Select(c => Text(c.Value!, "EndpointID"))];
+        return [.. containers.Select(c => GetString(c.Value!, "EndpointID"))];
     }
 
     /// <summary>
@@ -115,13 +115,13 @@ internal sealed class DockerApi : IDisposable
     /// socket name.
     /// </summary>
     /// <exception cref="HttpRequestException">dockerd is unreachable or rejected the request.</exception>
-    public async Task<string> DriverOf(string socket)
+    public async Task<string> GetDriverName(string socket)
     {
-        var info = JsonNode.Parse(await _http.GetStringAsync(await InVersion("/info")));
+        var info = JsonNode.Parse(await _http.GetStringAsync(await GetVersionedPath("/info")));
         var drivers = info?["Plugins"]?["Network"]?.AsArray() ?? [];
         return drivers
             .Select(d => d!.GetValue<string>())
-            .FirstOrDefault(d => d.Contains(':', StringComparison.Ordinal) && NameOf(d) == socket)
+            .FirstOrDefault(d => d.Contains(':', StringComparison.Ordinal) && GetPluginName(d) == socket)
             ?? socket;
     }
 
@@ -135,14 +135,14 @@ internal sealed class DockerApi : IDisposable
 
     private async Task Send(HttpMethod method, string path, JsonObject? body)
     {
-        using var request = new HttpRequestMessage(method, await InVersion(path));
+        using var request = new HttpRequestMessage(method, await GetVersionedPath(path));
         if (body is not null)
             request.Content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
         using var response = await _http.SendAsync(request);
         if (!response.IsSuccessStatusCode)
         {
             throw new HttpRequestException(
-                Words(await response.Content.ReadAsStringAsync()),
+                ParseErrorMessage(await response.Content.ReadAsStringAsync()),
                 null,
                 response.StatusCode
             );
@@ -153,31 +153,33 @@ internal sealed class DockerApi : IDisposable
     /// Prefixes the path with a negotiated API version. If dockerd has dropped all supported versions, omits the
     /// prefix, which selects its newest. Negotiates on every call because dockerd may have been replaced.
     /// </summary>
-    private async Task<string> InVersion(string path)
+    private async Task<string> GetVersionedPath(string path)
     {
-        if (await Version() is not { } its)
+        if (await GetVersion() is not { } serverVersion)
             return path;
-        if (its <= Newest)
-            return $"/v{its}{path}";
-        using var known = await _http.GetAsync($"/v{Newest}/_ping");
-        return known.StatusCode == HttpStatusCode.BadRequest ? path : $"/v{Newest}{path}";
+        if (serverVersion <= MaxApiVersion)
+            return $"/v{serverVersion}{path}";
+        using var response = await _http.GetAsync($"/v{MaxApiVersion}/_ping");
+        return response.StatusCode == HttpStatusCode.BadRequest ? path : $"/v{MaxApiVersion}{path}";
     }
 
     /// <summary>Extracts the plugin name, such as ipvland from <c>registry/team/ipvland:latest</c>.</summary>
-    public static string NameOf(string reference) => reference.Split('/')[^1].Split(':')[0];
+    public static string GetPluginName(string reference) => reference.Split('/')[^1].Split(':')[0];
 
     /// <summary>Returns the subnets in use. Without --ipv6, dockerd lists IPv6 subnets but ignores them.</summary>
-    private static IEnumerable<Prefix> SubnetsOf(JsonNode network)
+    private static IEnumerable<Prefix> ParseSubnets(JsonNode network)
     {
         var hasIpv6 = network["EnableIPv6"]?.GetValue<bool>() == true;
         foreach (var pool in network["IPAM"]?["Config"]?.AsArray() ?? [])
         {
-            if (Prefix.TryParse(Text(pool!, "Subnet"), out var subnet) && (hasIpv6 || subnet.Family == IpFamily.V4))
+            if (
+                Prefix.TryParse(GetString(pool!, "Subnet"), out var subnet) && (hasIpv6 || subnet.Family == IpFamily.V4)
+            )
                 yield return subnet;
         }
     }
 
-    private static string Words(string body)
+    private static string ParseErrorMessage(string body)
     {
         try
         {
@@ -189,5 +191,5 @@ internal sealed class DockerApi : IDisposable
         }
     }
 
-    private static string Text(JsonNode node, string key) => node[key]?.GetValue<string>() ?? "";
+    private static string GetString(JsonNode node, string key) => node[key]?.GetValue<string>() ?? "";
 }

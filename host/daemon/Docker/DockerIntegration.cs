@@ -6,11 +6,11 @@ namespace IpvlanActors.Daemon.Docker;
 /// <summary>Runs the Docker plugin server and the watcher that polls dockerd.</summary>
 internal sealed class DockerIntegration : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(55);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);
     private readonly DockerSettings _settings;
     private readonly DockerVersion _version;
     private readonly TaskCompletionSource<DockerService> _service = new();
-    private DockerWatch? _watch;
+    private DockerReconciler? _reconciler;
 
     private DockerIntegration(DockerSettings settings, string data) =>
         (_settings, _version) = (settings, new(Path.Combine(data, "docker-version")));
@@ -25,7 +25,7 @@ internal sealed class DockerIntegration : IAsyncDisposable
     /// <returns>The integration, or null if it is disabled.</returns>
     public static async Task<DockerIntegration?> Open(DockerSettings settings, string data)
     {
-        if (!settings.IsWanted)
+        if (!settings.IsEnabled)
             return null;
         var docker = new DockerIntegration(settings, data);
         docker.Server = await DockerServer.Start(settings, docker._service);
@@ -34,25 +34,25 @@ internal sealed class DockerIntegration : IAsyncDisposable
 
     public void Serve(Node node)
     {
-        AskNode ask = command => node.Ask(AskerOf(command), command, Patience);
+        AskNode ask = command => node.Ask(GetPrincipal(command), command, CommandTimeout);
         if (_settings.Api.Length > 0)
         {
             var api = new DockerApi(_settings.Api);
             var name = Path.GetFileNameWithoutExtension(_settings.Socket);
             var networks = _settings.AutoCreate
-                ? new DockerNetworks(node.Context.ReadModels, api, name, node.System.Log)
+                ? new DockerNetworkMirror(node.Context.ReadModels, api, name, node.System.Log)
                 : null;
-            _watch = new(ask, node.Context.ReadModels, api, name, _version, networks, node.System.Log);
+            _reconciler = new(ask, node.Context.ReadModels, api, name, _version, networks, node.System.Log);
         }
 
-        var plugin = new DockerPlugin(ask, node.Context.ReadModels, _version, () => _watch?.Doubt());
+        var plugin = new DockerPlugin(ask, node.Context.ReadModels, _version, () => _reconciler?.RequestResync());
         _service.SetResult(new(plugin, node.System.Log));
     }
 
     /// <summary>
     /// Identifies the caller by sandbox, as shown by docker inspect. Docker does not pass the container.
     /// </summary>
-    private static Asker AskerOf(INodeCommand command) =>
+    private static Principal GetPrincipal(INodeCommand command) =>
         new(
             command is HandOverEndpointCommand { Sandbox: var path }
                 ? $"docker, sandbox {Path.GetFileName(path)}"
@@ -63,7 +63,7 @@ internal sealed class DockerIntegration : IAsyncDisposable
     {
         _service.TrySetCanceled(); // Fails requests still waiting for a node that did not start.
         await Server.DisposeAsync();
-        if (_watch is not null)
-            await _watch.DisposeAsync();
+        if (_reconciler is not null)
+            await _reconciler.DisposeAsync();
     }
 }

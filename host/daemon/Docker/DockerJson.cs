@@ -82,20 +82,23 @@ internal sealed partial class DockerJson : JsonSerializerContext
     /// </summary>
     public static string PublishedPorts(IReadOnlyDictionary<string, JsonElement>? options)
     {
-        const int Few = 10;
+        const int MaxListedPorts = 10;
         if (options?.GetValueOrDefault(PortMap) is not { ValueKind: JsonValueKind.Array } map)
             return "";
         var ports = map.Deserialize(Default.IReadOnlyListPortBinding)!;
-        var named = ports
-            .Take(Few)
+        var formatted = ports
+            .Take(MaxListedPorts)
             .Select(p =>
                 $"{(p.HostIP is { Length: > 0 } ip ? $"{ip}:" : "")}"
-                + $"{(p.HostPort > 0 ? $"{p.HostPort}:" : "")}{p.Port}/{ProtocolOf(p.Proto)}"
+                + $"{(p.HostPort > 0 ? $"{p.HostPort}:" : "")}{p.Port}/{GetProtocolName(p.Proto)}"
             );
-        return string.Join(' ', ports.Count > Few ? named.Append($"and {ports.Count - Few} more") : named);
+        return string.Join(
+            ' ',
+            ports.Count > MaxListedPorts ? formatted.Append($"and {ports.Count - MaxListedPorts} more") : formatted
+        );
     }
 
-    private static string ProtocolOf(int number) =>
+    private static string GetProtocolName(int number) =>
         number switch
         {
             6 => "tcp",

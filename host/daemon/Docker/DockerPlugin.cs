@@ -13,22 +13,22 @@ internal delegate Task<object> AskNode(INodeCommand command);
 /// </summary>
 internal sealed class DockerPlugin
 {
-    private static readonly string[] WithoutBody = ["Activate", "GetCapabilities", "GetDefaultAddressSpaces"];
+    private static readonly string[] MethodsWithoutBody = ["Activate", "GetCapabilities", "GetDefaultAddressSpaces"];
 
     private readonly NetworkDriver _networks;
     private readonly IpamDriver _ipam;
     private readonly PendingPools _pools = new();
-    private readonly Action _doubt;
+    private readonly Action _requestResync;
 
-    /// <param name="doubt">
+    /// <param name="requestResync">
     /// Called when dockerd may have lost an endpoint: it restarted, or released an address that is still in use.
     /// Also called when it uses a network that is not bound.
     /// </param>
-    public DockerPlugin(AskNode ask, ReadModels models, DockerVersion version, Action doubt)
+    public DockerPlugin(AskNode ask, ReadModels models, DockerVersion version, Action requestResync)
     {
-        _doubt = doubt;
-        _networks = new(ask, models, _pools, version, doubt);
-        _ipam = new(ask, models, _pools, doubt);
+        _requestResync = requestResync;
+        _networks = new(ask, models, _pools, version, requestResync);
+        _ipam = new(ask, models, _pools, requestResync);
     }
 
     /// <param name="method">The method from the request path, such as <c>NetworkDriver.Join</c>.</param>
@@ -37,9 +37,9 @@ internal sealed class DockerPlugin
     /// consumed the body. It then rolls the operation back.
     /// </param>
     /// <returns>The response, or null if the method is unknown.</returns>
-    public async Task<JsonObject?> Answer(string method, string body)
+    public async Task<JsonObject?> Handle(string method, string body)
     {
-        if (body.Length == 0 && !WithoutBody.Contains(method.Split('.')[^1]))
+        if (body.Length == 0 && !MethodsWithoutBody.Contains(method.Split('.')[^1]))
         {
             return DockerJson.Failure(
                 $"ipvland restarted during {method}, and Docker resent the request without its body. Retry the command."
@@ -51,8 +51,8 @@ internal sealed class DockerPlugin
             return method.Split('.') switch
             {
                 ["Plugin", "Activate"] => Activate(),
-                ["NetworkDriver", var name] => await _networks.Answer(name, body),
-                ["IpamDriver", var name] => await _ipam.Answer(name, body),
+                ["NetworkDriver", var name] => await _networks.Handle(name, body),
+                ["IpamDriver", var name] => await _ipam.Handle(name, body),
                 _ => null,
             };
         }
@@ -72,7 +72,7 @@ internal sealed class DockerPlugin
     private JsonObject Activate()
     {
         _pools.Clear();
-        _doubt();
+        _requestResync();
         return new() { ["Implements"] = new JsonArray("NetworkDriver", "IpamDriver") };
     }
 }
@@ -83,13 +83,13 @@ internal sealed class RefusedException(Refused refused) : Exception(refused.Reas
     public Refused Refused { get; } = refused;
 }
 
-internal static class Asking
+internal static class AskNodeExtensions
 {
     /// <exception cref="RefusedException">The node refused the command.</exception>
-    public static async Task<T> Granted<T>(this AskNode ask, INodeCommand command) =>
+    public static async Task<T> SendOrThrow<T>(this AskNode ask, INodeCommand command) =>
         await ask(command) switch
         {
-            T granted => granted,
+            T reply => reply,
             Refused refused => throw new RefusedException(refused),
             var other => throw new InvalidOperationException($"unexpected reply {other.GetType().Name}"),
         };

@@ -18,15 +18,15 @@ internal sealed record DockerService(DockerPlugin Plugin, ILoggingAdapter Log);
 /// </summary>
 internal static class DockerServer
 {
-    private const UnixFileMode OnlyRoot = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode OwnerOnlyMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const string ContentType = "application/vnd.docker.plugins.v1.2+json";
-    private const long MaxBody = ApiServer.MaxBody;
+    private const long MaxBody = ApiServer.MaxBodyBytes;
 
     /// <param name="service">Completes when the node is ready. Earlier requests wait for it.</param>
     public static async Task<WebApplication> Start(DockerSettings settings, TaskCompletionSource<DockerService> service)
     {
-        SocketPath.Clear(settings.Socket);
-        var builder = BareWeb.New();
+        SocketPath.Prepare(settings.Socket);
+        var builder = MinimalWebHost.CreateBuilder();
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.Limits.MaxRequestBodySize = MaxBody;
@@ -38,55 +38,67 @@ internal static class DockerServer
         app.Run(async context =>
         {
             var (plugin, log) = await service.Task.WaitAsync(context.RequestAborted);
-            await Answer(context, bodies, plugin, log);
+            await HandleRequest(context, bodies, plugin, log);
         });
         await app.StartAsync();
-        File.SetUnixFileMode(settings.Socket, OnlyRoot);
+        File.SetUnixFileMode(settings.Socket, OwnerOnlyMode);
         return app;
     }
 
-    private static async Task Answer(HttpContext context, BodyBudget bodies, DockerPlugin plugin, ILoggingAdapter log)
+    private static async Task HandleRequest(
+        HttpContext context,
+        BodyBudget bodies,
+        DockerPlugin plugin,
+        ILoggingAdapter log
+    )
     {
         var method = context.Request.Path.Value?.TrimStart('/') ?? "";
-        JsonObject? answer = null;
+        JsonObject? response = null;
         try
         {
-            var busy = await bodies.Run(context, async c => answer = await Safely(plugin, method, await Body(c), log));
+            var busy = await bodies.Run(context, async c =>
+                response = await InvokePlugin(plugin, method, await ReadBody(c), log)
+            );
             if (busy is not null)
-                answer = DockerJson.Failure([busy]);
+                response = DockerJson.Failure([busy]);
         }
         catch (Microsoft.AspNetCore.Http.BadHttpRequestException e)
             when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
         {
-            answer = DockerJson.Failure(
+            response = DockerJson.Failure(
                 $"{method}: the request exceeds the limit of {MaxBody} bytes. Use fewer options, labels or ports on "
                     + "the container or network."
             );
         }
 
-        context.Response.StatusCode = answer is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
+        context.Response.StatusCode = response is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
         context.Response.ContentType = ContentType;
         await context.Response.WriteAsync(
-            (answer ?? DockerJson.Failure($"ipvland does not implement {method}.")).ToJsonString(),
+            (response ?? DockerJson.Failure($"ipvland does not implement {method}.")).ToJsonString(),
             CancellationToken.None
         );
     }
 
-    private static async Task<string> Body(HttpContext context)
+    private static async Task<string> ReadBody(HttpContext context)
     {
         using var reader = new StreamReader(context.Request.Body, Encoding.UTF8);
         return await reader.ReadToEndAsync(context.RequestAborted);
     }
 
-    private static async Task<JsonObject?> Safely(DockerPlugin plugin, string method, string body, ILoggingAdapter log)
+    private static async Task<JsonObject?> InvokePlugin(
+        DockerPlugin plugin,
+        string method,
+        string body,
+        ILoggingAdapter log
+    )
     {
         try
         {
-            return await plugin.Answer(method, body);
+            return await plugin.Handle(method, body);
         }
         catch (Exception e)
         {
-            return DockerJson.Failure([Faults.Refuse(log, e, method, changes: true)]);
+            return DockerJson.Failure([Faults.ToRefusal(log, e, method, isMutating: true)]);
         }
     }
 }

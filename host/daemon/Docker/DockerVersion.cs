@@ -10,7 +10,7 @@ internal sealed class DockerVersion(string? file)
     /// <summary>The Engine API version of Docker 28.</summary>
     public static readonly Version Docker28 = new(1, 48);
 
-    private Version _api = Kept(file);
+    private Version _api = ReadCached(file);
 
     /// <summary>
     /// Whether dockerd installs only the default route with the highest gw-priority, and replaces it when that network
@@ -19,14 +19,14 @@ internal sealed class DockerVersion(string? file)
     public bool PicksDefaultRoute => Volatile.Read(ref _api) >= Docker28;
 
     /// <summary>Raises the known version after a request that older versions do not send.</summary>
-    public void IsAtLeast(Version api)
+    public void RaiseTo(Version api)
     {
         if (Volatile.Read(ref _api) < api)
-            Is(api);
+            Set(api);
     }
 
     /// <param name="api">The newest Engine API version that dockerd supports.</param>
-    public void Is(Version api)
+    public void Set(Version api)
     {
         if (Volatile.Read(ref _api) == api)
             return;
@@ -42,6 +42,6 @@ internal sealed class DockerVersion(string? file)
         }
     }
 
-    private static Version Kept(string? file) =>
+    private static Version ReadCached(string? file) =>
         File.Exists(file) && Version.TryParse(File.ReadAllText(file), out var api) ? api : new(0, 0);
 }

@@ -12,16 +12,16 @@ namespace IpvlanActors.Daemon.Docker;
 /// Implements the IpamDriver methods with addresses that are unique across the cluster. Docker requests an address
 /// before it creates the endpoint, so the address is reserved until then.
 /// </summary>
-internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools pools, Action doubt)
+internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools pools, Action requestResync)
 {
-    public const string Space = "ipvland";
+    public const string AddressSpace = "ipvland";
     private const string NetworkKey = "network";
     private const string TypeKey = "RequestAddressType";
     private const string Gateway = "com.docker.network.gateway";
 
     private readonly ReplayedAddresses _replayed = new();
 
-    public async Task<JsonObject?> Answer(string method, string body) =>
+    public async Task<JsonObject?> Handle(string method, string body) =>
         method switch
         {
             // The journal needs no replay, but requesting it makes dockerd load the plugin at startup and report what
@@ -29,36 +29,36 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
             "GetCapabilities" => new() { ["RequiresMACAddress"] = false, ["RequiresRequestReplay"] = true },
             "GetDefaultAddressSpaces" => new()
             {
-                ["LocalDefaultAddressSpace"] = Space,
-                ["GlobalDefaultAddressSpace"] = Space + "-global",
+                ["LocalDefaultAddressSpace"] = AddressSpace,
+                ["GlobalDefaultAddressSpace"] = AddressSpace + "-global",
             },
             "RequestPool" => await RequestPool(
                 JsonSerializer.Deserialize(body, DockerJson.Default.RequestPoolCall) ?? throw new JsonException("null")
             ),
-            "ReleasePool" => ReleasePool(Call(body)),
-            "RequestAddress" => await RequestAddress(Call(body)),
-            "ReleaseAddress" => await ReleaseAddress(Call(body)),
+            "ReleasePool" => ReleasePool(ParseAddressCall(body)),
+            "RequestAddress" => await RequestAddress(ParseAddressCall(body)),
+            "ReleaseAddress" => await ReleaseAddress(ParseAddressCall(body)),
             _ => null,
         };
 
-    private static IpFamily FamilyOf(RequestPoolCall call) => call.V6 ? IpFamily.V6 : IpFamily.V4;
+    private static IpFamily GetFamily(RequestPoolCall call) => call.V6 ? IpFamily.V6 : IpFamily.V4;
 
-    private static AddressCall Call(string body) =>
+    private static AddressCall ParseAddressCall(string body) =>
         JsonSerializer.Deserialize(body, DockerJson.Default.AddressCall) ?? throw new JsonException("null");
 
     private async Task<JsonObject> RequestPool(RequestPoolCall call)
     {
         var name = call.Options?.GetValueOrDefault(NetworkKey, "") ?? "";
         var subnet =
-            name.Length > 0 ? Existing(name, call)
-            : !string.IsNullOrEmpty(call.Pool) ? Read(call.Pool)
-            : (await ask.Granted<SubnetReply>(new ChooseSubnetCommand(FamilyOf(call), [.. pools.Subnets]))).Subnet;
-        Prefix? range = string.IsNullOrEmpty(call.SubPool) ? null : Read(call.SubPool);
+            name.Length > 0 ? SelectExistingSubnet(name, call)
+            : !string.IsNullOrEmpty(call.Pool) ? ParsePrefix(call.Pool)
+            : (await ask.SendOrThrow<SubnetReply>(new ChooseSubnetCommand(GetFamily(call), [.. pools.Subnets]))).Subnet;
+        Prefix? range = string.IsNullOrEmpty(call.SubPool) ? null : ParsePrefix(call.SubPool);
         var id = new PoolId(subnet, range, name);
         if (name.Length == 0 || string.IsNullOrEmpty(call.Pool))
             pools.Add(id);
-        if (NetworkOf(id) is { } network)
-            Expect(network);
+        if (FindNetwork(id) is { } network)
+            ExpectReplay(network);
         return new()
         {
             ["PoolID"] = id.ToString(),
@@ -67,7 +67,7 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
         };
     }
 
-    private void Expect(NetworkId network)
+    private void ExpectReplay(NetworkId network)
     {
         var view = models.View.Current;
         if (view.Networks.GetValueOrDefault(network)?.Binding is not null)
@@ -78,21 +78,21 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
     /// Returns a subnet of an existing network. dockerd retries indefinitely while the offered subnet overlaps a host
     /// route, as an L3 subnet does. The second request therefore fails and asks for an explicit subnet.
     /// </summary>
-    private Prefix Existing(string name, RequestPoolCall call)
+    private Prefix SelectExistingSubnet(string name, RequestPoolCall call)
     {
-        var (id, unknown) = References.Network(name, models);
-        if (unknown is not null)
-            throw new RefusedException(new(unknown));
-        var family = FamilyOf(call);
-        var subnets = SpecOf(id)!.SubnetsOf(family).Select(s => s.Prefix).ToList();
+        var (id, refusal) = ReferenceResolver.ResolveNetwork(name, models);
+        if (refusal is not null)
+            throw new RefusedException(new(refusal));
+        var family = GetFamily(call);
+        var subnets = FindSpec(id)!.GetSubnets(family).Select(s => s.Prefix).ToList();
         if (!string.IsNullOrEmpty(call.Pool))
         {
-            var asked = Read(call.Pool);
-            return subnets.Contains(asked)
-                ? asked
+            var requested = ParsePrefix(call.Pool);
+            return subnets.Contains(requested)
+                ? requested
                 : throw Refuse(
                     RefusalCodes.SubnetInvalid,
-                    $"--subnet {asked} is not a subnet of network {name}. Use one of its subnets: "
+                    $"--subnet {requested} is not a subnet of network {name}. Use one of its subnets: "
                         + $"{string.Join(", ", subnets)}."
                 );
         }
@@ -121,30 +121,30 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
     {
         if (!PoolId.TryParse(call.PoolID, out var pool))
             throw Refuse(RefusalCodes.NetworkUnknown, $"{call.PoolID} is not an ipvland address pool.");
-        Ip? wanted =
+        Ip? requested =
             string.IsNullOrEmpty(call.Address) ? null
             : Ip.TryParse(call.Address, out var ip) ? ip
             : throw Refuse(RefusalCodes.AddressInvalid, $"{call.Address} is not an IP address.");
         var isGateway = call.Options?.GetValueOrDefault(TypeKey) == Gateway;
         if (
-            NetworkOf(pool) is { } network
-            && SpecOf(network)?.Subnets.FirstOrDefault(s => s.Prefix == pool.Subnet) is { } subnet
+            FindNetwork(pool) is { } network
+            && FindSpec(network)?.Subnets.FirstOrDefault(s => s.Prefix == pool.Subnet) is { } subnet
         )
         {
             if (isGateway)
-                return Address(GatewayOf(subnet, wanted), pool.Subnet);
-            if (wanted is { } aux && subnet.Reserved.ContainsValue(aux))
-                return Address(aux, pool.Subnet);
-            if (wanted is { } again && _replayed.Take(again))
-                return Address(again, pool.Subnet);
-            var reserved = await ask.Granted<AddressReply>(
-                new ReserveAddressCommand(network.Value, pool.Subnet.Family, wanted)
+                return CreateAddressResponse(ResolveGateway(subnet, requested), pool.Subnet);
+            if (requested is { } aux && subnet.Reserved.ContainsValue(aux))
+                return CreateAddressResponse(aux, pool.Subnet);
+            if (requested is { } replayed && _replayed.TryConsume(replayed))
+                return CreateAddressResponse(replayed, pool.Subnet);
+            var reserved = await ask.SendOrThrow<AddressReply>(
+                new ReserveAddressCommand(network.Value, pool.Subnet.Family, requested)
             );
             return new() { ["Address"] = reserved.Address.ToString(), ["Data"] = new JsonObject() };
         }
 
         // The network does not exist yet and is validated on creation. No container address is requested before then.
-        if (!isGateway && wanted is null)
+        if (!isGateway && requested is null)
         {
             throw Refuse(
                 RefusalCodes.NetworkUnknown,
@@ -153,21 +153,21 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
             );
         }
 
-        if (isGateway && wanted is not null)
-            pools.GiveGateway(pool.Subnet);
-        return Address(wanted ?? First(pool.Subnet), pool.Subnet);
+        if (isGateway && requested is not null)
+            pools.MarkGatewaySpecified(pool.Subnet);
+        return CreateAddressResponse(requested ?? GetFirstUsable(pool.Subnet), pool.Subnet);
     }
 
-    private static Ip GatewayOf(SubnetSpec subnet, Ip? wanted) =>
-        wanted is null || wanted == subnet.Gateway || subnet.Gateway is null
-            ? wanted ?? subnet.Gateway ?? subnet.FirstUsable
+    private static Ip ResolveGateway(SubnetSpec subnet, Ip? requested) =>
+        requested is null || requested == subnet.Gateway || subnet.Gateway is null
+            ? requested ?? subnet.Gateway ?? subnet.FirstUsable
             : throw Refuse(
                 RefusalCodes.GatewayInvalid,
-                $"--gateway {wanted} conflicts with the existing gateway {subnet.Gateway} of subnet {subnet.Prefix}. "
+                $"--gateway {requested} conflicts with the existing gateway {subnet.Gateway} of subnet {subnet.Prefix}. "
                     + "Omit --gateway."
             );
 
-    private static Ip First(Prefix subnet) =>
+    private static Ip GetFirstUsable(Prefix subnet) =>
         new SubnetSpec(subnet, null, null, ImmutableSortedDictionary<string, Ip>.Empty, IsDefault: false).FirstUsable;
 
     private async Task<JsonObject> ReleaseAddress(AddressCall call)
@@ -175,24 +175,26 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
         if (
             !PoolId.TryParse(call.PoolID, out var pool)
             || !Ip.TryParse(call.Address, out var ip)
-            || NetworkOf(pool) is not { } network
+            || FindNetwork(pool) is not { } network
         )
         {
             return [];
         }
 
         var state = models.View.Current.Networks.GetValueOrDefault(network);
-        if (state?.ReservationOf(ip) is not null)
-            await ask.Granted<AddressReply>(new ReleaseReservationCommand(network.Value, ip));
-        else if (state?.BlockOf(ip)?.Value.Used.ContainsKey(ip) == true)
-            doubt();
+        if (state?.FindReservation(ip) is not null)
+            await ask.SendOrThrow<AddressReply>(new ReleaseReservationCommand(network.Value, ip));
+        else if (state?.FindBlock(ip)?.Value.Used.ContainsKey(ip) == true)
+            requestResync();
         return [];
     }
 
-    private NetworkId? NetworkOf(PoolId pool)
+    private NetworkId? FindNetwork(PoolId pool)
     {
         if (pool.Network.Length > 0)
-            return References.Network(pool.Network, models) is { Refusal: null } found ? found.Network : null;
+            return ReferenceResolver.ResolveNetwork(pool.Network, models) is { Refusal: null } found
+                ? found.Network
+                : null;
         foreach (var (id, network) in models.View.Current.Networks)
         {
             if (network.Spec!.Subnets.Any(s => s.Prefix == pool.Subnet))
@@ -202,14 +204,14 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
         return null;
     }
 
-    private NetworkSpec? SpecOf(NetworkId id) =>
+    private NetworkSpec? FindSpec(NetworkId id) =>
         models.View.Current.Networks.GetValueOrDefault(id)?.Spec
         ?? models.Catalogue.Current.Networks.GetValueOrDefault(id)?.Spec;
 
-    private static JsonObject Address(Ip ip, Prefix subnet) =>
+    private static JsonObject CreateAddressResponse(Ip ip, Prefix subnet) =>
         new() { ["Address"] = new InterfaceAddress(ip, subnet.Length).ToString(), ["Data"] = new JsonObject() };
 
-    private static Prefix Read(string text) =>
+    private static Prefix ParsePrefix(string text) =>
         Prefix.TryParse(text, out var prefix)
             ? prefix
             : throw Refuse(RefusalCodes.SubnetInvalid, $"invalid subnet {text}. Use CIDR, such as 192.168.1.0/24.");

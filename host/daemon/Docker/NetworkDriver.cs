@@ -21,14 +21,14 @@ internal sealed class NetworkDriver(
     ReadModels models,
     PendingPools pools,
     DockerVersion version,
-    Action doubt
+    Action requestResync
 )
 {
     /// <summary>The option that maps a Docker network to a cluster network: <c>-o network=blue</c>.</summary>
     public const string NetworkKey = "network";
     private const int IdDigits = 32;
 
-    public async Task<JsonObject?> Answer(string method, string body) =>
+    public async Task<JsonObject?> Handle(string method, string body) =>
         method switch
         {
             // The scope is local because ipvland coordinates addresses itself and does not need swarm. Global
@@ -54,9 +54,9 @@ internal sealed class NetworkDriver(
             _ => null,
         };
 
-    public static NetworkId NetworkIdOf(string docker) => NetworkId.Parse(Shortened(docker));
+    public static NetworkId ToNetworkId(string dockerId) => NetworkId.Parse(ShortenId(dockerId));
 
-    public static EndpointId EndpointIdOf(string docker) => EndpointId.Parse(Shortened(docker));
+    public static EndpointId ToEndpointId(string dockerId) => EndpointId.Parse(ShortenId(dockerId));
 
     private static T Read<T>(string body, System.Text.Json.Serialization.Metadata.JsonTypeInfo<T> type) =>
         JsonSerializer.Deserialize(body, type) ?? throw new JsonException("null");
@@ -67,34 +67,37 @@ internal sealed class NetworkDriver(
     /// </summary>
     private JsonObject CheckGateway(CreateNetworkCall call)
     {
-        version.IsAtLeast(DockerVersion.Docker28); // Older versions do not make this call.
+        version.RaiseTo(DockerVersion.Docker28); // Older versions do not make this call.
         var options = DockerJson.DriverOptions(call.Options);
         var skip =
-            NetworkOptions.AreWithoutGateway(options)
+            NetworkOptions.IsGatewayDisabled(options)
             || (
                 IsRouted(options)
-                && !(options.TryGetValue(NetworkKey, out var name) && References.Network(name, models).Refusal is null)
+                && !(
+                    options.TryGetValue(NetworkKey, out var name)
+                    && ReferenceResolver.ResolveNetwork(name, models).Refusal is null
+                )
             );
         return new() { ["SkipIPv4"] = skip, ["SkipIPv6"] = skip };
     }
 
     private static bool IsRouted(ImmutableSortedDictionary<string, string> options) =>
-        NetworkOptions.Mode.In(options) is "l3" or "l3s";
+        NetworkOptions.Mode.GetValue(options) is "l3" or "l3s";
 
     private async Task<JsonObject> Create(CreateNetworkCall call)
     {
         if (BindRules.Find(call.NetworkID, models.View.Current) is not null)
             return []; // A retry after a lost response.
         var options = DockerJson.DriverOptions(call.Options);
-        var name = options.GetValueOrDefault(NetworkKey, "docker-" + Shortened(call.NetworkID)[..12]);
+        var name = options.GetValueOrDefault(NetworkKey, "docker-" + ShortenId(call.NetworkID)[..12]);
         IpamData[] data = [.. call.IPv4Data ?? [], .. call.IPv6Data ?? []];
-        var asked = new RuntimeNetwork(
-            [.. data.Select(PoolOf)],
+        var requested = new RuntimeNetwork(
+            [.. data.Select(ParsePool)],
             options.Remove(NetworkKey),
             DockerJson.IsInternal(call.Options)
         );
 
-        if (IsOfSwarm(call.NetworkID) && asked is { Options.IsEmpty: true, Internal: false })
+        if (IsSwarmId(call.NetworkID) && requested is { Options.IsEmpty: true, Internal: false })
         {
             throw Refuse(
                 RefusalCodes.OptionInvalid,
@@ -103,7 +106,10 @@ internal sealed class NetworkDriver(
             );
         }
 
-        if (NetworkOptions.HostAccess.IsOn(asked.Options) && data.Any(d => d.AddressSpace != IpamDriver.Space))
+        if (
+            NetworkOptions.HostAccess.IsEnabled(requested.Options)
+            && data.Any(d => d.AddressSpace != IpamDriver.AddressSpace)
+        )
         {
             throw Refuse(
                 RefusalCodes.OptionInvalid,
@@ -112,34 +118,35 @@ internal sealed class NetworkDriver(
             );
         }
 
-        var exists = References.Network(name, models).Refusal is null;
-        if (!exists && BindRules.Check(name, asked) is { } unfit)
-            throw Refuse(unfit.Code, unfit.Text);
+        var exists = ReferenceResolver.ResolveNetwork(name, models).Refusal is null;
+        if (!exists && BindRules.Check(name, requested) is { } refusal)
+            throw Refuse(refusal.Code, refusal.Text);
         if (!exists)
         {
-            await ask.Granted<NetworkReply>(
-                new CreateNetworkCommand(Request(name, asked, data)) { Id = NetworkIdOf(call.NetworkID) }
+            await ask.SendOrThrow<NetworkReply>(
+                new CreateNetworkCommand(BuildRequest(name, requested, data)) { Id = ToNetworkId(call.NetworkID) }
             );
         }
 
-        var made = !exists || References.Network(name, models).Network.Value == Shortened(call.NetworkID);
-        await ask.Granted<NetworkReply>(new BindNetworkCommand(name, call.NetworkID, made, asked));
-        foreach (var pool in asked.Pools)
+        var isCreator =
+            !exists || ReferenceResolver.ResolveNetwork(name, models).Network.Value == ShortenId(call.NetworkID);
+        await ask.SendOrThrow<NetworkReply>(new BindNetworkCommand(name, call.NetworkID, isCreator, requested));
+        foreach (var pool in requested.Pools)
             pools.Remove(pool);
         return [];
     }
 
     /// <summary>Parses the pool, rejecting the 0.0.0.0/0 that the null IPAM driver sends.</summary>
-    private static Prefix PoolOf(IpamData data) =>
+    private static Prefix ParsePool(IpamData data) =>
         Prefix.TryParse(data.Pool, out var pool) && !pool.IsDefault
             ? pool
             : throw Refuse(RefusalCodes.NoFamily, "ipv4 pool is empty: use an IPAM driver that allocates addresses.");
 
-    private NetworkRequest Request(string name, RuntimeNetwork asked, IpamData[] data)
+    private NetworkRequest BuildRequest(string name, RuntimeNetwork requested, IpamData[] data)
     {
-        var pending = data.Select(d => Pending(d)).ToList();
-        var wasSkipped = IsRouted(asked.Options) && data.All(d => string.IsNullOrEmpty(d.Gateway));
-        var noGateway = wasSkipped || NetworkOptions.AreWithoutGateway(asked.Options);
+        var pending = data.Select(d => GetPendingPool(d)).ToList();
+        var wasSkipped = IsRouted(requested.Options) && data.All(d => string.IsNullOrEmpty(d.Gateway));
+        var noGateway = wasSkipped || NetworkOptions.IsGatewayDisabled(requested.Options);
         return new()
         {
             Name = name,
@@ -150,28 +157,28 @@ internal sealed class NetworkDriver(
                 :
                 [
                     .. data.Zip(pending)
-                        .Where(d => d.Second is null or { GatewayGiven: true })
-                        .Select(d => Bare(d.First.Gateway))
+                        .Where(d => d.Second is null or { IsGatewaySpecified: true })
+                        .Select(d => StripPrefixLength(d.First.Gateway))
                         .OfType<string>(),
                 ],
             Ranges = [.. pending.Select(p => p?.Range).OfType<Prefix>().Select(r => r.ToString())],
             AuxAddresses =
             [
                 .. data.SelectMany(d => d.AuxAddresses ?? ImmutableDictionary<string, string>.Empty)
-                    .Select(a => KeyValuePair.Create(a.Key, Bare(a.Value)!)),
+                    .Select(a => KeyValuePair.Create(a.Key, StripPrefixLength(a.Value)!)),
             ],
-            Internal = asked.Internal,
-            Ipv4 = asked.Pools.Any(p => p.Family == IpFamily.V4),
+            Internal = requested.Internal,
+            Ipv4 = requested.Pools.Any(p => p.Family == IpFamily.V4),
             Options = wasSkipped
-                ? asked.Options.SetItem(NetworkOptions.Gateway.Key, NetworkOptions.None)
-                : asked.Options,
+                ? requested.Options.SetItem(NetworkOptions.Gateway.Key, NetworkOptions.None)
+                : requested.Options,
         };
     }
 
     /// <summary>Returns the pending pool, or null if another IPAM driver allocates the addresses.</summary>
-    private PendingPool? Pending(IpamData data)
+    private PendingPool? GetPendingPool(IpamData data)
     {
-        if (data.AddressSpace != IpamDriver.Space)
+        if (data.AddressSpace != IpamDriver.AddressSpace)
             return null;
         return pools.Find(Prefix.Parse(data.Pool!))
             ?? throw Refuse(
@@ -184,7 +191,7 @@ internal sealed class NetworkDriver(
 
     private async Task<JsonObject> Delete(CreateNetworkCall call)
     {
-        await ask.Granted<NetworkReply>(new UnbindNetworkCommand(call.NetworkID));
+        await ask.SendOrThrow<NetworkReply>(new UnbindNetworkCommand(call.NetworkID));
         return [];
     }
 
@@ -192,7 +199,7 @@ internal sealed class NetworkDriver(
     {
         if (BindRules.Find(call.NetworkID, models.View.Current) is not { } network)
         {
-            doubt();
+            requestResync();
             throw Refuse(
                 RefusalCodes.NetworkUnknown,
                 $"network id {call.NetworkID} not found: it is not bound to an ipvland network. If this host or "
@@ -204,9 +211,9 @@ internal sealed class NetworkDriver(
         var reply = await ask(
             new CreateEndpointCommand(
                 network.Value,
-                EndpointIdOf(call.EndpointID),
-                Bare(call.Interface?.Address),
-                Bare(call.Interface?.AddressIPv6),
+                ToEndpointId(call.EndpointID),
+                StripPrefixLength(call.Interface?.Address),
+                StripPrefixLength(call.Interface?.AddressIPv6),
                 call.Interface?.MacAddress,
                 WantsDefaultRoute(call)
             )
@@ -217,11 +224,14 @@ internal sealed class NetworkDriver(
         if (
             reply is Refused
             {
-                Reasons: [{ Code: RefusalCodes.AddressInUse or RefusalCodes.AddressElsewhere } taken, ..]
+                Reasons: [{ Code: RefusalCodes.AddressInUse or RefusalCodes.AddressElsewhere } conflict, ..]
             }
         )
         {
-            throw Refuse(taken.Code, $"{taken.Text} {OfDockersOwn(models.View.Current.Networks[network].Spec!.Name)}");
+            throw Refuse(
+                conflict.Code,
+                $"{conflict.Text} {GetIpamConflictAdvice(models.View.Current.Networks[network].Spec!.Name)}"
+            );
         }
 
         if (reply is Refused refused)
@@ -245,13 +255,13 @@ internal sealed class NetworkDriver(
     /// <summary>
     /// Explains an address conflict. This plugin reserves its addresses, so another IPAM chose this one.
     /// </summary>
-    private static string OfDockersOwn(string network) =>
+    private static string GetIpamConflictAdvice(string network) =>
         "The address was chosen by Docker's default IPAM driver, which is unaware of other hosts. Create the Docker "
         + $"network with '--ipam-driver ipvland --ipam-opt network={network}', or pass a free address with --ip.";
 
     private async Task<JsonObject> DeleteEndpoint(EndpointCall call)
     {
-        var id = EndpointIdOf(call.EndpointID);
+        var id = ToEndpointId(call.EndpointID);
         if (
             models.View.Current.Endpoints.ContainsKey(id)
             && await ask(new RemoveEndpointCommand(id.Value)) is Refused refused
@@ -266,32 +276,32 @@ internal sealed class NetworkDriver(
 
     private async Task<JsonObject> Join(EndpointCall call)
     {
-        var reply = await ask.Granted<HandOverReply>(
-            new HandOverEndpointCommand(EndpointIdOf(call.EndpointID), call.SandboxKey ?? "")
+        var reply = await ask.SendOrThrow<HandOverReply>(
+            new HandOverEndpointCommand(ToEndpointId(call.EndpointID), call.SandboxKey ?? "")
             {
                 PicksDefault = version.PicksDefaultRoute,
             }
         );
         var gateways = reply.Routes.Where(r => r is { IsDefault: true, NextHop: not null }).ToList();
-        var answer = new JsonObject
+        var response = new JsonObject
         {
             ["InterfaceName"] = new JsonObject { ["SrcName"] = reply.Link.Value, ["DstPrefix"] = "eth" },
             ["StaticRoutes"] = new JsonArray([
-                .. WaysTo(gateways).Concat(reply.Routes.Except(gateways)).Select(StaticRoute),
+                .. GetGatewayRoutes(gateways).Concat(reply.Routes.Except(gateways)).Select(StaticRoute),
             ]),
             ["DisableGatewayService"] = true, // Otherwise Docker adds a bridge if there is no gateway.
         };
         foreach (var route in gateways)
         {
-            answer[route.Destination.Family == IpFamily.V4 ? "Gateway" : "GatewayIPv6"] =
+            response[route.Destination.Family == IpFamily.V4 ? "Gateway" : "GatewayIPv6"] =
                 route.NextHop!.Value.ToString();
         }
 
-        return answer;
+        return response;
     }
 
     /// <summary>Returns routes to gateways outside the subnets, which dockerd accepts only with such a route.</summary>
-    private static IEnumerable<Route> WaysTo(IEnumerable<Route> gateways) =>
+    private static IEnumerable<Route> GetGatewayRoutes(IEnumerable<Route> gateways) =>
         gateways
             .Where(r => r.OnLink)
             .Select(r => Route.InContainer(Prefix.Single(r.NextHop!.Value), null, r.Device!.Value));
@@ -308,17 +318,18 @@ internal sealed class NetworkDriver(
         };
     }
 
-    private static bool IsOfSwarm(string id) => id.Length < IdDigits || !id.All(char.IsAsciiHexDigitLower);
+    private static bool IsSwarmId(string id) => id.Length < IdDigits || !id.All(char.IsAsciiHexDigitLower);
 
-    private static string? Bare(string? address) => string.IsNullOrEmpty(address) ? null : address.Split('/')[0];
+    private static string? StripPrefixLength(string? address) =>
+        string.IsNullOrEmpty(address) ? null : address.Split('/')[0];
 
     private static RefusedException Refuse(string code, string text) => new(new Refused(new Refusal(code, text)));
 
     /// <summary>
     /// Truncates Docker's 64-digit random hex ID to 32 digits. Swarm IDs are not hex, so they are hashed.
     /// </summary>
-    private static string Shortened(string id) =>
-        !IsOfSwarm(id)
+    private static string ShortenId(string id) =>
+        !IsSwarmId(id)
             ? id[..IdDigits]
             : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(id)))[..IdDigits];
 }

@@ -43,15 +43,15 @@ internal sealed class PendingPools
     public void Add(PoolId pool)
     {
         lock (_lock)
-            _pools[pool.Subnet] = new(pool.Range, pool.Network, GatewayGiven: false);
+            _pools[pool.Subnet] = new(pool.Range, pool.Network, IsGatewaySpecified: false);
     }
 
-    public void GiveGateway(Prefix subnet)
+    public void MarkGatewaySpecified(Prefix subnet)
     {
         lock (_lock)
         {
             if (_pools.TryGetValue(subnet, out var pool))
-                _pools[subnet] = pool with { GatewayGiven = true };
+                _pools[subnet] = pool with { IsGatewaySpecified = true };
         }
     }
 
@@ -84,4 +84,4 @@ internal sealed class PendingPools
     }
 }
 
-internal sealed record PendingPool(Prefix? Range, string Network, bool GatewayGiven);
+internal sealed record PendingPool(Prefix? Range, string Network, bool IsGatewaySpecified);

@@ -18,7 +18,7 @@ internal sealed class ReplayedAddresses
             _expected.UnionWith(endpoints.SelectMany(e => e.Addresses).Select(a => a.Address));
     }
 
-    public bool Take(Ip address)
+    public bool TryConsume(Ip address)
     {
         lock (_lock)
             return _expected.Remove(address);

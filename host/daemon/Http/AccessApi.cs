@@ -7,7 +7,7 @@ namespace IpvlanActors.Daemon.Http;
 internal static class AccessApi
 {
     private const string Path = "/v1/access/revoked";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(100);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(100);
 
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
@@ -21,19 +21,19 @@ internal static class AccessApi
                     ContractJson.Default.RevokedAccess
                 )
             )
-            .Is(
+            .WithOperation(
                 "List revoked certificates and tokens, keyed by holder",
                 typeof(IReadOnlyList<RevokedAccess>),
-                OperationMetadata.Paged
+                OperationMetadata.PagingParameters
             );
-        app.MapPut(Path + "/{holder}", (string holder) => Change(node, holder, isRevoked: true))
-            .Is("Revoke access on every host, by name or by the SHA-256 of a certificate or token", null);
-        app.MapDelete(Path + "/{holder}", (string holder) => Change(node, holder, isRevoked: false))
-            .Is("Restore access for a revoked name, certificate or token", null);
+        app.MapPut(Path + "/{holder}", (string holder) => SetRevoked(node, holder, isRevoked: true))
+            .WithOperation("Revoke access on every host, by name or by the SHA-256 of a certificate or token", null);
+        app.MapDelete(Path + "/{holder}", (string holder) => SetRevoked(node, holder, isRevoked: false))
+            .WithOperation("Restore access for a revoked name, certificate or token", null);
     }
 
-    private static async Task<IResult> Change(Node node, string holder, bool isRevoked) =>
-        await node.Ask(new ChangeAccessCommand(holder, isRevoked), Patience) is Refused refused
+    private static async Task<IResult> SetRevoked(Node node, string holder, bool isRevoked) =>
+        await node.Ask(new ChangeAccessCommand(holder, isRevoked), CommandTimeout) is Refused refused
             ? Problems.From(refused)
             : Results.NoContent();
 }

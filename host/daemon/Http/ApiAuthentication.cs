@@ -9,16 +9,16 @@ namespace IpvlanActors.Daemon.Http;
 /// Identifies the caller. Users of the Unix socket are administrators, since its file mode controls access. All other
 /// callers need a client certificate or a token.
 /// </summary>
-internal sealed class ApiAuthentication(RequestDelegate next, NodeFacts facts)
+internal sealed class ApiAuthentication(RequestDelegate next, DaemonContext daemon)
 {
-    private readonly RemoteCredentials _credentials = new(facts);
-    private readonly RemoteAccess _remote = new(facts.Node.Context.ReadModels.RevocationList);
+    private readonly RemoteCredentials _credentials = new(daemon);
+    private readonly RemoteAccess _remote = new(daemon.Node.Context.ReadModels.RevocationList);
 
     public async Task InvokeAsync(HttpContext context)
     {
         if (context.Features.Get<SocketUser>() is { } user)
         {
-            Asker.Current = user.Asker(context.Request);
+            Principal.Current = user.GetPrincipal(context.Request);
             await next(context);
             return;
         }
@@ -30,30 +30,31 @@ internal sealed class ApiAuthentication(RequestDelegate next, NodeFacts facts)
         Authentication Authenticate() =>
             certificate is null
                 ? _credentials.Validate(header)
-                : _credentials.Validate(certificate, facts.Settings.ApiTcp?.Clients?.Authorities ?? []);
+                : _credentials.Validate(certificate, daemon.Settings.ApiTcp?.Clients?.Authorities ?? []);
     }
 
     /// <summary>Marks connections as trusted, for a socket that only administrators can open.</summary>
-    public static void LetIn(ListenOptions socket) =>
-        socket.Use(enter =>
+    public static void TrustSocketUsers(ListenOptions socket) =>
+        socket.Use(nextHandler =>
             connection =>
             {
-                connection.Features.Set(SocketUser.Of(connection));
-                return enter(connection);
+                connection.Features.Set(SocketUser.FromConnection(connection));
+                return nextHandler(connection);
             }
         );
 
-    /// <param name="current">Returns the settings after any reloads.</param>
-    public static void Secure(HttpsConnectionAdapterOptions https, ApiTcp tcp, Func<ApiTcp> current)
+    /// <param name="getSettings">Returns the settings after any reloads.</param>
+    public static void ConfigureTls(HttpsConnectionAdapterOptions https, ApiTcp tcp, Func<ApiTcp> getSettings)
     {
         https.ServerCertificate = tcp.Certificate;
-        var certificate = new FreshCertificate(() => (current().Certificate, current().Chain));
-        https.OnAuthenticate = (_, tls) => certificate.Show(tls);
+        var certificate = new ReloadableCertificate(() => (getSettings().Certificate, getSettings().Chain));
+        https.OnAuthenticate = (_, tls) => certificate.ApplyTo(tls);
         if (tcp.Clients is null)
             return;
         https.ClientCertificateMode = tcp.Tokens is null
             ? ClientCertificateMode.RequireCertificate
             : ClientCertificateMode.AllowCertificate;
-        https.ClientCertificateValidation = (shown, _, _) => current().Clients!.Signed(shown);
+        https.ClientCertificateValidation = (clientCertificate, _, _) =>
+            getSettings().Clients!.IsTrusted(clientCertificate);
     }
 }

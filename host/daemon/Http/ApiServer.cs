@@ -11,36 +11,36 @@ namespace IpvlanActors.Daemon.Http;
 /// </summary>
 internal static class ApiServer
 {
-    public const long MaxBody = 1 << 20;
+    public const long MaxBodyBytes = 1 << 20;
 
-    public static async Task<WebApplication> Start(NodeFacts facts)
+    public static async Task<WebApplication> Start(DaemonContext daemon)
     {
-        var settings = facts.Settings;
-        SocketPath.Clear(settings.Socket);
-        var app = Build(facts, kestrel => kestrel.ListenUnixSocket(settings.Socket, o =>
+        var settings = daemon.Settings;
+        SocketPath.Prepare(settings.Socket);
+        var app = Build(daemon, kestrel => kestrel.ListenUnixSocket(settings.Socket, o =>
             {
                 o.Protocols = HttpProtocols.Http1;
-                ApiAuthentication.LetIn(o);
-                ConnectionLimit.Guard(o);
+                ApiAuthentication.TrustSocketUsers(o);
+                ConnectionLimit.Apply(o);
             }));
         await app.StartAsync();
-        settings.ApiGroup.Allow(settings.Socket);
+        settings.ApiGroup.GrantAccess(settings.Socket);
         return app;
     }
 
     /// <param name="listen">
-    /// Configures the listener. Callers must authenticate unless it uses <see cref="ApiAuthentication.LetIn"/>.
+    /// Configures the listener. Callers must authenticate unless it uses <see cref="ApiAuthentication.TrustSocketUsers"/>.
     /// </param>
-    public static WebApplication Build(NodeFacts facts, Action<KestrelServerOptions> listen)
+    public static WebApplication Build(DaemonContext daemon, Action<KestrelServerOptions> listen)
     {
-        var builder = BareWeb.New();
+        var builder = MinimalWebHost.CreateBuilder();
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
-            kestrel.Limits.MaxRequestBodySize = MaxBody;
+            kestrel.Limits.MaxRequestBodySize = MaxBodyBytes;
             kestrel.AddServerHeader = false;
             listen(kestrel);
         });
-        if (facts.Settings.ApiTcp is not null)
+        if (daemon.Settings.ApiTcp is not null)
             builder.WebHost.UseKestrelHttpsConfiguration();
         // Throw on malformed requests, so that the response can explain the error.
         builder.Services.Configure<RouteHandlerOptions>(o => o.ThrowOnBadRequest = true);
@@ -49,34 +49,34 @@ internal static class ApiServer
         );
 
         var app = builder.Build();
-        app.UseMiddleware<ProblemMiddleware>(facts.Node.System.Log);
-        app.UseMiddleware<ApiAuthentication>(facts);
+        app.UseMiddleware<ProblemMiddleware>(daemon.Node.System.Log);
+        app.UseMiddleware<ApiAuthentication>(daemon);
         app.UseMiddleware<QueryLimits>();
-        var bodies = app.Services.GetRequiredService<BodyBudget>();
-        app.Use((context, next) => LimitBodies(context, next, bodies));
-        Map(app, facts, isOpen: false);
+        var budget = app.Services.GetRequiredService<BodyBudget>();
+        app.Use((context, next) => LimitBodies(context, next, budget));
+        Map(app, daemon, isPublic: false);
         return app;
     }
 
     /// <summary>Routes that take no body never read one, so they use none of the budget.</summary>
-    private static async Task LimitBodies(HttpContext context, RequestDelegate next, BodyBudget bodies)
+    private static async Task LimitBodies(HttpContext context, RequestDelegate next, BodyBudget budget)
     {
-        if (context.GetEndpoint()?.Metadata.GetMetadata<Operation>()?.Request is null)
+        if (context.GetEndpoint()?.Metadata.GetMetadata<Operation>()?.RequestType is null)
             await next(context);
-        else if (await bodies.Run(context, next) is { } busy)
+        else if (await budget.Run(context, next) is { } busy)
             await Problems.From(new Refused(busy)).ExecuteAsync(context);
     }
 
     /// <summary>Maps the API routes shared by all listeners.</summary>
-    /// <param name="isOpen">Whether any local user can reach the listener. If so, expensive routes are omitted.</param>
-    public static void Map(IEndpointRouteBuilder app, NodeFacts facts, bool isOpen)
+    /// <param name="isPublic">Whether any local user can reach the listener. If so, expensive routes are omitted.</param>
+    public static void Map(IEndpointRouteBuilder app, DaemonContext daemon, bool isPublic)
     {
-        NetworkApi.Map(app, facts.Node);
-        EndpointApi.Map(app, facts.Node);
-        NodeApi.Map(app, facts, isOpen);
-        BgpApi.Map(app, facts);
-        AccessApi.Map(app, facts.Node);
-        EventApi.Map(app, facts.Node);
-        JournalApi.Map(app, facts.Settings.JournalPath);
+        NetworkApi.Map(app, daemon.Node);
+        EndpointApi.Map(app, daemon.Node);
+        NodeApi.Map(app, daemon, isPublic);
+        BgpApi.Map(app, daemon);
+        AccessApi.Map(app, daemon.Node);
+        EventApi.Map(app, daemon.Node);
+        JournalApi.Map(app, daemon.Settings.JournalPath);
     }
 }

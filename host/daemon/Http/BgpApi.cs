@@ -9,24 +9,27 @@ namespace IpvlanActors.Daemon.Http;
 /// <summary>/v1/bgp</summary>
 internal static class BgpApi
 {
-    public static void Map(IEndpointRouteBuilder app, NodeFacts facts) =>
-        app.MapGet("/v1/bgp", () => Results.Json(Of(facts.Node.Context), ContractJson.Default.BgpDetail))
-            .Is("Get the address blocks and next hops for this host's BGP daemon to announce", typeof(BgpDetail));
+    public static void Map(IEndpointRouteBuilder app, DaemonContext daemon) =>
+        app.MapGet("/v1/bgp", () => Results.Json(ToContract(daemon.Node.Context), ContractJson.Default.BgpDetail))
+            .WithOperation(
+                "Get the address blocks and next hops for this host's BGP daemon to announce",
+                typeof(BgpDetail)
+            );
 
-    private static BgpDetail Of(NodeContext node) =>
+    private static BgpDetail ToContract(NodeContext node) =>
         new(
             node.HostName,
             node.BgpTable,
             [
                 .. node
                     .View.Current.Networks.Where(n => n.Value.Spec is { IsRouted: true })
-                    .Select(n => Of(n.Key, n.Value, node.ReadModels))
+                    .Select(n => ToContract(n.Key, n.Value, node.ReadModels))
                     .OrderBy(n => n.Name, StringComparer.Ordinal),
             ],
             node.ReadModels.Fence?.Text ?? ""
         );
 
-    private static BgpNetwork Of(NetworkId id, HostNetworkState network, ReadModels models) =>
+    private static BgpNetwork ToContract(NetworkId id, HostNetworkState network, ReadModels models) =>
         new(
             network.Spec!.Name,
             network.Parent?.Name.Value ?? "",
@@ -42,12 +45,12 @@ internal static class BgpApi
     /// </summary>
     private static string NextHop(NetworkId id, HostNetworkState network, IpFamily family, ReadModels models)
     {
-        var told = models.Routes.Current.Own.Where(ad => ad.Network == id && ad.Family == family);
-        var hop = RouteOrigin.NextHop(
+        var advertised = models.Routes.Current.Own.Where(ad => ad.Network == id && ad.Family == family);
+        var hop = RouteOrigin.SelectNextHop(
             network,
             family,
             models.Kernel.Current.Observed,
-            told.Select(ad => (Ip?)ad.NextHop).FirstOrDefault()
+            advertised.Select(ad => (Ip?)ad.NextHop).FirstOrDefault()
         );
         return hop is { IsLinkLocal: false } ip && ip.Family == family ? ip.ToString() : "";
     }

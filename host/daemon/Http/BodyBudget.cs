@@ -35,7 +35,7 @@ internal sealed class BodyBudget
     {
         if (await TryRun(context, handler))
             return null;
-        Instruments.TurnedAway("request bodies", "full");
+        Instruments.RecordRejection("request bodies", "full");
 
         // Discard the body. A client that is still sending it would otherwise see a broken pipe, not the response.
         await context.Request.BodyReader.CopyToAsync(Stream.Null, context.RequestAborted);
@@ -47,7 +47,7 @@ internal sealed class BodyBudget
         using var lease = new Lease(this);
         var fits = context.Request.ContentLength switch
         {
-            > ApiServer.MaxBody => true, // The first read fails with 413, which tells the caller not to retry.
+            > ApiServer.MaxBodyBytes => true, // The first read fails with 413, which tells the caller not to retry.
             { } length => lease.TryGrow(length),
             null => await TryBuffer(context, lease),
         };

@@ -11,68 +11,68 @@ namespace IpvlanActors.Daemon.Http;
 /// <summary>/v1/endpoints</summary>
 internal static class EndpointApi
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(55);
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
         app.MapPost("/v1/endpoints", async (HttpContext http, JoinEndpointRequest r) =>
-                await Join(node, r, Keys.Of(http), http.RequestAborted)
+                await Join(node, r, IdempotencyKeyHeader.Read(http), http.RequestAborted)
             )
-            .Is(
+            .WithOperation(
                 new Operation(
                     "Create an endpoint, allocate its addresses and join it to a namespace",
                     typeof(EndpointDetail),
                     StatusCodes.Status200OK
                 )
                 {
-                    Request = typeof(JoinEndpointRequest),
-                    Parameters = OperationMetadata.Keyed,
+                    RequestType = typeof(JoinEndpointRequest),
+                    Parameters = OperationMetadata.IdempotencyParameters,
                 }
             );
-        app.MapPost("/v1/endpoints/{name}/check", async (string name, CheckRequest r, CancellationToken gone) =>
-                await Ask(
+        app.MapPost("/v1/endpoints/{name}/check", async (string name, CheckRequest r, CancellationToken aborted) =>
+                await Execute(
                     node,
-                    new CheckEndpointCommand(name, r.Network ?? "") { Wish = NetworkApi.ExpectedOf(r.Wish) },
-                    gone
+                    new CheckEndpointCommand(name, r.Network ?? "") { Expected = NetworkApi.ToExpectedNetwork(r.Wish) },
+                    aborted
                 )
             )
-            .Is(
+            .WithOperation(
                 new Operation(
                     "Check that an endpoint is joined and fully configured in the kernel (read-only)",
                     typeof(EndpointDetail),
                     StatusCodes.Status200OK
                 )
                 {
-                    Request = typeof(CheckRequest),
+                    RequestType = typeof(CheckRequest),
                 }
             );
-        app.MapPost("/v1/endpoints/{name}/leave", async (string name, CancellationToken gone) =>
-                await Ask(node, new LeaveEndpointCommand(name), gone)
+        app.MapPost("/v1/endpoints/{name}/leave", async (string name, CancellationToken aborted) =>
+                await Execute(node, new LeaveEndpointCommand(name), aborted)
             )
-            .Is("Detach an endpoint from its namespace and keep its addresses", typeof(EndpointDetail));
-        app.MapDelete("/v1/endpoints/{name}", async (string name, string? network, CancellationToken gone) =>
-                await Ask(node, new RemoveEndpointCommand(name) { Network = network }, gone)
+            .WithOperation("Detach an endpoint from its namespace and keep its addresses", typeof(EndpointDetail));
+        app.MapDelete("/v1/endpoints/{name}", async (string name, string? network, CancellationToken aborted) =>
+                await Execute(node, new RemoveEndpointCommand(name) { Network = network }, aborted)
             )
-            .Is(
+            .WithOperation(
                 "Remove an endpoint, release its addresses and return its last state",
                 typeof(EndpointDetail),
                 new OperationParameter("network", "query", "Only match an endpoint in this network.")
             );
         app.MapGet("/v1/endpoints", (HttpContext http, string? network) => List(http, network, node.Context.ReadModels))
-            .Is(
+            .WithOperation(
                 "List the endpoints on this host, keyed by ID",
                 typeof(IReadOnlyList<EndpointSummary>),
-                [.. OperationMetadata.Paged, new("network", "query", "Filter by network.")]
+                [.. OperationMetadata.PagingParameters, new("network", "query", "Filter by network.")]
             );
         app.MapGet("/v1/endpoints/{name}", (string name) =>
             {
-                var (endpoint, refusal) = References.Endpoint(name, node.Context.ReadModels);
+                var (endpoint, refusal) = ReferenceResolver.ResolveEndpoint(name, node.Context.ReadModels);
                 return endpoint is null
                     ? Problems.From(new Refused(refusal!))
-                    : Result(endpoint, node.Context.ReadModels);
+                    : ToDetailResponse(endpoint, node.Context.ReadModels);
             })
-            .Is("Get an endpoint by name, ID or unique ID prefix", typeof(EndpointDetail));
+            .WithOperation("Get an endpoint by name, ID or unique ID prefix", typeof(EndpointDetail));
     }
 
     private static async Task<IResult> Join(Node node, JoinEndpointRequest r, string? key, CancellationToken aborted)
@@ -86,46 +86,46 @@ internal static class EndpointApi
             string.IsNullOrEmpty(r.IfName) ? "eth0" : r.IfName
         )
         {
-            Wish = NetworkApi.ExpectedOf(r.Wish),
+            Expected = NetworkApi.ToExpectedNetwork(r.Wish),
             MustBeNew = r.MustBeNew,
-            Addresses = r.Addresses is null ? null : NetworkApi.Texts(r.Addresses, "addresses"),
-            Routes = r.Routes is null ? null : NetworkApi.Texts(r.Routes, "routes"),
+            Addresses = r.Addresses is null ? null : NetworkApi.ValidateList(r.Addresses, "addresses"),
+            Routes = r.Routes is null ? null : NetworkApi.ValidateList(r.Routes, "routes"),
             BringsDefault = r.DefaultRoute,
             Bandwidth = r.Bandwidth is { } b
-                ? Bandwidth.Of(b.IngressRate, b.IngressBurst, b.EgressRate, b.EgressBurst)
+                ? Bandwidth.Create(b.IngressRate, b.IngressBurst, b.EgressRate, b.EgressBurst)
                 : null,
             Key = key,
         };
-        var answer = await node.Ask(command, Patience, aborted);
-        if (answer is EndpointReply joined && r.MustBeNew && aborted.IsCancellationRequested)
-            await Undo(node, joined);
-        return Answer(answer, node);
+        var reply = await node.Ask(command, CommandTimeout, aborted);
+        if (reply is EndpointReply joined && r.MustBeNew && aborted.IsCancellationRequested)
+            await RollBackJoin(node, joined);
+        return ToResponse(reply, node);
     }
 
     /// <summary>Removes an endpoint whose caller has disconnected and would never remove it.</summary>
-    private static async Task Undo(Node node, EndpointReply joined)
+    private static async Task RollBackJoin(Node node, EndpointReply joined)
     {
         var command = new RemoveEndpointCommand(joined.Endpoint.Endpoint.Value);
-        while (await node.Ask(command, Patience) is Refused { Reasons: [{ Code: RefusalCodes.Busy }] })
-            await Task.Delay(Pause);
+        while (await node.Ask(command, CommandTimeout) is Refused { Reasons: [{ Code: RefusalCodes.Busy }] })
+            await Task.Delay(RetryInterval);
     }
 
-    private static async Task<IResult> Ask(Node node, INodeCommand command, CancellationToken gone) =>
-        Answer(await node.Ask(command, Patience, gone), node);
+    private static async Task<IResult> Execute(Node node, INodeCommand command, CancellationToken aborted) =>
+        ToResponse(await node.Ask(command, CommandTimeout, aborted), node);
 
-    private static IResult Answer(object answer, Node node) =>
-        answer switch
+    private static IResult ToResponse(object commandReply, Node node) =>
+        commandReply switch
         {
-            EndpointReply reply => Result(reply.Endpoint, node.Context.ReadModels, reply),
+            EndpointReply reply => ToDetailResponse(reply.Endpoint, node.Context.ReadModels, reply),
             var other => Problems.From((Refused)other),
         };
 
     private static IResult List(HttpContext http, string? network, ReadModels models)
     {
-        var endpoints = Showing.Endpoints(models);
+        var endpoints = StateItems.ListEndpoints(models);
         if (!string.IsNullOrEmpty(network))
         {
-            var (id, refusal) = References.Network(network, models);
+            var (id, refusal) = ReferenceResolver.ResolveNetwork(network, models);
             if (refusal is not null)
                 return Problems.From(new Refused(refusal));
             endpoints = endpoints.Where(e => e.State.Network == id);
@@ -136,30 +136,32 @@ internal static class EndpointApi
             endpoints,
             e => e.Key,
             all => all.OrderBy(e => e.State.Created).ThenBy(e => e.State.Name, StringComparer.Ordinal),
-            ContractForm.Of,
+            ContractMapper.Map,
             ContractJson.Default.EndpointSummary
         );
     }
 
-    private static IResult Result(EndpointState e, ReadModels models, EndpointReply? reply = null)
+    private static IResult ToDetailResponse(EndpointState e, ReadModels models, EndpointReply? reply = null)
     {
         var spec = models.View.Current.Networks.GetValueOrDefault(e.Network)?.Spec;
-        var routes = Showing.RoutesOf(e, models);
-        var link = Showing.LinkOf(e, models);
+        var routes = StateItems.GetRoutes(e, models);
+        var link = StateItems.GetLink(e, models);
         // The command's reply is more recent than the last kernel scan.
-        var shown = reply is null ? Showing.Endpoint(e, models) : new(e, Showing.NetworkName(e.Network, models));
+        var view = reply is null
+            ? StateItems.GetEndpoint(e, models)
+            : new(e, StateItems.GetNetworkName(e.Network, models));
         return Results.Json(
             new EndpointDetail(
                 e.Endpoint.Value,
                 e.Name,
-                shown.NetworkName,
+                view.NetworkName,
                 e.Network.Value,
                 [.. e.Addresses.Select(a => a.ToString())],
                 e.Interface.Value,
                 e.Sandbox?.Path ?? "",
                 [.. routes.Select(r => r.ToString())],
-                shown.Word,
-                shown.Reason,
+                view.DisplayState,
+                view.Reason,
                 e.Created
             )
             {
@@ -170,18 +172,18 @@ internal static class EndpointApi
                     :
                     [
                         .. e.Addresses.Select(a =>
-                            ContainerRoutes.GatewayOf(a.Address.Family, spec, [a])?.ToString() ?? ""
+                            ContainerRoutes.GetGateway(a.Address.Family, spec, [a])?.ToString() ?? ""
                         ),
                     ],
-                Hops = [.. routes.Select(GivenRoute.Of).Select(HopOf)],
-                Bandwidth = BandwidthOf(e),
-                Note = PublishedPorts.Note(e) ?? "",
+                Hops = [.. routes.Select(GivenRoute.FromRoute).Select(MapRoute)],
+                Bandwidth = MapBandwidth(e),
+                Note = PublishedPorts.GetNotice(e) ?? "",
             },
             ContractJson.Default.EndpointDetail
         );
     }
 
-    private static EndpointBandwidth? BandwidthOf(EndpointState endpoint) =>
+    private static EndpointBandwidth? MapBandwidth(EndpointState endpoint) =>
         endpoint.Bandwidth is { } limits
             ? new()
             {
@@ -192,7 +194,7 @@ internal static class EndpointApi
             }
             : null;
 
-    private static EndpointRoute HopOf(GivenRoute route) =>
+    private static EndpointRoute MapRoute(GivenRoute route) =>
         new(route.Destination.ToString(), route.Via?.ToString() ?? "")
         {
             Metric = route.Metric,

@@ -11,12 +11,12 @@ internal static class EventApi
 {
     public const string Path = "/v1/events";
 
-    private const int Limit = 500;
+    private const int BatchSize = 500;
 
     /// <summary>The keep-alive interval, which lets both sides detect a dead connection.</summary>
-    private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(60);
 
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
@@ -34,11 +34,14 @@ internal static class EventApi
                         );
                     }
 
-                    using var end = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, stopping);
+                    using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(
+                        http.RequestAborted,
+                        stopping
+                    );
                     // The header takes precedence, because a reconnecting browser sends it with the original URL.
-                    var last = http.Request.Headers["Last-Event-ID"].FirstOrDefault();
-                    var start = (string.IsNullOrEmpty(last) ? from : last) ?? WatchCommand.Now;
-                    return await Run(
+                    var lastEventId = http.Request.Headers["Last-Event-ID"].FirstOrDefault();
+                    var start = (string.IsNullOrEmpty(lastEventId) ? from : lastEventId) ?? WatchCommand.Now;
+                    return await StreamEvents(
                         node,
                         http,
                         follow ?? true,
@@ -48,13 +51,13 @@ internal static class EventApi
                             State = only == EventSelection.Journal ? null : WatchCommand.Now,
                             Network = network,
                             Endpoint = endpoint,
-                            Limit = Limit,
+                            Limit = BatchSize,
                         },
-                        end.Token
+                        cancellation.Token
                     );
                 }
             )
-            .Is(
+            .WithOperation(
                 new Operation(
                     "Stream journal events and state changes as server-sent events (journal, state, reset, live)",
                     typeof(string),
@@ -62,7 +65,7 @@ internal static class EventApi
                 )
                 {
                     MediaType = "text/event-stream",
-                    Messages = [typeof(JournalMessage), typeof(StateMessage), typeof(StreamMessage)],
+                    MessageTypes = [typeof(JournalMessage), typeof(StateMessage), typeof(StreamMessage)],
                     Parameters =
                     [
                         new(
@@ -85,34 +88,37 @@ internal static class EventApi
     /// Returns an initial refusal as a normal error response. A later failure can only end the stream, and the client
     /// then reconnects.
     /// </summary>
-    private static async Task<IResult> Run(
+    private static async Task<IResult> StreamEvents(
         Node node,
         HttpContext http,
         bool follow,
         WatchCommand command,
-        CancellationToken end
+        CancellationToken cancellation
     )
     {
-        var first = await Ask(node, command, end);
+        var first = await Poll(node, command, cancellation);
         if (first is not WatchReply reply)
             return Problems.From((Refused)first);
         var stream = new EventStream(http.Response);
         stream.Begin();
         try
         {
-            await stream.Write(reply, end);
+            await stream.Write(reply, cancellation);
             while (follow || reply.More)
             {
                 command = command with
                 {
                     Events = reply.EventsMark,
                     State = reply.StateMark,
-                    Wait = reply.More ? TimeSpan.Zero : Heartbeat,
+                    Wait = reply.More ? TimeSpan.Zero : KeepAliveInterval,
                 };
-                if (await Ask(node, command, end) is not WatchReply next || RemoteAccess.HasEnded(http))
+                if (
+                    await Poll(node, command, cancellation) is not WatchReply next
+                    || RemoteAccess.IsCredentialInvalid(http)
+                )
                     break;
                 reply = next;
-                await stream.Write(reply, end);
+                await stream.Write(reply, cancellation);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or AskTimeoutException)
@@ -123,8 +129,8 @@ internal static class EventApi
         return Results.Empty;
     }
 
-    private static Task<object> Ask(Node node, WatchCommand command, CancellationToken end) =>
-        node.Commands.Ask<object>(command, Patience, end);
+    private static Task<object> Poll(Node node, WatchCommand command, CancellationToken cancellation) =>
+        node.Commands.Ask<object>(command, PollTimeout, cancellation);
 }
 
 /// <summary>The values of the <c>only</c> query parameter.</summary>

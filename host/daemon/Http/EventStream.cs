@@ -11,7 +11,7 @@ namespace IpvlanActors.Daemon.Http;
 internal sealed class EventStream(HttpResponse response)
 {
     /// <summary>The reconnection delay. A node restarts within a second, but browsers default to three.</summary>
-    private const string ComeBack = "retry: 1000\n\n";
+    private const string RetryDirective = "retry: 1000\n\n";
 
     private readonly ArrayBufferWriter<byte> _buffer = new();
     private bool _isLive;
@@ -22,15 +22,15 @@ internal sealed class EventStream(HttpResponse response)
         response.Headers.CacheControl = "no-store";
         // A buffering proxy would otherwise never forward the stream.
         response.Headers["X-Accel-Buffering"] = "no";
-        Text(ComeBack);
+        WriteText(RetryDirective);
     }
 
     /// <summary>Writes and flushes a reply before the next is requested, so slow clients apply backpressure.</summary>
-    public async Task Write(WatchReply reply, CancellationToken end)
+    public async Task Write(WatchReply reply, CancellationToken cancellation)
     {
         if (reply.EventsReset || reply.StateReset)
         {
-            Message(
+            WriteEvent(
                 EventNames.Reset,
                 reply.EventsMark,
                 new StreamMessage(reply.EventsMark, reply.EventsReset, reply.StateReset),
@@ -39,13 +39,18 @@ internal sealed class EventStream(HttpResponse response)
         }
 
         foreach (var change in reply.State)
-            Message(EventNames.State, null, ContractForm.Of(change), ContractJson.Default.StateMessage);
+            WriteEvent(EventNames.State, null, ContractMapper.Map(change), ContractJson.Default.StateMessage);
         foreach (var change in reply.Events)
-            Message(EventNames.Journal, change.Cursor, ContractForm.Of(change), ContractJson.Default.JournalMessage);
+            WriteEvent(
+                EventNames.Journal,
+                change.Cursor,
+                ContractMapper.Map(change),
+                ContractJson.Default.JournalMessage
+            );
         if (!_isLive && !reply.More)
         {
             _isLive = true;
-            Message(
+            WriteEvent(
                 EventNames.Live,
                 reply.EventsMark,
                 new StreamMessage(reply.EventsMark, false, false),
@@ -54,23 +59,23 @@ internal sealed class EventStream(HttpResponse response)
         }
 
         if (_buffer.WrittenCount == 0)
-            Text(": still here\n\n");
-        await response.BodyWriter.WriteAsync(_buffer.WrittenMemory, end);
-        await response.BodyWriter.FlushAsync(end);
+            WriteText(": still here\n\n");
+        await response.BodyWriter.WriteAsync(_buffer.WrittenMemory, cancellation);
+        await response.BodyWriter.FlushAsync(cancellation);
         _buffer.ResetWrittenCount();
     }
 
     /// <summary>Writes one event. Compact JSON has no line breaks, so one data line is enough.</summary>
-    private void Message<T>(string name, string? id, T data, JsonTypeInfo<T> type)
+    private void WriteEvent<T>(string name, string? id, T data, JsonTypeInfo<T> type)
     {
-        Text($"event: {name}\n");
+        WriteText($"event: {name}\n");
         if (id is not null)
-            Text($"id: {id}\n");
-        Text("data: ");
+            WriteText($"id: {id}\n");
+        WriteText("data: ");
         using (var json = new Utf8JsonWriter(_buffer))
             JsonSerializer.Serialize(json, data, type);
-        Text("\n\n");
+        WriteText("\n\n");
     }
 
-    private void Text(string text) => Encoding.UTF8.GetBytes(text, _buffer);
+    private void WriteText(string text) => Encoding.UTF8.GetBytes(text, _buffer);
 }

@@ -14,12 +14,12 @@ namespace IpvlanActors.Daemon.Http;
 /// </summary>
 internal static class JournalApi
 {
-    private const int Limit = 200;
+    private const int DefaultLimit = 200;
 
     public static void Map(IEndpointRouteBuilder app, string path)
     {
         app.MapGet("/v1/journal", (HttpContext http, CancellationToken _) =>
-                Reading(() =>
+                RunRead(() =>
                     Paging.List(
                         http,
                         SqliteJournalFile.PersistenceIds(path),
@@ -30,31 +30,31 @@ internal static class JournalApi
                     )
                 )
             )
-            .Is(
+            .WithOperation(
                 "List the entities in this host's journal, keyed by persistence ID",
                 typeof(IReadOnlyList<JournalSummary>),
-                OperationMetadata.Paged
+                OperationMetadata.PagingParameters
             );
         app.MapGet("/v1/journal/{id}", (string id, long? from, int? limit) =>
-                Reading(() => Events(path, id, from ?? 1, limit ?? Limit))
+                RunRead(() => GetEvents(path, id, from ?? 1, limit ?? DefaultLimit))
             )
-            .Is(
+            .WithOperation(
                 "List the journal events of one entity",
                 typeof(IReadOnlyList<JournalMessage>),
                 new("from", "query", "The first sequence number to return.", "integer"),
-                new("limit", "query", $"Page size, from 1 to {Paging.MaxLimit}. Defaults to {Limit}.", "integer")
+                new("limit", "query", $"Page size, from 1 to {Paging.MaxLimit}. Defaults to {DefaultLimit}.", "integer")
             );
         app.MapGet("/v1/journal/{id}/state", (string id, long? at) =>
-                Reading(() => State(path, id, at ?? long.MaxValue))
+                RunRead(() => GetState(path, id, at ?? long.MaxValue))
             )
-            .Is(
+            .WithOperation(
                 "Get an entity's current or past state by replaying its events",
                 typeof(JournalState),
                 new OperationParameter("at", "query", "Last sequence number to replay (default: latest).", "integer")
             );
     }
 
-    private static IResult Events(string path, string id, long from, int limit)
+    private static IResult GetEvents(string path, string id, long from, int limit)
     {
         if (limit is < 1 or > Paging.MaxLimit)
         {
@@ -66,20 +66,24 @@ internal static class JournalApi
 
         IReadOnlyList<JournalMessage> events =
         [
-            .. JournalReader.Read(path, id, from).Take(limit).Select(HostHistory.Alone).Select(ContractForm.Of),
+            .. JournalReader
+                .Read(path, id, from)
+                .Take(limit)
+                .Select(HostHistory.ConvertEntry)
+                .Select(ContractMapper.Map),
         ];
         return events.Count == 0 && !Exists(path, id)
-            ? Unknown(id)
+            ? NotFound(id)
             : Results.Json(events, ContractJson.Default.IReadOnlyListJournalMessage);
     }
 
-    private static IResult State(string path, string id, long at)
+    private static IResult GetState(string path, string id, long at)
     {
         if (at < 0)
             return Problems.From(RefusalCodes.RequestInvalid, $"at={at} must be a sequence number of 0 or greater.");
         if (!Exists(path, id))
-            return Unknown(id);
-        var replay = JournalReplay.Of(path, id, at);
+            return NotFound(id);
+        var replay = JournalReplay.Run(path, id, at);
         using var state = JsonDocument.Parse(JournalJson.WriteLine(replay.State));
         return Results.Json(
             new JournalState(id, replay.SequenceNr, replay.Last, state.RootElement.Clone()),
@@ -89,7 +93,7 @@ internal static class JournalApi
 
     private static bool Exists(string path, string id) => JournalReader.Read(path, id).Any();
 
-    private static IResult Unknown(string id) =>
+    private static IResult NotFound(string id) =>
         Problems.From(
             RefusalCodes.JournalUnknown,
             $"persistence ID {id} not found in this host's journal. List the IDs with 'GET /v1/journal'. Each "
@@ -97,7 +101,7 @@ internal static class JournalApi
         );
 
     /// <summary>Runs a read as a separate task, because a long journal takes time to read.</summary>
-    private static Task<IResult> Reading(Func<IResult> read) =>
+    private static Task<IResult> RunRead(Func<IResult> read) =>
         Task.Run(() =>
         {
             try

@@ -8,7 +8,7 @@ namespace IpvlanActors.Daemon.Http;
 /// </summary>
 internal sealed class ListResult<T>(IEnumerable<T> items, JsonTypeInfo<T> type) : IResult
 {
-    private const int Part = 16 * 1024;
+    private const int ChunkSize = 16 * 1024;
 
     public async Task ExecuteAsync(HttpContext httpContext)
     {
@@ -16,24 +16,24 @@ internal sealed class ListResult<T>(IEnumerable<T> items, JsonTypeInfo<T> type) 
         response.ContentType = "application/json; charset=utf-8";
         var json = new Utf8JsonWriter(response.BodyWriter);
         json.WriteStartArray();
-        using var rest = items.GetEnumerator();
-        for (var more = true; more; )
+        using var enumerator = items.GetEnumerator();
+        for (var hasMore = true; hasMore; )
         {
-            more = Write(json, rest);
+            hasMore = WriteChunk(json, enumerator);
             if ((await response.BodyWriter.FlushAsync(httpContext.RequestAborted)).IsCompleted)
                 return; // The client has disconnected.
         }
     }
 
     /// <returns>Whether more items may follow this chunk.</returns>
-    private bool Write(Utf8JsonWriter json, IEnumerator<T> rest)
+    private bool WriteChunk(Utf8JsonWriter json, IEnumerator<T> enumerator)
     {
-        while (json.BytesPending < Part && rest.MoveNext())
-            JsonSerializer.Serialize(json, rest.Current, type);
-        var more = json.BytesPending >= Part;
-        if (!more)
+        while (json.BytesPending < ChunkSize && enumerator.MoveNext())
+            JsonSerializer.Serialize(json, enumerator.Current, type);
+        var hasMore = json.BytesPending >= ChunkSize;
+        if (!hasMore)
             json.WriteEndArray();
         json.Flush();
-        return more;
+        return hasMore;
     }
 }

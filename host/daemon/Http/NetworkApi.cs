@@ -11,12 +11,16 @@ namespace IpvlanActors.Daemon.Http;
 /// <summary>/v1/networks</summary>
 internal static class NetworkApi
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(55);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);
 
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
         app.MapPost("/v1/networks", async (HttpContext http, CreateNetworkRequest request) =>
-                await node.Ask(Command(request, Keys.Of(http)), Patience, http.RequestAborted) switch
+                await node.Ask(
+                    ToCommand(request, IdempotencyKeyHeader.Read(http)),
+                    CommandTimeout,
+                    http.RequestAborted
+                ) switch
                 {
                     NetworkReply reply => Results.Json(
                         new NetworkCreatedReply(reply.Network.Value, reply.Name),
@@ -26,62 +30,65 @@ internal static class NetworkApi
                     var other => Problems.From((Refused)other),
                 }
             )
-            .Is(
+            .WithOperation(
                 new Operation("Create a network", typeof(NetworkCreatedReply), StatusCodes.Status201Created)
                 {
-                    Request = typeof(CreateNetworkRequest),
-                    Parameters = OperationMetadata.Keyed,
+                    RequestType = typeof(CreateNetworkRequest),
+                    Parameters = OperationMetadata.IdempotencyParameters,
                 }
             );
-        app.MapDelete("/v1/networks/{name}", async (string name, CancellationToken gone) =>
-                await node.Ask(new RemoveNetworkCommand(name), Patience, gone) is Refused refused
+        app.MapDelete("/v1/networks/{name}", async (string name, CancellationToken aborted) =>
+                await node.Ask(new RemoveNetworkCommand(name), CommandTimeout, aborted) is Refused refused
                     ? Problems.From(refused)
                     : Results.NoContent()
             )
-            .Is("Remove a network that has no endpoints on any host", null);
-        app.MapPost("/v1/networks/{name}/check", async (string name, CheckRequest r, CancellationToken gone) =>
+            .WithOperation("Remove a network that has no endpoints on any host", null);
+        app.MapPost("/v1/networks/{name}/check", async (string name, CheckRequest r, CancellationToken aborted) =>
                 await node.Ask(
-                    new CheckNetworkCommand(name, ExpectedOf(r.Wish)) { Addresses = Texts(r.Addresses, "addresses") },
-                    Patience,
-                    gone
+                    new CheckNetworkCommand(name, ToExpectedNetwork(r.Wish))
+                    {
+                        Addresses = ValidateList(r.Addresses, "addresses"),
+                    },
+                    CommandTimeout,
+                    aborted
                 )
                     is Refused refused
                     ? Problems.From(refused)
                     : Results.NoContent()
             )
-            .Is(
+            .WithOperation(
                 new Operation(
                     "Check whether an endpoint can join the network now (read-only)",
                     null,
                     StatusCodes.Status204NoContent
                 )
                 {
-                    Request = typeof(CheckRequest),
+                    RequestType = typeof(CheckRequest),
                 }
             );
         app.MapGet("/v1/networks", (HttpContext http) =>
                 Paging.List(
                     http,
-                    Showing.Networks(node.Context.ReadModels),
+                    StateItems.ListNetworks(node.Context.ReadModels),
                     n => n.Key,
                     all => all.OrderBy(n => n.Name, StringComparer.Ordinal),
-                    ContractForm.Of,
+                    ContractMapper.Map,
                     ContractJson.Default.NetworkSummary
                 )
             )
-            .Is(
+            .WithOperation(
                 "List the cluster's networks as seen by this host, keyed by ID",
                 typeof(IReadOnlyList<NetworkSummary>),
-                OperationMetadata.Paged
+                OperationMetadata.PagingParameters
             );
         app.MapGet("/v1/networks/{name}", (string name) =>
             {
-                var (id, refusal) = References.Network(name, node.Context.ReadModels);
+                var (id, refusal) = ReferenceResolver.ResolveNetwork(name, node.Context.ReadModels);
                 return refusal is null
-                    ? Results.Json(Detail(id, node.Context.ReadModels), ContractJson.Default.NetworkDetail)
+                    ? Results.Json(GetDetail(id, node.Context.ReadModels), ContractJson.Default.NetworkDetail)
                     : Problems.From(new Refused(refusal));
             })
-            .Is("Get a network by name, ID or unique ID prefix", typeof(NetworkDetail));
+            .WithOperation("Get a network by name, ID or unique ID prefix", typeof(NetworkDetail));
 
         app.MapGet("/v1/removed-networks", (HttpContext http) =>
                 Paging.List(
@@ -93,37 +100,37 @@ internal static class NetworkApi
                     ContractJson.Default.RemovedNetworkSummary
                 )
             )
-            .Is(
+            .WithOperation(
                 "List recently removed networks, keyed by ID",
                 typeof(IReadOnlyList<RemovedNetworkSummary>),
-                OperationMetadata.Paged
+                OperationMetadata.PagingParameters
             );
 
-        app.MapPost("/v1/removed-networks/{name}/recover", async (string name, CancellationToken gone) =>
-                await node.Ask(new RecoverNetworkCommand(name), Patience, gone) is Refused refused
+        app.MapPost("/v1/removed-networks/{name}/recover", async (string name, CancellationToken aborted) =>
+                await node.Ask(new RecoverNetworkCommand(name), CommandTimeout, aborted) is Refused refused
                     ? Problems.From(refused)
                     : Results.NoContent()
             )
-            .Is("Restore a removed network, including the addresses that its containers still use", null);
+            .WithOperation("Restore a removed network, including the addresses that its containers still use", null);
     }
 
-    public static ExpectedNetwork? ExpectedOf(WantedNetwork? wanted) =>
-        wanted is { Like: { } like } ? new(Command(like, null).Request, wanted.Make) : null;
+    public static ExpectedNetwork? ToExpectedNetwork(WantedNetwork? wanted) =>
+        wanted is { Like: { } template } ? new(ToCommand(template, null).Request, wanted.Make) : null;
 
-    private static CreateNetworkCommand Command(CreateNetworkRequest request, string? key) =>
+    private static CreateNetworkCommand ToCommand(CreateNetworkRequest request, string? key) =>
         new(
             new NetworkRequest
             {
                 Name = request.Name ?? "",
-                Subnets = Texts(request.Subnets, "subnets"),
-                Gateways = Texts(request.Gateways, "gateways"),
-                Ranges = Texts(request.IpRanges, "ipRanges"),
-                AuxAddresses = [.. Pairs(request.AuxAddresses, "auxAddresses")],
+                Subnets = ValidateList(request.Subnets, "subnets"),
+                Gateways = ValidateList(request.Gateways, "gateways"),
+                Ranges = ValidateList(request.IpRanges, "ipRanges"),
+                AuxAddresses = [.. ValidateMap(request.AuxAddresses, "auxAddresses")],
                 Internal = request.Internal,
                 Ipv4 = request.Ipv4,
                 Ipv6 = request.Ipv6,
-                Options = Pairs(request.Options, "options").ToImmutableSortedDictionary(StringComparer.Ordinal),
-                Labels = Pairs(request.Labels, "labels").ToImmutableSortedDictionary(StringComparer.Ordinal),
+                Options = ValidateMap(request.Options, "options").ToImmutableSortedDictionary(StringComparer.Ordinal),
+                Labels = ValidateMap(request.Labels, "labels").ToImmutableSortedDictionary(StringComparer.Ordinal),
             }
         )
         {
@@ -131,42 +138,42 @@ internal static class NetworkApi
         };
 
     /// <summary>Rejects null elements, which JSON allows but the contract does not.</summary>
-    public static ImmutableArray<string> Texts(IReadOnlyList<string?>? texts, string where) =>
-        texts?.Any(t => t is null) == true
-            ? throw new JsonException($"field '{where}' must not contain null.")
-            : [.. texts?.OfType<string>() ?? []];
+    public static ImmutableArray<string> ValidateList(IReadOnlyList<string?>? values, string fieldName) =>
+        values?.Any(t => t is null) == true
+            ? throw new JsonException($"field '{fieldName}' must not contain null.")
+            : [.. values?.OfType<string>() ?? []];
 
-    private static IReadOnlyDictionary<string, string> Pairs(
+    private static IReadOnlyDictionary<string, string> ValidateMap(
         IReadOnlyDictionary<string, string>? pairs,
-        string where
+        string fieldName
     ) =>
         pairs?.FirstOrDefault(p => p.Value is null) is { Key: { } key }
-            ? throw new JsonException($"the value of '{key}' in field '{where}' must not be null.")
+            ? throw new JsonException($"the value of '{key}' in field '{fieldName}' must not be null.")
             : pairs ?? ImmutableDictionary<string, string>.Empty;
 
-    private static NetworkDetail Detail(NetworkId id, ReadModels models)
+    private static NetworkDetail GetDetail(NetworkId id, ReadModels models)
     {
-        var here = models.View.Current.Networks.GetValueOrDefault(id);
+        var local = models.View.Current.Networks.GetValueOrDefault(id);
         var entry = models.Catalogue.Current.Networks.GetValueOrDefault(id);
-        var spec = here?.Spec ?? entry!.Spec;
-        var (state, reason) = Showing.StateOf(id, models);
-        var (parent, kind, made) = Showing.Parent(id, spec, models);
+        var spec = local?.Spec ?? entry!.Spec;
+        var (state, reason) = StateItems.GetNetworkState(id, models);
+        var (parent, kind, isCreated) = StateItems.GetParent(id, spec, models);
         return new(
             id.Value,
             spec.Name,
-            here?.Created ?? entry!.Created,
-            Showing.Word(spec.Mode),
-            Showing.Word(spec.Flag),
+            local?.Created ?? entry!.Created,
+            StateItems.FormatEnum(spec.Mode),
+            StateItems.FormatEnum(spec.Flag),
             spec.Internal,
             spec.Settings.Mtu,
-            new(parent, kind, made),
-            [.. spec.Subnets.Select(Subnet)],
-            [.. Showing.Blocks(id, spec.Name, models).Select(ContractForm.Of)],
+            new(parent, kind, isCreated),
+            [.. spec.Subnets.Select(MapSubnet)],
+            [.. StateItems.ListBlocks(id, spec.Name, models).Select(ContractMapper.Map)],
             [
-                .. Showing
-                    .Endpoints(models)
+                .. StateItems
+                    .ListEndpoints(models)
                     .Where(e => e.State.Network == id)
-                    .Select(ContractForm.Of)
+                    .Select(ContractMapper.Map)
                     .OrderBy(e => e.Name, StringComparer.Ordinal),
             ],
             state,
@@ -176,7 +183,7 @@ internal static class NetworkApi
         );
     }
 
-    private static SubnetDetail Subnet(SubnetSpec s) =>
+    private static SubnetDetail MapSubnet(SubnetSpec s) =>
         new(
             s.Prefix.ToString(),
             s.Gateway?.ToString(),

@@ -12,59 +12,59 @@ namespace IpvlanActors.Daemon.Http;
 /// <summary>/v1/routes, /v1/cluster, /v1/status, /v1/doctor, /v1/version</summary>
 internal static class NodeApi
 {
-    /// <param name="isOpen">
+    /// <param name="isPublic">
     /// Whether any local user can reach the listener. If so, /v1/doctor is omitted, because it creates test links and
     /// pings all hosts.
     /// </param>
-    public static void Map(IEndpointRouteBuilder app, NodeFacts facts, bool isOpen)
+    public static void Map(IEndpointRouteBuilder app, DaemonContext daemon, bool isPublic)
     {
         app.MapGet("/v1/routes", (HttpContext http, string? host, string? network) =>
-                Routes(http, host, network, facts.Node)
+                ListRoutes(http, host, network, daemon.Node)
             )
-            .Is(
+            .WithOperation(
                 "List advertised and received routes with their status, keyed by hostId/networkId/prefix",
                 typeof(IReadOnlyList<RouteDetail>),
                 [
-                    .. OperationMetadata.Paged,
+                    .. OperationMetadata.PagingParameters,
                     new("host", "query", "Filter by the name of the advertising host."),
                     new("network", "query", "Filter by network name or ID."),
                 ]
             );
-        app.MapGet("/v1/cluster", () => Results.Json(Cluster(facts.Node), ContractJson.Default.ClusterStatus))
-            .Is("List the cluster members as seen by this host", typeof(ClusterStatus));
-        app.MapPost("/v1/cluster/leave", () => Ask(facts.Node, new LeaveClusterCommand()))
-            .Is("Release this host's blocks and routes, and leave the cluster until ipvland restarts", null);
-        app.MapPost("/v1/cluster/form", () => Ask(facts.Node, new FormClusterCommand()))
-            .Is("Re-form the cluster on this host when the other hosts are unreachable", null);
-        app.MapPost("/v1/cluster/promote", () => Promote(facts.Node))
-            .Is("Move the registry to this host", typeof(PromoteReply));
-        app.MapPost("/v1/cluster/merge", (MergeRequest request) => Merge(facts.Node, request))
-            .Is(
+        app.MapGet("/v1/cluster", () => Results.Json(GetClusterStatus(daemon.Node), ContractJson.Default.ClusterStatus))
+            .WithOperation("List the cluster members as seen by this host", typeof(ClusterStatus));
+        app.MapPost("/v1/cluster/leave", () => Execute(daemon.Node, new LeaveClusterCommand()))
+            .WithOperation("Release this host's blocks and routes, and leave the cluster until ipvland restarts", null);
+        app.MapPost("/v1/cluster/form", () => Execute(daemon.Node, new FormClusterCommand()))
+            .WithOperation("Re-form the cluster on this host when the other hosts are unreachable", null);
+        app.MapPost("/v1/cluster/promote", () => Promote(daemon.Node))
+            .WithOperation("Move the registry to this host", typeof(PromoteReply));
+        app.MapPost("/v1/cluster/merge", (MergeRequest request) => Merge(daemon.Node, request))
+            .WithOperation(
                 new(
                     "Merge this host's cluster into another one, or preview the merge",
                     typeof(MergeReply),
                     StatusCodes.Status200OK
                 )
                 {
-                    Request = typeof(MergeRequest),
+                    RequestType = typeof(MergeRequest),
                 }
             );
-        app.MapPost("/v1/cluster/forget/{host}", (string host) => Ask(facts.Node, new ForgetHostCommand(host)))
-            .Is("Remove a permanently failed host and reclaim its address blocks", null);
-        app.MapGet("/v1/status", () => Results.Json(Status(facts), ContractJson.Default.NodeStatus))
-            .Is("Get this host's state, health conditions and resource counts", typeof(NodeStatus));
-        if (!isOpen)
+        app.MapPost("/v1/cluster/forget/{host}", (string host) => Execute(daemon.Node, new ForgetHostCommand(host)))
+            .WithOperation("Remove a permanently failed host and reclaim its address blocks", null);
+        app.MapGet("/v1/status", () => Results.Json(GetStatus(daemon), ContractJson.Default.NodeStatus))
+            .WithOperation("Get this host's state, health conditions and resource counts", typeof(NodeStatus));
+        if (!isPublic)
         {
-            app.MapPost("/v1/reload", () => Reload(facts))
-                .Is(
+            app.MapPost("/v1/reload", () => Reload(daemon))
+                .WithOperation(
                     "Reload the configuration. Certificates, tokens and the log level take effect "
                         + "immediately; other settings require a restart",
                     typeof(ReloadReply)
                 );
             app.MapGet("/v1/doctor", async () =>
-                    Results.Json(await Doctor.Examine(facts), ContractJson.Default.DoctorReport)
+                    Results.Json(await Doctor.RunChecks(daemon), ContractJson.Default.DoctorReport)
                 )
-                .Is("Run diagnostics on this host and suggest fixes", typeof(DoctorReport));
+                .WithOperation("Run diagnostics on this host and suggest fixes", typeof(DoctorReport));
         }
 
         app.MapGet("/v1/openapi.json", () =>
@@ -73,19 +73,19 @@ internal static class NodeApi
                     "application/json"
                 )
             )
-            .Is("Get this OpenAPI document", typeof(string));
-        app.MapGet("/v1/version", () => Results.Json(Version(), ContractJson.Default.VersionReply))
-            .Is("Get the ipvland, kernel and .NET runtime versions", typeof(VersionReply));
+            .WithOperation("Get this OpenAPI document", typeof(string));
+        app.MapGet("/v1/version", () => Results.Json(GetVersion(), ContractJson.Default.VersionReply))
+            .WithOperation("Get the ipvland, kernel and .NET runtime versions", typeof(VersionReply));
     }
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(100);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(100);
 
-    private static async Task<IResult> Ask(Node node, INodeCommand command) =>
-        await node.Ask(command, Patience) is Refused refused ? Problems.From(refused) : Results.NoContent();
+    private static async Task<IResult> Execute(Node node, INodeCommand command) =>
+        await node.Ask(command, CommandTimeout) is Refused refused ? Problems.From(refused) : Results.NoContent();
 
     private static async Task<IResult> Promote(Node node)
     {
-        var reply = await node.Ask(new PromoteHostCommand(), Patience);
+        var reply = await node.Ask(new PromoteHostCommand(), CommandTimeout);
         return reply is PromotedReply promoted
             ? Results.Json(new PromoteReply(promoted.Host, [.. promoted.WaitingFor]), ContractJson.Default.PromoteReply)
             : Problems.From((Refused)reply);
@@ -93,7 +93,7 @@ internal static class NodeApi
 
     private static async Task<IResult> Merge(Node node, MergeRequest request)
     {
-        var reply = await node.Ask(new MergeClusterCommand(request.Address, request.DryRun), Patience);
+        var reply = await node.Ask(new MergeClusterCommand(request.Address, request.DryRun), CommandTimeout);
         return reply is MergedReply merged
             ? Results.Json(
                 new MergeReply(request.DryRun, [.. merged.Imported], [.. merged.Unified], [.. merged.Hosts]),
@@ -102,75 +102,75 @@ internal static class NodeApi
             : Problems.From((Refused)reply);
     }
 
-    private static IResult Reload(NodeFacts facts)
+    private static IResult Reload(DaemonContext daemon)
     {
-        if (facts.Reload is not { } reload)
+        if (daemon.Reload is not { } reload)
             return Problems.From(RefusalCodes.NotReady, "ipvland is still starting. Retry in a few seconds.");
         var result = reload.Run();
         return result.Problems.Count > 0
             ? Problems.From(
                 new Refused([.. result.Problems.Select(p => new Refusal(RefusalCodes.ConfigurationInvalid, p))])
             )
-            : Results.Json(new ReloadReply(result.Taken, result.Waiting), ContractJson.Default.ReloadReply);
+            : Results.Json(new ReloadReply(result.Applied, result.PendingRestart), ContractJson.Default.ReloadReply);
     }
 
-    private static IResult Routes(HttpContext http, string? host, string? network, Node node) =>
+    private static IResult ListRoutes(HttpContext http, string? host, string? network, Node node) =>
         Paging.List(
             http,
-            ShownRoutes
-                .Of(node.Context)
+            RouteListBuilder
+                .Build(node.Context)
                 .Where(r => string.IsNullOrEmpty(host) || r.HostName == host)
                 .Where(r => string.IsNullOrEmpty(network) || r.NetworkName == network || r.Network.Value == network),
             r => r.Key,
             all => all.OrderBy(r => r.NetworkName, StringComparer.Ordinal),
-            ContractForm.Of,
+            ContractMapper.Map,
             ContractJson.Default.RouteDetail
         );
 
-    private static ClusterStatus Cluster(Node node)
+    private static ClusterStatus GetClusterStatus(Node node)
     {
         var models = node.Context.ReadModels;
         var cluster = models.Cluster.Current;
         return new(
             node.Context.HostName,
             cluster.Registry ?? "",
-            [.. ShownHosts.Of(models).Select(ContractForm.Of).OrderBy(m => m.Host, StringComparer.Ordinal)]
+            [.. HostListBuilder.Build(models).Select(ContractMapper.Map).OrderBy(m => m.Host, StringComparer.Ordinal)]
         )
         {
-            Problem = NodeProblems.OfCluster(models),
+            Problem = NodeProblems.GetClusterProblem(models),
         };
     }
 
-    private static NodeStatus Status(NodeFacts facts)
+    private static NodeStatus GetStatus(DaemonContext daemon)
     {
-        var models = facts.Node.Context.ReadModels;
+        var models = daemon.Node.Context.ReadModels;
         var view = models.View.Current;
-        HealthChecks.RefreshDisk(facts);
-        var shown = Showing.Node(facts.Node.Context);
-        var routes = ShownRoutes.Of(facts.Node.Context).ToList();
+        HealthChecks.RefreshDisk(daemon);
+        var nodeView = StateItems.GetNode(daemon.Node.Context);
+        var routes = RouteListBuilder.Build(daemon.Node.Context).ToList();
         return new(
-            shown.Name,
-            shown.Id.ToString(),
-            facts.Node.Incarnation,
-            shown.State,
-            shown.Problems,
+            nodeView.Name,
+            nodeView.Id.ToString(),
+            daemon.Node.Incarnation,
+            nodeView.State,
+            nodeView.Problems,
             view.Networks.Count,
             view.Endpoints.Count,
             routes.Count,
-            SqliteJournalFile.MaxOrdering(facts.Settings.JournalPath),
-            facts.Settings.Data,
-            facts.Ready,
-            facts.ReadySeconds
+            SqliteJournalFile.MaxOrdering(daemon.Settings.JournalPath),
+            daemon.Settings.Data,
+            daemon.ReadyAt,
+            daemon.ReadySeconds
         )
         {
-            Conditions = [.. shown.Conditions.Select(ContractForm.Of)],
+            Conditions = [.. nodeView.Conditions.Select(ContractMapper.Map)],
             Rejected = models.Routes.Current.Rejected,
             Paths = routes.Where(r => r.Path != "-").CountBy(r => r.Path).ToDictionary(),
-            HostsWithoutRole = ClusterChecks.WithoutRole(models),
+            HostsWithoutRole = ClusterChecks.GetHostsWithoutRole(models),
         };
     }
 
-    public static VersionReply Version() =>
+    public static VersionReply GetVersion() =>
         new(
             Assembly
                 .GetExecutingAssembly()

@@ -2,17 +2,17 @@ namespace IpvlanActors.Daemon.Http;
 
 /// <summary>The OpenAPI metadata that cannot be derived from a route itself.</summary>
 /// <param name="Summary">A one-sentence description.</param>
-/// <param name="Reply">The response contract type, or null if there is no body.</param>
+/// <param name="ResponseType">The response contract type, or null if there is no body.</param>
 /// <param name="Status">The status code on success.</param>
-internal sealed record Operation(string Summary, Type? Reply, int Status)
+internal sealed record Operation(string Summary, Type? ResponseType, int Status)
 {
-    public Type? Request { get; init; }
+    public Type? RequestType { get; init; }
 
     /// <summary>The media type of the response.</summary>
     public string MediaType { get; init; } = "application/json";
 
     /// <summary>The message types carried by a non-JSON response.</summary>
-    public IReadOnlyList<Type> Messages { get; init; } = [];
+    public IReadOnlyList<Type> MessageTypes { get; init; } = [];
 
     public IReadOnlyList<OperationParameter> Parameters { get; init; } = [];
 }
@@ -22,7 +22,7 @@ internal sealed record OperationParameter(string Name, string In, string Descrip
 
 internal static class OperationMetadata
 {
-    public static readonly OperationParameter[] Paged =
+    public static readonly OperationParameter[] PagingParameters =
     [
         new(
             "limit",
@@ -34,7 +34,7 @@ internal static class OperationMetadata
         new("after", "query", "Return the items after this key."),
     ];
 
-    public static readonly OperationParameter[] Keyed =
+    public static readonly OperationParameter[] IdempotencyParameters =
     [
         new(
             "Idempotency-Key",
@@ -46,17 +46,21 @@ internal static class OperationMetadata
     ];
 
     /// <summary>Attaches OpenAPI metadata to a route. A test checks that every route has it.</summary>
-    public static RouteHandlerBuilder Is(this RouteHandlerBuilder route, Operation operation) =>
+    public static RouteHandlerBuilder WithOperation(this RouteHandlerBuilder route, Operation operation) =>
         route.WithMetadata(operation);
 
-    public static RouteHandlerBuilder Is(
+    public static RouteHandlerBuilder WithOperation(
         this RouteHandlerBuilder route,
         string summary,
-        Type? reply,
+        Type? responseType,
         params OperationParameter[] parameters
     ) =>
-        route.Is(
-            new Operation(summary, reply, reply is null ? StatusCodes.Status204NoContent : StatusCodes.Status200OK)
+        route.WithOperation(
+            new Operation(
+                summary,
+                responseType,
+                responseType is null ? StatusCodes.Status204NoContent : StatusCodes.Status200OK
+            )
             {
                 Parameters = parameters,
             }

@@ -15,7 +15,7 @@ internal sealed record Paging(string? After, int? Limit)
     public const int MaxLimit = 1000;
 
     /// <summary>Whether the request has no paging parameters.</summary>
-    public bool IsWhole => After is null && Limit is null;
+    public bool IsUnpaged => After is null && Limit is null;
 
     public static (Paging? Paging, IResult? Refusal) Read(HttpRequest request)
     {
@@ -32,40 +32,42 @@ internal sealed record Paging(string? After, int? Limit)
             );
     }
 
-    /// <param name="all">The items, in any order.</param>
-    /// <param name="whole">Sorts the items for an unpaged request.</param>
-    /// <param name="form">Maps each item to its contract type as it is written.</param>
-    public static IResult List<TShown, T>(
+    /// <param name="items">The items, in any order.</param>
+    /// <param name="defaultOrder">Sorts the items for an unpaged request.</param>
+    /// <param name="map">Maps each item to its contract type as it is written.</param>
+    public static IResult List<TSource, T>(
         HttpContext http,
-        IEnumerable<TShown> all,
-        Func<TShown, string> key,
-        Func<IEnumerable<TShown>, IEnumerable<TShown>> whole,
-        Func<TShown, T> form,
+        IEnumerable<TSource> items,
+        Func<TSource, string> key,
+        Func<IEnumerable<TSource>, IEnumerable<TSource>> defaultOrder,
+        Func<TSource, T> map,
         JsonTypeInfo<T> type
     )
     {
         var (paging, refusal) = Read(http.Request);
         if (paging is null)
             return refusal!;
-        if (paging.IsWhole)
-            return new ListResult<T>(whole(all).Select(form), type);
-        var behind = all.Where(k => paging.After is null || string.CompareOrdinal(key(k), paging.After) > 0)
+        if (paging.IsUnpaged)
+            return new ListResult<T>(defaultOrder(items).Select(map), type);
+        var remaining = items
+            .Where(k => paging.After is null || string.CompareOrdinal(key(k), paging.After) > 0)
             .OrderBy(key, StringComparer.Ordinal);
         if (paging.Limit is not { } limit)
-            return new ListResult<T>(behind.Select(form), type);
-        List<TShown> part = [.. behind.Take(limit)];
-        if (part.Count == limit)
-            http.Response.Headers.Link = $"<{http.Request.Path}{Next(http.Request, key(part[^1]))}>; rel=\"next\"";
-        return new ListResult<T>(part.Select(form), type);
+            return new ListResult<T>(remaining.Select(map), type);
+        List<TSource> page = [.. remaining.Take(limit)];
+        if (page.Count == limit)
+            http.Response.Headers.Link =
+                $"<{http.Request.Path}{BuildNextQuery(http.Request, key(page[^1]))}>; rel=\"next\"";
+        return new ListResult<T>(page.Select(map), type);
     }
 
-    private static string Next(HttpRequest request, string last) =>
+    private static string BuildNextQuery(HttpRequest request, string lastKey) =>
         QueryString
             .Create(
                 request
                     .Query.Where(q => q.Key != "after")
                     .SelectMany(q => q.Value.Select(v => KeyValuePair.Create(q.Key, v)))
-                    .Append(KeyValuePair.Create("after", (string?)last))
+                    .Append(KeyValuePair.Create("after", (string?)lastKey))
             )
             .ToString();
 }

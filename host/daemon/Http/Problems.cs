@@ -14,18 +14,18 @@ internal static class Problems
     public const string ContentType = "application/problem+json";
 
     /// <summary>The maximum Retry-After in seconds. The value is randomized to spread out retries.</summary>
-    public const int LongestPause = 5;
+    public const int MaxRetryAfterSeconds = 5;
 
     private const string TypePrefix = "urn:ipvland:refusal:";
 
     public static IResult From(Refused refused, int? status = null)
     {
-        var code = status ?? Status(refused.Reasons[0].Code);
-        var problem = Results.Json(Of(refused.Reasons, code), ContractJson.Default.Problem, ContentType, code);
-        return refused.Reasons[0].Code == RefusalCodes.Busy ? new Later(problem) : problem;
+        var code = status ?? GetStatusCode(refused.Reasons[0].Code);
+        var problem = Results.Json(Create(refused.Reasons, code), ContractJson.Default.Problem, ContentType, code);
+        return refused.Reasons[0].Code == RefusalCodes.Busy ? new RetryAfterResult(problem) : problem;
     }
 
-    public static Problem Of(IReadOnlyList<Refusal> reasons, int status) =>
+    public static Problem Create(IReadOnlyList<Refusal> reasons, int status) =>
         new(ReasonPhrases.GetReasonPhrase(status), status, [.. reasons.Select(r => new ProblemReason(r.Code, r.Text))])
         {
             Type = TypePrefix + reasons[0].Code,
@@ -35,7 +35,7 @@ internal static class Problems
     public static IResult From(string code, string text, int? status = null) =>
         From(new Refused(new Refusal(code, text)), status);
 
-    private static int Status(string code) =>
+    private static int GetStatusCode(string code) =>
         code switch
         {
             RefusalCodes.NetworkUnknown
@@ -75,11 +75,11 @@ internal static class Problems
         };
 
     /// <summary>Adds a Retry-After header to a response.</summary>
-    private sealed class Later(IResult problem) : IResult
+    private sealed class RetryAfterResult(IResult problem) : IResult
     {
         public Task ExecuteAsync(HttpContext httpContext)
         {
-            var seconds = Random.Shared.Next(1, LongestPause + 1);
+            var seconds = Random.Shared.Next(1, MaxRetryAfterSeconds + 1);
             httpContext.Response.Headers.RetryAfter = seconds.ToString(CultureInfo.InvariantCulture);
             return problem.ExecuteAsync(httpContext);
         }
@@ -99,7 +99,7 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILoggingAdapter lo
                 { HasStarted: false, StatusCode: >= StatusCodes.Status400BadRequest, ContentType: null }
             )
             {
-                await Bare(context).ExecuteAsync(context);
+                await FromStatusCode(context).ExecuteAsync(context);
             }
         }
         catch (Exception e) when (!context.Response.HasStarted && e is BadHttpRequestException or JsonException)
@@ -112,18 +112,18 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILoggingAdapter lo
         }
         catch (Exception e) when (!context.Response.HasStarted)
         {
-            var refusal = Faults.Refuse(
+            var refusal = Faults.ToRefusal(
                 log,
                 e,
                 $"{context.Request.Method} {context.Request.Path}",
-                changes: !HttpMethods.IsGet(context.Request.Method)
+                isMutating: !HttpMethods.IsGet(context.Request.Method)
             );
             await Problems.From(new Refused(refusal)).ExecuteAsync(context);
         }
     }
 
     /// <summary>Builds a problem body for an error status that ASP.NET Core returned without one.</summary>
-    private static IResult Bare(HttpContext context)
+    private static IResult FromStatusCode(HttpContext context)
     {
         var (request, status) = (context.Request, context.Response.StatusCode);
         return status switch
@@ -166,7 +166,7 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILoggingAdapter lo
     private static IResult TooLarge() =>
         Problems.From(
             RefusalCodes.RequestInvalid,
-            $"the request body exceeds the limit of {ApiServer.MaxBody} bytes.",
+            $"the request body exceeds the limit of {ApiServer.MaxBodyBytes} bytes.",
             StatusCodes.Status413PayloadTooLarge
         );
 }

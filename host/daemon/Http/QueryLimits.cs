@@ -9,9 +9,9 @@ namespace IpvlanActors.Daemon.Http;
 /// </summary>
 internal sealed class QueryLimits(RequestDelegate next)
 {
-    private readonly ConcurrencyLimit _lists = new("lists", 8, 500, ConcurrencyLimit.MostForLists);
-    private readonly ConcurrencyLimit _singles = new("questions", 32, 1000, ConcurrencyLimit.MostForCommands);
-    private readonly ConcurrencyLimit _streams = new("followers", 500, 0, ConcurrencyLimit.MostForLists);
+    private readonly ConcurrencyLimit _lists = new("lists", 8, 500, ConcurrencyLimit.ListMemoryThreshold);
+    private readonly ConcurrencyLimit _lookups = new("questions", 32, 1000, ConcurrencyLimit.CommandMemoryThreshold);
+    private readonly ConcurrencyLimit _streams = new("followers", 500, 0, ConcurrencyLimit.ListMemoryThreshold);
 
     public async Task InvokeAsync(HttpContext context)
     {
@@ -24,7 +24,7 @@ internal sealed class QueryLimits(RequestDelegate next)
             return;
         }
 
-        var limit = LimitOf(operation);
+        var limit = GetLimit(operation);
         if (await limit.Enter(context.RequestAborted) is { } busy)
         {
             await Problems.From(new Refused(busy)).ExecuteAsync(context);
@@ -37,15 +37,15 @@ internal sealed class QueryLimits(RequestDelegate next)
         }
         finally
         {
-            limit.Leave();
+            limit.Release();
         }
     }
 
-    private ConcurrencyLimit LimitOf(Operation operation) =>
+    private ConcurrencyLimit GetLimit(Operation operation) =>
         operation switch
         {
-            { Messages.Count: > 0 } => _streams,
-            { Reply.IsGenericType: true } => _lists,
-            _ => _singles,
+            { MessageTypes.Count: > 0 } => _streams,
+            { ResponseType.IsGenericType: true } => _lists,
+            _ => _lookups,
         };
 }

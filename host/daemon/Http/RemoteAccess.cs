@@ -20,7 +20,8 @@ internal sealed class RemoteAccess(RevocationListState revocations)
     private int _waiting;
 
     /// <summary>Returns whether a stream's credential is no longer valid. Always false for local callers.</summary>
-    public static bool HasEnded(HttpContext context) => context.Features.Get<StreamCredential>()?.IsValid == false;
+    public static bool IsCredentialInvalid(HttpContext context) =>
+        context.Features.Get<StreamCredential>()?.IsValid == false;
 
     /// <param name="authenticate">Validates the request's credential. Called repeatedly for a stream.</param>
     public async Task Serve(HttpContext context, Func<Authentication> authenticate, RequestDelegate next)
@@ -39,7 +40,7 @@ internal sealed class RemoteAccess(RevocationListState revocations)
         }
 
         var refusal = hasList
-            ? caller.Require(RouteRights.RequiredRole(context))
+            ? caller.Require(RouteAuthorization.RequiredRole(context))
             : new(RefusalCodes.NotReady, NoRevocationList);
         if (refusal is not null)
         {
@@ -47,8 +48,8 @@ internal sealed class RemoteAccess(RevocationListState revocations)
             return;
         }
 
-        Asker.Current = caller;
-        var isStream = context.GetEndpoint()?.Metadata.GetMetadata<Operation>() is { Messages.Count: > 0 };
+        Principal.Current = caller;
+        var isStream = context.GetEndpoint()?.Metadata.GetMetadata<Operation>() is { MessageTypes.Count: > 0 };
         await (isStream ? ServeStream(context, new(authenticate), next) : next(context));
     }
 
@@ -59,7 +60,7 @@ internal sealed class RemoteAccess(RevocationListState revocations)
         Interlocked.Decrement(ref _waiting);
     }
 
-    /// <summary>A stream checks <see cref="HasEnded"/> before each write. The timer closes idle ones.</summary>
+    /// <summary>A stream checks <see cref="IsCredentialInvalid"/> before each write. The timer closes idle ones.</summary>
     private static async Task ServeStream(HttpContext context, StreamCredential credential, RequestDelegate next)
     {
         context.Features.Set(credential);

@@ -7,25 +7,25 @@ using IpvlanActors.Runtime;
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>The result of validating a credential: the caller, or null and the reason for the rejection.</summary>
-internal readonly record struct Authentication(Asker? Caller, string Error = "");
+internal readonly record struct Authentication(Principal? Caller, string Error = "");
 
 /// <summary>
 /// Validates tokens and client certificates against the current time, configuration and revocation list. A TLS
 /// handshake is not enough, because a connection can outlive its certificate.
 /// </summary>
-internal sealed class RemoteCredentials(NodeFacts facts)
+internal sealed class RemoteCredentials(DaemonContext daemon)
 {
     private const string Bearer = "Bearer ";
 
     /// <summary>The CAs that last verified each connection's certificate. A reload replaces them.</summary>
     private readonly ConditionalWeakTable<X509Certificate2, X509Certificate2Collection> _verified = [];
 
-    private NodeContext Node => facts.Node.Context;
+    private NodeContext Node => daemon.Node.Context;
 
     /// <param name="header">The value of the Authorization header.</param>
     public Authentication Validate(string header)
     {
-        var tokens = facts.Settings.ApiTcp?.Tokens;
+        var tokens = daemon.Settings.ApiTcp?.Tokens;
         if (
             !header.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase)
             || tokens?.Find(header[Bearer.Length..].Trim()) is not { } token
@@ -44,7 +44,7 @@ internal sealed class RemoteCredentials(NodeFacts facts)
             return new(null, $"the token of {token.Name} has expired. Generate a new one with 'ipvland token'.");
         return Node.ReadModels.IsRevoked(token.Name, token.Hash)
             ? Revoked("token", token.Name)
-            : new(new($"token {token.Name}") { Role = RoleOf(token.Role), Networks = token.Networks });
+            : new(new($"token {token.Name}") { Role = ToCallerRole(token.Role), Networks = token.Networks });
     }
 
     public Authentication Validate(X509Certificate2 certificate, X509Certificate2Collection authorities)
@@ -65,29 +65,29 @@ internal sealed class RemoteCredentials(NodeFacts facts)
             return new(null, $"the CA of {peer.Name} is no longer trusted. Use a certificate from the current CA.");
         return Node.ReadModels.IsRevoked(peer.Name, peer.Fingerprint)
             ? Revoked("certificate", peer.Name)
-            : new(new($"certificate {peer.Name}") { Role = RoleOf(peer.Role), Networks = peer.Networks });
+            : new(new($"certificate {peer.Name}") { Role = ToCallerRole(peer.Role), Networks = peer.Networks });
     }
 
     private bool IsSigned(X509Certificate2 certificate, X509Certificate2Collection authorities)
     {
         if (_verified.TryGetValue(certificate, out var last) && ReferenceEquals(last, authorities))
             return true;
-        if (!new ClientAuthorities(authorities).Signed(certificate))
+        if (!new ClientAuthorities(authorities).IsTrusted(certificate))
             return false;
         _verified.AddOrUpdate(certificate, authorities);
         return true;
     }
 
-    private CallerRole RoleOf(CertificateRole role) =>
+    private CallerRole ToCallerRole(CertificateRole role) =>
         role switch
         {
-            CertificateRole.None when facts.Settings.Tls is { RequiresRole: true } => CallerRole.Client,
+            CertificateRole.None when daemon.Settings.Tls is { RequiresRole: true } => CallerRole.Client,
             CertificateRole.None or CertificateRole.Host or CertificateRole.Admin => CallerRole.Admin,
             CertificateRole.Client => CallerRole.Client,
             _ => CallerRole.Reader,
         };
 
-    private static CallerRole RoleOf(TokenRole role) =>
+    private static CallerRole ToCallerRole(TokenRole role) =>
         role switch
         {
             TokenRole.Admin => CallerRole.Admin,

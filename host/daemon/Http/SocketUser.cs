@@ -12,8 +12,8 @@ namespace IpvlanActors.Daemon.Http;
 /// The peer of a Unix socket connection, as reported by the kernel. It has full rights, because the socket's file mode
 /// already controls access.
 /// </summary>
-/// <param name="Number">The user ID, or null if the kernel does not report it.</param>
-internal sealed record SocketUser(uint? Number)
+/// <param name="Uid">The user ID, or null if the kernel does not report it.</param>
+internal sealed record SocketUser(uint? Uid)
 {
     /// <summary>The header in which a runtime plugin running as root names the container that it acts for.</summary>
     private const string Header = "Ipvland-For";
@@ -21,9 +21,9 @@ internal sealed record SocketUser(uint? Number)
     private const int SocketLevel = 1; // SOL_SOCKET
     private const int PeerCredentials = 17; // SO_PEERCRED: process, user, group
 
-    private static readonly Lock Lookup = new();
+    private static readonly Lock LookupLock = new();
 
-    public static SocketUser Of(ConnectionContext connection)
+    public static SocketUser FromConnection(ConnectionContext connection)
     {
         Span<int> credentials = stackalloc int[3];
         var socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
@@ -32,29 +32,29 @@ internal sealed record SocketUser(uint? Number)
             && socket.GetRawSocketOption(SocketLevel, PeerCredentials, MemoryMarshal.AsBytes(credentials))
                 == MemoryMarshal.AsBytes(credentials).Length
             ? new((uint)credentials[1])
-            : new(Number: null);
+            : new(Uid: null);
     }
 
-    public Asker Asker(HttpRequest request) =>
-        Number == 0 && request.Headers[Header].ToString() is { Length: > 0 } runtime
-            ? new(PrintableText.Of(runtime))
+    public Principal GetPrincipal(HttpRequest request) =>
+        Uid == 0 && request.Headers[Header].ToString() is { Length: > 0 } runtime
+            ? new(PrintableText.Sanitize(runtime))
             : new($"user {Name}");
 
     private string Name =>
-        Number switch
+        Uid switch
         {
             null => "unknown",
             0 => "root",
-            { } number => Find(number) ?? number.ToString(CultureInfo.InvariantCulture),
+            { } uid => FindUserName(uid) ?? uid.ToString(CultureInfo.InvariantCulture),
         };
 
     /// <returns>The user name, or null if the ID has none, as with a container's user.</returns>
-    private static string? Find(uint number)
+    private static string? FindUserName(uint uid)
     {
-        lock (Lookup) // getpwuid returns a shared static buffer.
+        lock (LookupLock) // getpwuid returns a shared static buffer.
         {
-            var found = Entry(number);
-            return found == 0 ? null : Marshal.PtrToStringUTF8(Marshal.ReadIntPtr(found));
+            var entry = Entry(uid);
+            return entry == 0 ? null : Marshal.PtrToStringUTF8(Marshal.ReadIntPtr(entry));
         }
     }
 

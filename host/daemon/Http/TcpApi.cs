@@ -11,13 +11,13 @@ namespace IpvlanActors.Daemon.Http;
 /// </summary>
 internal sealed class TcpApi : IAsyncDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
-    private readonly NodeFacts _facts;
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
+    private readonly DaemonContext _daemon;
     private readonly ApiTcp _tcp;
     private readonly CancellationTokenSource _stop = new();
-    private readonly SemaphoreSlim _settled = new(0);
+    private readonly SemaphoreSlim _retriesFinished = new(0);
 
-    private TcpApi(NodeFacts facts, ApiTcp tcp) => (_facts, _tcp) = (facts, tcp);
+    private TcpApi(DaemonContext daemon, ApiTcp tcp) => (_daemon, _tcp) = (daemon, tcp);
 
     public IPEndPoint Address => new(_tcp.Bind, _tcp.Port);
 
@@ -26,15 +26,15 @@ internal sealed class TcpApi : IAsyncDisposable
 
     /// <summary>Tries to start the listener once, and retries in the background on failure.</summary>
     /// <returns>The API, or null if it is not configured.</returns>
-    public static async Task<TcpApi?> Open(NodeFacts facts, TimeSpan? pause = null)
+    public static async Task<TcpApi?> Open(DaemonContext daemon, TimeSpan? retryInterval = null)
     {
-        if (facts.Settings.ApiTcp is not { } tcp)
+        if (daemon.Settings.ApiTcp is not { } tcp)
             return null;
-        var api = new TcpApi(facts, tcp);
-        if (await api.Try() is { } why)
-            _ = api.TryAgain(why, pause ?? Pause);
+        var api = new TcpApi(daemon, tcp);
+        if (await api.TryStart() is { } error)
+            _ = api.RetryUntilStarted(error, retryInterval ?? RetryInterval);
         else
-            api._settled.Release();
+            api._retriesFinished.Release();
         return api;
     }
 
@@ -43,25 +43,25 @@ internal sealed class TcpApi : IAsyncDisposable
         if (_stop.IsCancellationRequested)
             return;
         await _stop.CancelAsync();
-        await _settled.WaitAsync(); // Otherwise a retry could open the listener after disposal.
+        await _retriesFinished.WaitAsync(); // Otherwise a retry could open the listener after disposal.
         if (App is not null)
             await App.DisposeAsync();
-        _settled.Dispose();
+        _retriesFinished.Dispose();
         _stop.Dispose();
     }
 
-    private async Task TryAgain(string why, TimeSpan pause)
+    private async Task RetryUntilStarted(string error, TimeSpan retryInterval)
     {
-        var trouble =
-            $"ipvland.api.tcp: failed to listen on {Address} ({why}). The API is available only on its Unix socket "
+        var message =
+            $"ipvland.api.tcp: failed to listen on {Address} ({error}). The API is available only on its Unix socket "
             + "until a retry succeeds. Free the port, or bind to an address of this host.";
-        _facts.Report(nameof(TcpApi), [HealthCondition.Error(HealthCodes.ListenerFailed, trouble)]);
+        _daemon.Report(nameof(TcpApi), [HealthCondition.Error(HealthCodes.ListenerFailed, message)]);
         try
         {
-            using var timer = new PeriodicTimer(pause);
+            using var timer = new PeriodicTimer(retryInterval);
             do await timer.WaitForNextTickAsync(_stop.Token);
-            while (await Try() is not null);
-            _facts.Report(nameof(TcpApi), []);
+            while (await TryStart() is not null);
+            _daemon.Report(nameof(TcpApi), []);
         }
         catch (OperationCanceledException)
         {
@@ -69,17 +69,17 @@ internal sealed class TcpApi : IAsyncDisposable
         }
         finally
         {
-            _settled.Release();
+            _retriesFinished.Release();
         }
     }
 
     /// <returns>The error message, or null if the listener started.</returns>
-    private async Task<string?> Try()
+    private async Task<string?> TryStart()
     {
-        var app = ApiServer.Build(_facts, kestrel => kestrel.Listen(Address, o =>
+        var app = ApiServer.Build(_daemon, kestrel => kestrel.Listen(Address, o =>
             {
-                o.UseHttps(https => ApiAuthentication.Secure(https, _tcp, () => _facts.Settings.ApiTcp!));
-                ConnectionLimit.Guard(o);
+                o.UseHttps(https => ApiAuthentication.ConfigureTls(https, _tcp, () => _daemon.Settings.ApiTcp!));
+                ConnectionLimit.Apply(o);
             }));
         try
         {

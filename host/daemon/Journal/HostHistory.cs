@@ -19,60 +19,62 @@ namespace IpvlanActors.Daemon.Journal;
 public sealed class HostHistory(string path) : IHistory
 {
     private readonly SqliteDatabase _database = SqliteDatabase.Open(path);
-    private Action? _written;
+    private Action? _onWritten;
 
-    public void Follow(Action written)
+    public void Subscribe(Action written)
     {
-        _written = written;
+        _onWritten = written;
         _database.Written += written;
     }
 
-    public async Task<Cursor> Last()
+    public async Task<Cursor> GetLastCursor()
     {
         var last = await _database.MaxOrdering();
-        return (await _database.After(last - 1, 1)) is [var row] ? CursorOf(row) : new(last, null);
+        return (await _database.ReadAfter(last - 1, 1)) is [var row] ? CreateCursor(row) : new(last, null);
     }
 
-    public async Task<ImmutableArray<Recorded>> After(long ordering, int max)
+    public async Task<ImmutableArray<RecordedEvent>> ReadAfter(long ordering, int max)
     {
-        var entries = (await _database.After(ordering, max)).ConvertAll(JournalReader.Read);
-        var networks = await NetworksOf(entries);
-        return [.. entries.Select(e => Recorded(e, networks))];
+        var entries = (await _database.ReadAfter(ordering, max)).ConvertAll(JournalReader.Read);
+        var networks = await ResolveNetworks(entries);
+        return [.. entries.Select(e => CreateRecord(e, networks))];
     }
 
-    public JournalChange Tell(Recorded recorded) => Told(recorded);
+    public JournalChange ToChange(RecordedEvent recorded) => CreateChange(recorded);
 
     /// <summary>Converts a single event. For an endpoint, only the first event identifies the network.</summary>
-    public static JournalChange Alone(JournalEntry entry) =>
-        Told(Recorded(entry, entry is { Event: EndpointCreated e } ? new() { [e.Endpoint] = e.Network } : []));
+    public static JournalChange ConvertEntry(JournalEntry entry) =>
+        CreateChange(
+            CreateRecord(entry, entry is { Event: EndpointCreated e } ? new() { [e.Endpoint] = e.Network } : [])
+        );
 
-    private static JournalChange Told(Recorded recorded) =>
+    private static JournalChange CreateChange(RecordedEvent recorded) =>
         new(
             recorded.Cursor.ToString(),
             recorded.At,
-            recorded.Event is { } e ? JournalEvents.StampOf(e).Host : default,
+            recorded.Event is { } e ? JournalEvents.GetStamp(e).Host : default,
             recorded.PersistenceId,
             recorded.SequenceNr,
             recorded.Name,
-            recorded.Event is { } known ? JournalText.Facts(known) : "this version cannot read the event",
-            recorded.Event is { } whole ? JournalJson.WriteLine(whole) : "{}"
+            recorded.Event is { } known ? JournalText.Describe(known) : "this version cannot read the event",
+            recorded.Event is { } payload ? JournalJson.WriteLine(payload) : "{}"
         )
         {
             Network = recorded.Network,
             Endpoint = recorded.Endpoint,
-            Asker = recorded.Event is { } asked ? JournalEvents.StampOf(asked).Asker : "",
+            Caller = recorded.Event is { } stamped ? JournalEvents.GetStamp(stamped).Asker : "",
         };
 
     public void Dispose()
     {
-        _database.Written -= _written;
+        _database.Written -= _onWritten;
         _database.Dispose();
     }
 
     /// <summary>
     /// Builds a cursor unique to this journal. Its hash includes the row's timestamp, precise to 100 ns.
     /// </summary>
-    private static Cursor CursorOf(JournalRow row)
+    private static Cursor CreateCursor(JournalRow row)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         hash.AppendData(
@@ -87,17 +89,17 @@ public sealed class HostHistory(string path) : IHistory
         return new(row.Ordering, BinaryPrimitives.ReadUInt32BigEndian(hash.GetHashAndReset()));
     }
 
-    private static Recorded Recorded(JournalEntry entry, Dictionary<EndpointId, NetworkId> networks)
+    private static RecordedEvent CreateRecord(JournalEntry entry, Dictionary<EndpointId, NetworkId> networks)
     {
-        var (row, endpoint) = (entry.Row, EndpointOf(entry));
+        var (row, endpoint) = (entry.Row, GetEndpoint(entry));
         NetworkId? network =
             PersistenceIds.IsNetwork(row.PersistenceId, out var id)
             || PersistenceIds.IsHostNetwork(row.PersistenceId, out id)
                 ? id
-            : endpoint is { } e && networks.TryGetValue(e, out var its) ? its
-            : NetworkIn(entry.Event);
+            : endpoint is { } e && networks.TryGetValue(e, out var endpointNetwork) ? endpointNetwork
+            : GetNetwork(entry.Event);
         return new(
-            CursorOf(row),
+            CreateCursor(row),
             row.PersistenceId,
             row.SequenceNr,
             entry.At,
@@ -108,7 +110,7 @@ public sealed class HostHistory(string path) : IHistory
         );
     }
 
-    private static NetworkId? NetworkIn(object? @event) =>
+    private static NetworkId? GetNetwork(object? @event) =>
         @event switch
         {
             NetworkNameReserved e => e.Network,
@@ -116,7 +118,7 @@ public sealed class HostHistory(string path) : IHistory
             _ => null,
         };
 
-    private static EndpointId? EndpointOf(JournalEntry entry) =>
+    private static EndpointId? GetEndpoint(JournalEntry entry) =>
         entry.Event switch
         {
             AddressAllocated e => e.Endpoint,
@@ -125,7 +127,7 @@ public sealed class HostHistory(string path) : IHistory
         };
 
     /// <summary>Looks up each endpoint's network, which only its first event records.</summary>
-    private async Task<Dictionary<EndpointId, NetworkId>> NetworksOf(List<JournalEntry> entries)
+    private async Task<Dictionary<EndpointId, NetworkId>> ResolveNetworks(List<JournalEntry> entries)
     {
         var known = new Dictionary<EndpointId, NetworkId>();
         foreach (var entry in entries)
@@ -134,7 +136,7 @@ public sealed class HostHistory(string path) : IHistory
                 continue;
             var first =
                 entry.Event as EndpointCreated
-                ?? (await _database.Of(entry.Row.PersistenceId, 0, 1))
+                ?? (await _database.ReadStream(entry.Row.PersistenceId, 0, 1))
                     .Select(JournalReader.Read)
                     .FirstOrDefault()
                     ?.Event as EndpointCreated;

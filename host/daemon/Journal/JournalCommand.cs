@@ -14,8 +14,8 @@ public sealed class JournalCommand
 {
     public const string FileName = "journal.db";
 
-    private const int Refused = 1;
-    private const int Usage = 2;
+    private const int FailureExitCode = 1;
+    private const int UsageExitCode = 2;
 
     private readonly Option<string?> _data = new("--data")
     {
@@ -34,8 +34,7 @@ public sealed class JournalCommand
 
     private readonly Argument<string> _id = new("ID")
     {
-        Description =
-            "Persistence ID from 'journal ls', a unique prefix of one, or a network or endpoint name",
+        Description = "Persistence ID from 'journal ls', a unique prefix of one, or a network or endpoint name",
     };
 
     private readonly ProgressLine _progress;
@@ -56,16 +55,16 @@ public sealed class JournalCommand
     {
         using var progress = new ProgressLine(terminal);
         var command = new JournalCommand(output, error, progress);
-        var parsed = command.Tree().Parse(args);
+        var parsed = command.BuildRoot().Parse(args);
         if (parsed.Errors.Count > 0 && parsed.Action is not HelpAction)
         {
             foreach (var problem in parsed.Errors)
                 error.WriteLine($"ipvland journal: {problem.Message}");
             error.WriteLine("See 'ipvland journal --help'.");
-            return Usage;
+            return UsageExitCode;
         }
 
-        return command.Guarded(() =>
+        return command.RunWithErrorHandling(() =>
             parsed.Invoke(
                 new()
                 {
@@ -77,7 +76,7 @@ public sealed class JournalCommand
         );
     }
 
-    private RootCommand Tree()
+    private RootCommand BuildRoot()
     {
         var root = new RootCommand(
             """
@@ -92,19 +91,19 @@ public sealed class JournalCommand
         root.Options.Remove(root.Options.First(o => o is VersionOption));
         root.Add(_data);
         root.Add(_format);
-        root.Add(List());
-        root.Add(Show());
-        root.Add(Replay());
-        root.Add(Verify());
-        root.Add(Backup());
-        root.Add(Restore());
-        var transfer = new TransferCommands(_data, _progress, (parsed, report) => Printer(parsed).Print(report));
-        root.Add(transfer.Export());
-        root.Add(transfer.Import());
+        root.Add(BuildList());
+        root.Add(BuildShow());
+        root.Add(BuildReplay());
+        root.Add(BuildVerify());
+        root.Add(BuildBackup());
+        root.Add(BuildRestore());
+        var transfer = new TransferCommands(_data, _progress, (parsed, report) => CreatePrinter(parsed).Print(report));
+        root.Add(transfer.BuildExport());
+        root.Add(transfer.BuildImport());
         return root;
     }
 
-    private Command List()
+    private Command BuildList()
     {
         var by = new Option<string?>("--by")
         {
@@ -122,14 +121,14 @@ public sealed class JournalCommand
         command.SetAction(parsed =>
         {
             if (parsed.GetValue(by) is { } name)
-                Printer(parsed).Print(JournalChanges.Of(FileOf(parsed), name));
+                CreatePrinter(parsed).Print(JournalChanges.Load(GetJournalPath(parsed), name));
             else
-                Printer(parsed).Print(JournalListing.Of(FileOf(parsed)));
+                CreatePrinter(parsed).Print(JournalListing.Load(GetJournalPath(parsed)));
         });
         return command;
     }
 
-    private Command Show()
+    private Command BuildShow()
     {
         var from = new Option<long>("--from")
         {
@@ -144,17 +143,19 @@ public sealed class JournalCommand
         };
         command.SetAction(parsed =>
             WithId(parsed, id =>
-                Printer(parsed)
+                CreatePrinter(parsed)
                     .Print(
                         id,
-                        JournalReader.Read(FileOf(parsed), id).Where(e => e.Row.SequenceNr >= parsed.GetValue(from))
+                        JournalReader
+                            .Read(GetJournalPath(parsed), id)
+                            .Where(e => e.Row.SequenceNr >= parsed.GetValue(from))
                     )
             )
         );
         return command;
     }
 
-    private Command Replay()
+    private Command BuildReplay()
     {
         var to = new Option<long?>("--to") { Description = "Last event to replay (default: all)", HelpName = "N" };
         var command = new Command(
@@ -167,13 +168,14 @@ public sealed class JournalCommand
         };
         command.SetAction(parsed =>
             WithId(parsed, id =>
-                Printer(parsed).Print(JournalReplay.Of(FileOf(parsed), id, parsed.GetValue(to) ?? long.MaxValue))
+                CreatePrinter(parsed)
+                    .Print(JournalReplay.Run(GetJournalPath(parsed), id, parsed.GetValue(to) ?? long.MaxValue))
             )
         );
         return command;
     }
 
-    private Command Verify()
+    private Command BuildVerify()
     {
         var command = new Command(
             "verify",
@@ -181,14 +183,14 @@ public sealed class JournalCommand
         );
         command.SetAction(parsed =>
         {
-            var report = JournalCheck.Run(FileOf(parsed), _progress);
-            Printer(parsed).Print(report);
-            return report.IsSound ? 0 : Refused;
+            var report = JournalCheck.Run(GetJournalPath(parsed), _progress);
+            CreatePrinter(parsed).Print(report);
+            return report.IsSound ? 0 : FailureExitCode;
         });
         return command;
     }
 
-    private Command Backup()
+    private Command BuildBackup()
     {
         var file = new Argument<string>("FILE") { Description = "Backup file to create; must not exist" };
         var command = new Command(
@@ -200,13 +202,13 @@ public sealed class JournalCommand
         };
         command.SetAction(parsed =>
         {
-            var copy = JournalBackup.Make(FileOf(parsed), parsed.GetRequiredValue(file), _progress);
-            Printer(parsed).Print(copy);
+            var copy = JournalBackup.Create(GetJournalPath(parsed), parsed.GetRequiredValue(file), _progress);
+            CreatePrinter(parsed).Print(copy);
         });
         return command;
     }
 
-    private Command Restore()
+    private Command BuildRestore()
     {
         var file = new Argument<string>("FILE") { Description = "A file written by 'journal backup'" };
         var command = new Command(
@@ -220,45 +222,46 @@ public sealed class JournalCommand
         command.SetAction(parsed =>
         {
             var result = JournalRestore.Run(
-                FileOf(parsed),
+                GetJournalPath(parsed),
                 parsed.GetRequiredValue(file),
                 DateTimeOffset.UtcNow,
                 _progress
             );
-            Printer(parsed).Print(result);
+            CreatePrinter(parsed).Print(result);
         });
         return command;
     }
 
     private int WithId(ParseResult parsed, Action<string> action)
     {
-        var (id, why) = JournalReader.Find(FileOf(parsed), parsed.GetRequiredValue(_id));
+        var (id, reason) = JournalReader.Find(GetJournalPath(parsed), parsed.GetRequiredValue(_id));
         if (id is null)
-            return Refuse((why ?? throw new UnreachableException()) + Elsewhere(parsed.GetRequiredValue(_id)));
+            return Fail((reason ?? throw new UnreachableException()) + GetPostgresHint(parsed.GetRequiredValue(_id)));
         action(id);
         return 0;
     }
 
-    private static string Elsewhere(string id) =>
+    private static string GetPostgresHint(string id) =>
         id.StartsWith(PersistenceIds.Registry, StringComparison.Ordinal)
         || id.StartsWith("network", StringComparison.Ordinal)
             ? " If the registry uses PostgreSQL, registry and network events are stored there. Export them with "
                 + "'ipvland journal export --config FILE'."
             : "";
 
-    private JournalPrinter Printer(ParseResult parsed)
+    private JournalPrinter CreatePrinter(ParseResult parsed)
     {
         _progress.Dispose(); // Erase the progress line before printing.
         return new(_output, parsed.GetRequiredValue(_format) == "json");
     }
 
-    private string FileOf(ParseResult parsed) => FileIn(parsed.GetValue(_data));
+    private string GetJournalPath(ParseResult parsed) => ResolveJournalPath(parsed.GetValue(_data));
 
     /// <param name="data">The --data option, or null to use the configured directory.</param>
-    internal static string FileIn(string? data) => Path.Combine(data ?? DaemonSettings.ConfiguredData(), FileName);
+    internal static string ResolveJournalPath(string? data) =>
+        Path.Combine(data ?? DaemonSettings.GetConfiguredDataDirectory(), FileName);
 
     /// <summary>Reports expected file and journal errors as messages instead of stack traces.</summary>
-    private int Guarded(Func<int> action)
+    private int RunWithErrorHandling(Func<int> action)
     {
         try
         {
@@ -273,22 +276,22 @@ public sealed class JournalCommand
                         or ConfigException
             )
         {
-            return Refuse(e.Message);
+            return Fail(e.Message);
         }
         catch (UnreadableEventException e)
         {
-            return Refuse($"{e.Message} Run 'ipvland journal verify'.");
+            return Fail($"{e.Message} Run 'ipvland journal verify'.");
         }
         catch (SqliteException e)
         {
-            return Refuse($"the journal cannot be read: {e.Message} Run 'ipvland journal verify'.");
+            return Fail($"the journal cannot be read: {e.Message} Run 'ipvland journal verify'.");
         }
     }
 
-    private int Refuse(string why)
+    private int Fail(string reason)
     {
         _progress.Dispose();
-        _error.WriteLine($"ipvland journal: {why}");
-        return Refused;
+        _error.WriteLine($"ipvland journal: {reason}");
+        return FailureExitCode;
     }
 }

@@ -16,12 +16,12 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
         }
 
         var width = ids.Select(i => i.PersistenceId.Length).Append("PERSISTENCE ID".Length).Max();
-        Line($"{"PERSISTENCE ID".PadRight(width)}  {"EVENTS", 6}  {"LAST", 6}  {"LAST AT", -24}  NAME");
+        WriteLine($"{"PERSISTENCE ID".PadRight(width)}  {"EVENTS", 6}  {"LAST", 6}  {"LAST AT", -24}  NAME");
         foreach (var id in ids)
         {
-            Line(
+            WriteLine(
                 $"{id.PersistenceId.PadRight(width)}  {id.Events, 6}  {id.LastSequenceNr, 6}  "
-                    + $"{JournalText.Time(id.LastAt), -24}  {id.Name}"
+                    + $"{JournalText.FormatTime(id.LastAt), -24}  {id.Name}"
             );
         }
     }
@@ -30,13 +30,13 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
     {
         if (json)
         {
-            output.WriteLine(JournalJson.Write(JournalHistory.Of(persistenceId, entries)));
+            output.WriteLine(JournalJson.Write(JournalHistory.Create(persistenceId, entries)));
             return;
         }
 
-        Line($"{persistenceId}");
+        WriteLine($"{persistenceId}");
         foreach (var entry in entries)
-            Line(JournalText.Line(entry));
+            WriteLine(JournalText.FormatLine(entry));
     }
 
     public void Print(JournalChanges changes)
@@ -49,9 +49,9 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
 
         foreach (var change in changes.Events)
         {
-            Line(
-                $"{JournalText.Time(change.At)}  {change.PersistenceId} {change.SequenceNr}  {change.Name}: "
-                    + $"{change.Facts}{JournalText.Asked(change.AskedBy)}"
+            WriteLine(
+                $"{JournalText.FormatTime(change.At)}  {change.PersistenceId} {change.SequenceNr}  {change.Name}: "
+                    + $"{change.Facts}{JournalText.FormatPrincipal(change.AskedBy)}"
             );
         }
     }
@@ -64,7 +64,7 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
         }
         else
         {
-            Line(
+            WriteLine(
                 $"{report.File}: {report.Events} events of {report.Ids} "
                     + $"ids{(report.AlreadyThere > 0 ? $", {report.AlreadyThere} of which already existed" : "")}"
             );
@@ -79,7 +79,7 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
             return;
         }
 
-        Line($"{replay.PersistenceId} after event {replay.SequenceNr} of {replay.Last}");
+        WriteLine($"{replay.PersistenceId} after event {replay.SequenceNr} of {replay.Last}");
         output.WriteLine(replay.ToJson());
     }
 
@@ -93,15 +93,15 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
 
         foreach (var check in report.Checks)
         {
-            Line($"{(check.Problems.IsEmpty ? "ok     " : "PROBLEM")}  {check.What}: {check.Found}");
+            WriteLine($"{(check.Problems.IsEmpty ? "ok     " : "PROBLEM")}  {check.What}: {check.Found}");
             foreach (var problem in check.Problems)
-                Line($"         {problem}");
+                WriteLine($"         {problem}");
         }
 
         foreach (var note in report.Notes)
-            Line($"note     {note}");
+            WriteLine($"note     {note}");
         var problems = report.Checks.Sum(c => c.Problems.Length);
-        Line($"{(problems == 0 ? "No problems found." : $"{problems} problem(s) found.")}");
+        WriteLine($"{(problems == 0 ? "No problems found." : $"{problems} problem(s) found.")}");
     }
 
     public void Print(JournalBackup backup)
@@ -109,7 +109,7 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
         if (json)
             output.WriteLine(JournalJson.Write(backup));
         else
-            Line($"{backup.File}: {backup.Events} events, {backup.Bytes} bytes");
+            WriteLine($"{backup.File}: {backup.Events} events, {backup.Bytes} bytes");
     }
 
     public void Print(JournalRestore restore)
@@ -120,11 +120,11 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
             return;
         }
 
-        Line($"Restored {restore.Events} events of host {restore.HostId} to {restore.Journal}.");
+        WriteLine($"Restored {restore.Events} events of host {restore.HostId} to {restore.Journal}.");
         if (restore.Previous.Length > 0)
-            Line($"The previous journal is kept as {restore.Previous}.");
-        Line("Start ipvland. The host stays fenced until the registry has confirmed what it owns.");
+            WriteLine($"The previous journal is kept as {restore.Previous}.");
+        WriteLine("Start ipvland. The host stays fenced until the registry has confirmed what it owns.");
     }
 
-    private void Line(string text) => output.WriteLine(PrintableText.Of(text));
+    private void WriteLine(string text) => output.WriteLine(PrintableText.Sanitize(text));
 }

@@ -9,21 +9,21 @@ namespace IpvlanActors.Daemon.Journal;
 internal sealed class ProgressLine(TextWriter? terminal) : IProgress<JournalProgress>, IDisposable
 {
     private const string StartAndErase = "\r\e[K";
-    private static readonly TimeSpan Unnoticed = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan Frame = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan InitialDelay = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
     private readonly long _started = TimeProvider.System.GetTimestamp();
-    private JournalProgress _now;
-    private Timer? _frames;
+    private JournalProgress _current;
+    private Timer? _timer;
     private bool _shown;
 
     public void Report(JournalProgress value)
     {
         lock (_gate)
         {
-            _now = value;
-            _frames ??= terminal is null ? null : new(_ => Show(), null, Unnoticed, Frame);
+            _current = value;
+            _timer ??= terminal is null ? null : new(_ => Show(), null, InitialDelay, RedrawInterval);
         }
     }
 
@@ -31,12 +31,12 @@ internal sealed class ProgressLine(TextWriter? terminal) : IProgress<JournalProg
     {
         lock (_gate)
         {
-            if (_now.What is null || terminal is null)
+            if (_current.Step is null || terminal is null)
                 return;
             _shown = true;
             terminal.Write(
                 FormattableString.Invariant(
-                    $"{StartAndErase}{_now}, {TimeProvider.System.GetElapsedTime(_started).TotalSeconds:0} s"
+                    $"{StartAndErase}{_current}, {TimeProvider.System.GetElapsedTime(_started).TotalSeconds:0} s"
                 )
             );
             terminal.Flush();
@@ -47,8 +47,8 @@ internal sealed class ProgressLine(TextWriter? terminal) : IProgress<JournalProg
     {
         lock (_gate)
         {
-            _frames?.Dispose();
-            (_frames, _now) = (null, default);
+            _timer?.Dispose();
+            (_timer, _current) = (null, default);
             if (_shown)
                 terminal!.Write(StartAndErase);
             _shown = false;

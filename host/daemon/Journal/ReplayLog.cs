@@ -7,15 +7,15 @@ namespace IpvlanActors.Daemon.Journal;
 /// <summary>Logs the progress of a slow journal replay and extends systemd's startup timeout meanwhile.</summary>
 internal sealed class ReplayLog(ILoggingAdapter log, TimeProvider clock) : IProgress<JournalProgress>
 {
-    private static readonly TimeSpan Every = TimeSpan.FromSeconds(1);
-    private long _told = clock.GetTimestamp();
+    private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(1);
+    private long _lastLogged = clock.GetTimestamp();
 
     public void Report(JournalProgress value)
     {
-        if (clock.GetElapsedTime(_told) < Every)
+        if (clock.GetElapsedTime(_lastLogged) < LogInterval)
             return;
-        _told = clock.GetTimestamp();
+        _lastLogged = clock.GetTimestamp();
         log.Info("{Progress}", value);
-        Systemd.StillStarting(value.ToString());
+        Systemd.ExtendStartupTimeout(value.ToString());
     }
 }

@@ -26,7 +26,7 @@ internal sealed class TransferCommands(
         Description = "Export only registry and network events, not this host's events",
     };
 
-    public Command Export()
+    public Command BuildExport()
     {
         var file = new Argument<string>("FILE") { Description = "Export file to create; must not exist" };
         var command = new Command(
@@ -42,15 +42,15 @@ internal sealed class TransferCommands(
         command.SetAction(
             async (parsed, _) =>
             {
-                var (journal, path) = Where(parsed);
+                var (journal, path) = ResolveJournal(parsed);
                 // A running registry could make further grants that the export would miss.
                 if (!journal.IsShared && parsed.GetValue(_registry) && File.Exists(path))
-                    await MustBeFree(path);
+                    await EnsureNotInUse(path);
                 print(
                     parsed,
                     journal.IsShared
                         ? await JournalTransfer.Export(
-                            journal.Persistence(path),
+                            journal.GetPersistenceConfig(path),
                             parsed.GetRequiredValue(file),
                             progress
                         )
@@ -66,7 +66,7 @@ internal sealed class TransferCommands(
         return command;
     }
 
-    public Command Import()
+    public Command BuildImport()
     {
         var file = new Argument<string>("FILE") { Description = "A file written by 'journal export'" };
         var command = new Command(
@@ -81,14 +81,18 @@ internal sealed class TransferCommands(
         command.SetAction(
             async (parsed, _) =>
             {
-                var (journal, path) = Where(parsed);
+                var (journal, path) = ResolveJournal(parsed);
                 if (journal.IsShared)
-                    RefuseHosts(parsed.GetRequiredValue(file));
+                    RejectHostEvents(parsed.GetRequiredValue(file));
                 else
-                    await MustBeFree(path);
+                    await EnsureNotInUse(path);
                 print(
                     parsed,
-                    await JournalTransfer.Import(parsed.GetRequiredValue(file), journal.Persistence(path), progress)
+                    await JournalTransfer.Import(
+                        parsed.GetRequiredValue(file),
+                        journal.GetPersistenceConfig(path),
+                        progress
+                    )
                 );
             }
         );
@@ -96,22 +100,22 @@ internal sealed class TransferCommands(
     }
 
     /// <summary>Selects the journal from --config, or else the file in the data directory.</summary>
-    private (RegistryJournal Journal, string Path) Where(ParseResult parsed)
+    private (RegistryJournal Journal, string Path) ResolveJournal(ParseResult parsed)
     {
         if (parsed.GetValue(_config) is not { } config)
-            return (RegistryJournal.InFile, JournalCommand.FileIn(parsed.GetValue(data)));
+            return (RegistryJournal.InFile, JournalCommand.ResolveJournalPath(parsed.GetValue(data)));
         var settings = DaemonSettings.Read(
             HoconFiles.Load(config, Environment.GetEnvironmentVariables()),
             parsed.GetValue(data),
             socket: null
         );
-        settings.Journal.Check(runsHere: true);
+        settings.Journal.Validate(runsHere: true);
         return (settings.Journal, settings.JournalPath);
     }
 
-    private static void RefuseHosts(string file)
+    private static void RejectHostEvents(string file)
     {
-        if (ExportFile.Read(file).FirstOrDefault(e => !ExportedEvent.IsOfRegistry(e.PersistenceId)) is { } other)
+        if (ExportFile.Read(file).FirstOrDefault(e => !ExportedEvent.IsRegistryStream(e.PersistenceId)) is { } other)
         {
             throw new IOException(
                 $"{file} contains host events ({other.PersistenceId}), which cannot be imported into the registry "
@@ -121,11 +125,11 @@ internal sealed class TransferCommands(
     }
 
     /// <exception cref="DatabaseInUseException">A running node is using the journal.</exception>
-    private static async Task MustBeFree(string path)
+    private static async Task EnsureNotInUse(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         using (var journal = SqliteDatabase.Open(path))
-            await journal.Ready();
+            await journal.WhenReady();
         await SqliteDatabase.WhenClosed(path);
     }
 }

@@ -17,17 +17,17 @@ public static class LogLine
     public const string Json = "json";
 
     private const string Remoting = "remoting";
-    private const string Time = "yyyy-MM-ddTHH:mm:ss.fffZ";
+    private const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
 
     public static string AsText(LogEvent e)
     {
-        var cause = e.Cause is null ? "" : $" | {e.Cause.GetType().Name}: {OneLine(e.Cause.Message)}";
+        var cause = e.Cause is null ? "" : $" | {e.Cause.GetType().Name}: {ToSingleLine(e.Cause.Message)}";
         var detail =
-            e.Cause?.StackTrace is { } stack && e.LogLevel() == LogLevel.ErrorLevel ? " | " + OneLine(stack) : "";
+            e.Cause?.StackTrace is { } stack && e.LogLevel() == LogLevel.ErrorLevel ? " | " + ToSingleLine(stack) : "";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{e.Timestamp.ToString(Time, CultureInfo.InvariantCulture)} {Level(e), -5} {Who(e)}: "
-                + $"{OneLine(MessageOf(e))}{cause}{detail}"
+            $"{e.Timestamp.ToString(TimeFormat, CultureInfo.InvariantCulture)} {GetLevelName(e), -5} {GetSource(e)}: "
+                + $"{ToSingleLine(GetMessage(e))}{cause}{detail}"
         );
     }
 
@@ -37,9 +37,9 @@ public static class LogLine
         using (var json = new Utf8JsonWriter(bytes))
         {
             json.WriteStartObject();
-            json.WriteString("time", e.Timestamp.ToString(Time, CultureInfo.InvariantCulture));
-            json.WriteString("level", Level(e));
-            json.WriteString("actor", Who(e));
+            json.WriteString("time", e.Timestamp.ToString(TimeFormat, CultureInfo.InvariantCulture));
+            json.WriteString("level", GetLevelName(e));
+            json.WriteString("actor", GetSource(e));
             json.WriteString("message", e.Message?.ToString());
             if (e.Message is LogMessage message)
                 WriteValues(json, message);
@@ -52,7 +52,7 @@ public static class LogLine
     }
 
     /// <param name="setting">A value of ipvland.log.level.</param>
-    public static LogLevel LevelOf(string setting) =>
+    public static LogLevel ParseLevel(string setting) =>
         setting.ToUpperInvariant() switch
         {
             "DEBUG" => LogLevel.DebugLevel,
@@ -65,7 +65,7 @@ public static class LogLine
     /// Returns whether the event comes from Akka.Remote or one of its per-connection actors, whose names add nothing to
     /// the message.
     /// </summary>
-    internal static bool IsOfRemoting(LogEvent e) =>
+    internal static bool IsRemotingEvent(LogEvent e) =>
         e.LogSource == Remoting
         || e.LogSource.StartsWith(Remoting + " (", StringComparison.Ordinal)
         || e.LogSource.Contains("/system/endpointManager/", StringComparison.Ordinal);
@@ -88,10 +88,10 @@ public static class LogLine
     /// <summary>
     /// Strips the actor system from a log source such as <c>akka://host/user/node</c> or <c>Cluster (akka://host)</c>.
     /// </summary>
-    private static string Who(LogEvent e)
+    private static string GetSource(LogEvent e)
     {
         const string Scheme = "akka://";
-        if (IsOfRemoting(e))
+        if (IsRemotingEvent(e))
             return Remoting;
         var source = e.LogSource;
         if (
@@ -108,17 +108,17 @@ public static class LogLine
     }
 
     /// <summary>Returns the message without the stack trace that Akka.Remote embeds in its warnings.</summary>
-    private static string MessageOf(LogEvent e)
+    private static string GetMessage(LogEvent e)
     {
         var text = e.Message?.ToString() ?? "";
-        return IsOfRemoting(e) && text.IndexOf("\n   at ", StringComparison.Ordinal) is var stack and > 0
+        return IsRemotingEvent(e) && text.IndexOf("\n   at ", StringComparison.Ordinal) is var stack and > 0
             ? text[..stack].TrimEnd()
             : text;
     }
 
-    private static string OneLine(string text) => PrintableText.Of(text.ReplaceLineEndings(" | "));
+    private static string ToSingleLine(string text) => PrintableText.Sanitize(text.ReplaceLineEndings(" | "));
 
-    private static string Level(LogEvent e) =>
+    private static string GetLevelName(LogEvent e) =>
         e.LogLevel() switch
         {
             LogLevel.DebugLevel => "debug",

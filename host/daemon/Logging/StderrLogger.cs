@@ -12,13 +12,13 @@ public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
     public const string FormatKey = "ipvland.log.format";
 
     /// <summary>Protects the stateful filters, which several actor systems share.</summary>
-    private static readonly Lock One = new();
-    private static readonly Knocks Knocks = new();
-    private static readonly Repetitions Repetitions = new(TimeProvider.System);
+    private static readonly Lock FilterLock = new();
+    private static readonly ProbeLogFilter ProbeFilter = new();
+    private static readonly RepeatedLogFilter RepeatFilter = new(TimeProvider.System);
     private static volatile bool _isJson;
 
     /// <summary>The minimum log level for the whole process.</summary>
-    public static LogLevel Least { get; set; } = LogLevel.DebugLevel;
+    public static LogLevel MinLevel { get; set; } = LogLevel.DebugLevel;
 
     public StderrLogger()
     {
@@ -29,11 +29,11 @@ public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
 
     private static void Write(LogEvent e)
     {
-        if (e.LogLevel() < Least)
+        if (e.LogLevel() < MinLevel)
             return;
-        lock (One)
+        lock (FilterLock)
         {
-            if (!Knocks.IsOne(e) && !Repetitions.IsOne(e))
+            if (!ProbeFilter.ShouldSuppress(e) && !RepeatFilter.ShouldSuppress(e))
                 Console.Error.WriteLine(_isJson ? LogLine.AsJson(e) : LogLine.AsText(e));
         }
     }

@@ -13,21 +13,21 @@ internal static class JournalIdentity
     /// Returns the identity. Creates a missing file, so that the journal of the first start can be distinguished from
     /// its copies.
     /// </summary>
-    public static string Of(string path)
+    public static string Read(string path)
     {
         // Closing a descriptor of an open database would release the POSIX locks that SQLite holds on it.
-        if (FileStatus.Of(path) is null)
+        if (FileStatus.Read(path) is null)
             File.Open(path, FileMode.OpenOrCreate, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete).Dispose();
         return FormattableString.Invariant(
-            $"{FileOf(path)} machine {MachineIdentity.Product() ?? "unknown"} copy {SqliteJournalFile.CopyNumber(path)}"
+            $"{GetFileIdentity(path)} machine {MachineIdentity.ReadProductUuid() ?? "unknown"} copy {SqliteJournalFile.GetBackupId(path)}"
         );
     }
 
-    private static string FileOf(string path)
+    private static string GetFileIdentity(string path)
     {
-        var file = FileStatus.Of(path) ?? throw new IOException($"{path} no longer exists.");
-        return file.Born is { } born
-            ? FormattableString.Invariant($"inode {file.Inode} born {born.Seconds}.{born.Nanoseconds:D9}")
+        var file = FileStatus.Read(path) ?? throw new IOException($"{path} no longer exists.");
+        return file.BirthTime is { } birthTime
+            ? FormattableString.Invariant($"inode {file.Inode} born {birthTime.Seconds}.{birthTime.Nanoseconds:D9}")
             : FormattableString.Invariant($"inode {file.Inode} device {file.Device.Major}:{file.Device.Minor}");
     }
 }

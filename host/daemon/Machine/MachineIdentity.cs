@@ -10,20 +10,20 @@ namespace IpvlanActors.Daemon.Machine;
 internal static class MachineIdentity
 {
     private const string ProductPath = "/sys/class/dmi/id/product_uuid";
-    private const string SystemPath = "/etc/machine-id";
+    private const string MachineIdPath = "/etc/machine-id";
 
     /// <summary>
     /// A hash of both IDs, since machine-id(5) forbids exposing the raw ID. Empty if neither is available.
     /// </summary>
-    public static string Hash { get; } = HashOf(Product(), Read(SystemPath));
+    public static string Hash { get; } = ComputeHash(ReadProductUuid(), Read(MachineIdPath));
 
     /// <summary>Returns the product UUID, or null if there is none or this user may not read it.</summary>
-    public static string? Product() => Read(ProductPath);
+    public static string? ReadProductUuid() => Read(ProductPath);
 
-    internal static string HashOf(string? product, string? system) =>
-        product is null && system is null
+    internal static string ComputeHash(string? product, string? machineId) =>
+        product is null && machineId is null
             ? ""
-            : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"ipvland {product} {system}"))[..16]);
+            : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"ipvland {product} {machineId}"))[..16]);
 
     private static string? Read(string path)
     {

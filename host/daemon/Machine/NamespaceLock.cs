@@ -15,23 +15,24 @@ internal static class NamespaceLock
     private const int PeerCredentials = 17; // SO_PEERCRED: struct ucred of pid, uid, gid
 
     /// <summary>The time allowed for a starting node to accept connections after binding the name.</summary>
-    private static readonly TimeSpan AnswersWithin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ListenTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>How long to wait for a previous node that was killed to exit.</summary>
-    public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(3);
+    public static TimeSpan DefaultTimeout { get; } = TimeSpan.FromSeconds(3);
 
-    /// <param name="patience">How long to wait for a running node to exit.</param>
+    /// <param name="timeout">How long to wait for a running node to exit.</param>
     /// <param name="name">The socket name. Only tests override it.</param>
     /// <param name="root">The user ID whose lock is honoured.</param>
     /// <exception cref="InvalidOperationException">Another node is running in this namespace.</exception>
-    public static IDisposable Take(TimeSpan patience, string name = "ipvland.node", uint root = 0)
+    public static IDisposable Acquire(TimeSpan timeout, string name = "ipvland.node", uint root = 0)
     {
         var address = new UnixDomainSocketEndPoint("\0" + name);
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         uint? holder = null;
         var since = Stopwatch.GetTimestamp();
         SpinWait.SpinUntil(() =>
-            Has(socket, address) || Stopwatch.GetElapsedTime(since) >= Limit(holder = Holder(address) ?? holder)
+            TryBind(socket, address)
+            || Stopwatch.GetElapsedTime(since) >= GetTimeout(holder = GetHolderUid(address) ?? holder)
         );
         if (!socket.IsBound && holder == root)
         {
@@ -54,19 +55,19 @@ internal static class NamespaceLock
 
         return socket;
 
-        TimeSpan Limit(uint? user) =>
-            user is null ? AnswersWithin
-            : user == root ? patience
+        TimeSpan GetTimeout(uint? user) =>
+            user is null ? ListenTimeout
+            : user == root ? timeout
             : TimeSpan.Zero;
     }
 
-    private static bool Has(Socket socket, UnixDomainSocketEndPoint address)
+    private static bool TryBind(Socket socket, UnixDomainSocketEndPoint address)
     {
         try
         {
             socket.Bind(address);
             socket.Listen();
-            _ = Greet(socket);
+            _ = DrainConnections(socket);
             return true;
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
@@ -79,7 +80,7 @@ internal static class NamespaceLock
     /// Accepts and closes connections. Otherwise the backlog would fill up, and other processes could no longer
     /// identify the lock's holder.
     /// </summary>
-    private static async Task Greet(Socket socket)
+    private static async Task DrainConnections(Socket socket)
     {
         try
         {
@@ -93,17 +94,17 @@ internal static class NamespaceLock
     }
 
     /// <returns>The user ID of the socket's owner, or null if the connection fails.</returns>
-    private static uint? Holder(UnixDomainSocketEndPoint address)
+    private static uint? GetHolderUid(UnixDomainSocketEndPoint address)
     {
-        using var caller = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+        using var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
         {
             Blocking = false,
         }; // A blocking connect would hang on a full backlog.
         try
         {
-            caller.Connect(address);
+            client.Connect(address);
             Span<uint> credentials = stackalloc uint[3];
-            caller.GetRawSocketOption(SocketLevel, PeerCredentials, MemoryMarshal.AsBytes(credentials));
+            client.GetRawSocketOption(SocketLevel, PeerCredentials, MemoryMarshal.AsBytes(credentials));
             return credentials[1];
         }
         catch (SocketException)

@@ -18,14 +18,15 @@ internal sealed partial record NodeParts
     /// <summary>Wraps the node's kernel interface.</summary>
     public Func<IKernel, IKernel> Kernel { get; init; } = static kernel => kernel;
 
-    public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> Fence { get; init; } = Runtime.Fence.Of;
+    public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> Fence { get; init; } =
+        Runtime.Fence.Evaluate;
 
-    public BlockJudge CheckBlocks { get; init; } = BlockCheck.Of;
+    public BlockEvaluator CheckBlocks { get; init; } = BlockCheck.GetCommands;
 
     /// <inheritdoc cref="NodeContext.CrashPoint"/>
     public Action<string> CrashPoint { get; init; } = static _ => { };
 
-    public static NodeParts Choose(ILoggingAdapter log)
+    public static NodeParts Create(ILoggingAdapter log)
     {
         var parts = new NodeParts();
         Replace(ref parts, log);

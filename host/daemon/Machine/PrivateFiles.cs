@@ -8,7 +8,7 @@ namespace IpvlanActors.Daemon.Machine;
 /// </summary>
 internal static class PrivateFiles
 {
-    private const UnixFileMode Others =
+    private const UnixFileMode GroupOrOtherAccess =
         UnixFileMode.GroupRead
         | UnixFileMode.GroupWrite
         | UnixFileMode.GroupExecute
@@ -17,7 +17,7 @@ internal static class PrivateFiles
         | UnixFileMode.OtherExecute;
 
     /// <summary>Sets the umask so that new files, including backups and exports, are private by default.</summary>
-    public static void MakeNew() => LibC.umask((mode_t)(uint)Others);
+    public static void SetUmask() => LibC.umask((mode_t)(uint)GroupOrOtherAccess);
 
     /// <summary>
     /// Tightens permissions that an earlier version or an editor left on the data directory and on a configuration file
@@ -26,13 +26,16 @@ internal static class PrivateFiles
     /// <returns>Messages for the operator.</returns>
     public static IReadOnlyList<string> Protect(string? configuration, string journal)
     {
-        var said = new List<string>();
-        foreach (var entry in Secrets(configuration, journal).Where(e => (e.UnixFileMode & Others) != 0))
+        var messages = new List<string>();
+        foreach (
+            var entry in GetSensitivePaths(configuration, journal)
+                .Where(e => (e.UnixFileMode & GroupOrOtherAccess) != 0)
+        )
         {
             try
             {
-                entry.UnixFileMode &= ~Others;
-                said.Add($"{entry.FullName} was accessible to other users and is now restricted to its owner.");
+                entry.UnixFileMode &= ~GroupOrOtherAccess;
+                messages.Add($"{entry.FullName} was accessible to other users and is now restricted to its owner.");
             }
             catch (FileNotFoundException)
             {
@@ -40,17 +43,17 @@ internal static class PrivateFiles
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                said.Add(
+                messages.Add(
                     $"failed to restrict {entry.FullName} to its owner ({e.Message}). Run 'chmod go= {entry.FullName}'."
                 );
             }
         }
 
-        return said;
+        return messages;
     }
 
     /// <summary>Returns the paths to protect. Includes the data directory only if it has no unrelated files.</summary>
-    private static IEnumerable<FileSystemInfo> Secrets(string? configuration, string journal)
+    private static IEnumerable<FileSystemInfo> GetSensitivePaths(string? configuration, string journal)
     {
         if (configuration is not null && HasPassword(configuration))
             yield return new FileInfo(configuration);
@@ -58,8 +61,10 @@ internal static class PrivateFiles
         if (!folder.Exists)
             yield break;
         var entries = folder.GetFileSystemInfos();
-        var own = entries.Where(e => e.Name.StartsWith(Path.GetFileName(journal), StringComparison.Ordinal)).ToList();
-        foreach (var entry in own.Count == entries.Length ? own.Append(folder) : own)
+        var journalFiles = entries
+            .Where(e => e.Name.StartsWith(Path.GetFileName(journal), StringComparison.Ordinal))
+            .ToList();
+        foreach (var entry in journalFiles.Count == entries.Length ? journalFiles.Append(folder) : journalFiles)
             yield return entry;
     }
 

@@ -9,7 +9,7 @@ namespace IpvlanActors.Daemon.Machine;
 /// </summary>
 internal sealed class ReloadSignal : IDisposable
 {
-    private readonly Channel<bool> _wanted = Channel.CreateBounded<bool>(
+    private readonly Channel<bool> _requests = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
     );
 
@@ -18,20 +18,20 @@ internal sealed class ReloadSignal : IDisposable
     public ReloadSignal() => _hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
         {
             signal.Cancel = true;
-            _wanted.Writer.TryWrite(true);
+            _requests.Writer.TryWrite(true);
         });
 
-    public void Begin(NodeReload reload) => _ = Follow(reload);
+    public void Start(NodeReload reload) => _ = ProcessRequests(reload);
 
     public void Dispose()
     {
         _hangUp.Dispose();
-        _wanted.Writer.TryComplete();
+        _requests.Writer.TryComplete();
     }
 
-    private async Task Follow(NodeReload reload)
+    private async Task ProcessRequests(NodeReload reload)
     {
-        await foreach (var _ in _wanted.Reader.ReadAllAsync())
+        await foreach (var _ in _requests.Reader.ReadAllAsync())
             reload.Run();
     }
 }

@@ -6,7 +6,7 @@ namespace IpvlanActors.Daemon.Machine;
 internal static class SocketPath
 {
     /// <summary>The directory mode. Users without access to the socket can still see that it exists.</summary>
-    private const UnixFileMode Open =
+    private const UnixFileMode DirectoryMode =
         UnixFileMode.UserRead
         | UnixFileMode.UserWrite
         | UnixFileMode.UserExecute
@@ -19,16 +19,16 @@ internal static class SocketPath
     /// <exception cref="ConfigException">
     /// The path exists and is not a socket. It is kept, so that a mistyped path cannot delete a file.
     /// </exception>
-    public static void Clear(string path)
+    public static void Prepare(string path)
     {
         var folder = Path.GetDirectoryName(path)!;
         if (!Directory.Exists(folder))
         {
             Directory.CreateDirectory(folder);
-            File.SetUnixFileMode(folder, Open);
+            File.SetUnixFileMode(folder, DirectoryMode);
         }
 
-        if (FileStatus.Of(path) is { IsSocket: false })
+        if (FileStatus.Read(path) is { IsSocket: false })
         {
             throw new ConfigException(
                 $"{path} already exists and is not a socket. Remove it, or configure another socket path."

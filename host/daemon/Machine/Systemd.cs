@@ -13,13 +13,13 @@ internal static class Systemd
 {
     private const string Variable = "NOTIFY_SOCKET";
 
-    public static void Ready() => Tell("READY=1\nSTATUS=");
+    public static void NotifyReady() => Notify("READY=1\nSTATUS=");
 
     /// <summary>
-    /// Reports a reload, which lasts until <see cref="Reloaded"/>. systemd uses the timestamp to distinguish reloads.
+    /// Reports a reload, which lasts until <see cref="NotifyReloaded"/>. systemd uses the timestamp to distinguish reloads.
     /// </summary>
-    public static void Reloading() =>
-        Tell(
+    public static void NotifyReloading() =>
+        Notify(
             string.Create(
                 CultureInfo.InvariantCulture,
                 $"RELOADING=1\nMONOTONIC_USEC={Stopwatch.GetTimestamp() / (Stopwatch.Frequency / 1_000_000)}"
@@ -27,18 +27,18 @@ internal static class Systemd
         );
 
     /// <param name="status">A one-line status text.</param>
-    public static void Reloaded(string status) => Tell($"READY=1\nSTATUS={status.ReplaceLineEndings(" ")}");
+    public static void NotifyReloaded(string status) => Notify($"READY=1\nSTATUS={status.ReplaceLineEndings(" ")}");
 
-    public static void Stopping() => Tell("STOPPING=1");
+    public static void NotifyStopping() => Notify("STOPPING=1");
 
     /// <summary>Sends a watchdog heartbeat. systemd kills a node that sends none within WatchdogSec.</summary>
-    public static void Works() => Tell("WATCHDOG=1");
+    public static void NotifyWatchdog() => Notify("WATCHDOG=1");
 
     /// <summary>Extends the startup timeout to 30 s from now, and sets the <c>systemctl status</c> text.</summary>
-    public static void StillStarting(string text) => Tell($"STATUS={text}\nEXTEND_TIMEOUT_USEC=30000000");
+    public static void ExtendStartupTimeout(string text) => Notify($"STATUS={text}\nEXTEND_TIMEOUT_USEC=30000000");
 
     /// <summary>Sends a notification, or does nothing if NOTIFY_SOCKET is not set.</summary>
-    private static void Tell(string words)
+    private static void Notify(string message)
     {
         if (Environment.GetEnvironmentVariable(Variable) is not { Length: > 1 } path)
             return;
@@ -46,7 +46,7 @@ internal static class Systemd
         {
             using var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
             socket.SendTo(
-                Encoding.UTF8.GetBytes(words),
+                Encoding.UTF8.GetBytes(message),
                 new UnixDomainSocketEndPoint(path[0] == '@' ? "\0" + path[1..] : path)
             );
         }

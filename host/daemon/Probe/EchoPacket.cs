@@ -10,35 +10,35 @@ public static class EchoPacket
 {
     public const int Length = 16;
 
-    private const int VersionAt = 6;
-    private const int KindAt = 7;
-    private const int NumberAt = 8;
+    private const int VersionOffset = 6;
+    private const int KindOffset = 7;
+    private const int NumberOffset = 8;
     private const byte Version = 1;
 
-    private static ReadOnlySpan<byte> Mark => "ipvlec"u8;
+    private static ReadOnlySpan<byte> Magic => "ipvlec"u8;
 
     public static void Write(Span<byte> packet, EchoKind kind, ulong number)
     {
-        Mark.CopyTo(packet);
-        packet[VersionAt] = Version;
-        packet[KindAt] = (byte)kind;
-        BinaryPrimitives.WriteUInt64BigEndian(packet[NumberAt..], number);
+        Magic.CopyTo(packet);
+        packet[VersionOffset] = Version;
+        packet[KindOffset] = (byte)kind;
+        BinaryPrimitives.WriteUInt64BigEndian(packet[NumberOffset..], number);
     }
 
     /// <returns>False unless the data is exactly one valid probe packet.</returns>
     public static bool TryRead(ReadOnlySpan<byte> packet, out EchoKind kind, out ulong number)
     {
         (kind, number) = (default, 0);
-        if (packet.Length != Length || !packet.StartsWith(Mark) || packet[VersionAt] != Version)
+        if (packet.Length != Length || !packet.StartsWith(Magic) || packet[VersionOffset] != Version)
             return false;
-        kind = (EchoKind)packet[KindAt];
-        number = BinaryPrimitives.ReadUInt64BigEndian(packet[NumberAt..]);
-        return kind is EchoKind.Question or EchoKind.Answer;
+        kind = (EchoKind)packet[KindOffset];
+        number = BinaryPrimitives.ReadUInt64BigEndian(packet[NumberOffset..]);
+        return kind is EchoKind.Request or EchoKind.Reply;
     }
 }
 
 public enum EchoKind : byte
 {
-    Question = 1,
-    Answer = 2,
+    Request = 1,
+    Reply = 2,
 }

@@ -15,25 +15,40 @@ namespace IpvlanActors.Daemon.Probe;
 internal static class PathProbe
 {
     private const int Rounds = 3;
-    private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan RoundTimeout = TimeSpan.FromMilliseconds(300);
 
     /// <summary>
     /// Common MTUs: jumbo frames, VXLAN over jumbo frames, Ethernet, PPPoE, tunnels over Ethernet and the IPv6 minimum.
     /// </summary>
-    private static readonly int[] Usual = [9000, 8950, 4000, 1500, 1492, 1480, 1450, 1420, 1400, 1380, 1280, 576, 100];
+    private static readonly int[] CommonMtus =
+    [
+        9000,
+        8950,
+        4000,
+        1500,
+        1492,
+        1480,
+        1450,
+        1420,
+        1400,
+        1380,
+        1280,
+        576,
+        100,
+    ];
 
     /// <param name="mtu">The link's MTU, which is the largest size tried.</param>
     /// <returns>
     /// The size in bytes of the largest echoed packet, including the IP header, or 0 if there was no reply or the
     /// socket could not be opened.
     /// </returns>
-    public static async Task<int> Largest(Ip address, LinkName link, int mtu)
+    public static async Task<int> MeasureMtu(Ip address, LinkName link, int mtu)
     {
         try
         {
             using var socket = Open(address, link);
-            int[] sizes = [.. Usual.Where(s => s < mtu).Prepend(Math.Min(mtu, EchoRequest.MaxPacket))];
-            return sizes[0] < mtu ? 0 : await Try(socket, sizes, address.IsV6);
+            int[] sizes = [.. CommonMtus.Where(s => s < mtu).Prepend(Math.Min(mtu, EchoRequest.MaxPacket))];
+            return sizes[0] < mtu ? 0 : await ProbeSizes(socket, sizes, address.IsV6);
         }
         catch (SocketException)
         {
@@ -42,20 +57,20 @@ internal static class PathProbe
     }
 
     /// <summary>Resends unanswered sizes in each round to tolerate ordinary packet loss.</summary>
-    private static async Task<int> Try(Socket socket, int[] sizes, bool isV6)
+    private static async Task<int> ProbeSizes(Socket socket, int[] sizes, bool isV6)
     {
         var id = BinaryPrimitives.ReadUInt16LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ushort)));
         // The sizes are in descending order, so a lower index is better.
         var (buffer, best) = (new byte[EchoRequest.MaxPacket], sizes.Length);
         for (var round = 0; round < Rounds && best > 0; round++)
         {
-            for (var place = 0; place < best; place++)
-                Send(socket, EchoRequest.Packet(isV6, id, (ushort)place, sizes[place]));
-            using var late = new CancellationTokenSource(Round);
-            while (best > 0 && await Receive(socket, buffer, late.Token) is { } length)
+            for (var index = 0; index < best; index++)
+                Send(socket, EchoRequest.CreatePacket(isV6, id, (ushort)index, sizes[index]));
+            using var timeout = new CancellationTokenSource(RoundTimeout);
+            while (best > 0 && await Receive(socket, buffer, timeout.Token) is { } length)
             {
-                if (EchoRequest.IsAnswer(buffer.AsSpan(0, length), isV6, id, out var place) && place < best)
-                    best = place;
+                if (EchoRequest.IsReply(buffer.AsSpan(0, length), isV6, id, out var index) && index < best)
+                    best = index;
             }
         }
 
@@ -74,11 +89,11 @@ internal static class PathProbe
         }
     }
 
-    private static async Task<int?> Receive(Socket socket, byte[] buffer, CancellationToken late)
+    private static async Task<int?> Receive(Socket socket, byte[] buffer, CancellationToken timeout)
     {
         try
         {
-            return await socket.ReceiveAsync(buffer, late);
+            return await socket.ReceiveAsync(buffer, timeout);
         }
         catch (SocketException)
         {

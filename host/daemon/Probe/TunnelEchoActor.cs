@@ -13,7 +13,7 @@ namespace IpvlanActors.Daemon.Probe;
 internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
 {
     /// <summary>The maximum lifetime of a connection.</summary>
-    private static readonly TimeSpan Longest = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ConnectionTimeout = TimeSpan.FromSeconds(10);
 
     private TcpListener? _listener;
     private Task _listening = Task.CompletedTask;
@@ -21,7 +21,7 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(KernelReport));
-        Follow();
+        UpdateListener();
     }
 
     protected override void PostStop() => _listener?.Dispose();
@@ -29,22 +29,22 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
     protected override void OnReceive(object message)
     {
         if (message is KernelReport)
-            Follow();
+            UpdateListener();
         else
             Unhandled(message);
     }
 
     /// <summary>Queries the kernel directly, because a report shows the state before reconciling.</summary>
-    private void Follow()
+    private void UpdateListener()
     {
-        var inside = node.Fabric.End is { } self ? TunnelInside.Of(self) : null;
-        if (!_listening.IsCompleted && Equals(inside, _listener?.LocalEndpoint))
+        var innerEndpoint = node.Fabric.LocalVtep is { } self ? TunnelInnerAddress.GetEndpoint(self) : null;
+        if (!_listening.IsCompleted && Equals(innerEndpoint, _listener?.LocalEndpoint))
             return;
         _listener?.Dispose();
         _listener = null;
-        if (inside is null)
+        if (innerEndpoint is null)
             return;
-        var listener = new TcpListener(inside);
+        var listener = new TcpListener(innerEndpoint);
         try
         {
             listener.Start();
@@ -54,7 +54,7 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
         catch (SocketException e)
         {
             listener.Dispose(); // the next report tries again
-            Context.GetLogger().Debug("failed to listen on {Address}: {Why}", inside, e.Message);
+            Context.GetLogger().Debug("failed to listen on {Address}: {Why}", innerEndpoint, e.Message);
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
         try
         {
             while (true)
-                _ = Answer(await listener.AcceptTcpClientAsync());
+                _ = Echo(await listener.AcceptTcpClientAsync());
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
@@ -71,15 +71,15 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
         }
     }
 
-    private static async Task Answer(TcpClient client)
+    private static async Task Echo(TcpClient client)
     {
-        using var late = new CancellationTokenSource(Longest);
+        using var timeout = new CancellationTokenSource(ConnectionTimeout);
         using (client)
         {
             try
             {
                 var stream = client.GetStream();
-                await stream.CopyToAsync(stream, late.Token);
+                await stream.CopyToAsync(stream, timeout.Token);
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {

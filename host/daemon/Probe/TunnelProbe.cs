@@ -7,7 +7,7 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Daemon.Probe;
 
 /// <summary>The traffic that passed a tunnel test.</summary>
-internal enum TunnelCarries
+internal enum TunnelProbeResult
 {
     /// <summary>Neither TCP nor pings.</summary>
     Nothing,
@@ -26,35 +26,35 @@ internal enum TunnelCarries
 /// </summary>
 internal static class TunnelProbe
 {
-    private const int Amount = 256 * 1024;
-    private static readonly TimeSpan ToAnswer = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ToConnect = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ToExchange = TimeSpan.FromSeconds(2);
+    private const int PayloadBytes = 256 * 1024;
+    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ExchangeTimeout = TimeSpan.FromSeconds(2);
 
-    public static async Task<TunnelCarries> Try(TunnelEnd end)
+    public static async Task<TunnelProbeResult> Run(TunnelEndpoint end)
     {
-        if (TunnelInside.Of(end) is not { } host)
-            return TunnelCarries.Nothing;
+        if (TunnelInnerAddress.GetEndpoint(end) is not { } host)
+            return TunnelProbeResult.Nothing;
         using var client = new TcpClient(AddressFamily.InterNetworkV6);
         try
         {
-            using var late = new CancellationTokenSource(ToConnect);
-            await client.ConnectAsync(host, late.Token);
+            using var timeout = new CancellationTokenSource(ConnectTimeout);
+            await client.ConnectAsync(host, timeout.Token);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
-            return await Pings(host.Address) ? TunnelCarries.PingsOnly : TunnelCarries.Nothing;
+            return await TryPing(host.Address) ? TunnelProbeResult.PingsOnly : TunnelProbeResult.Nothing;
         }
 
-        return await Exchange(client.GetStream()) ? TunnelCarries.Everything : TunnelCarries.SmallPackets;
+        return await Exchange(client.GetStream()) ? TunnelProbeResult.Everything : TunnelProbeResult.SmallPackets;
     }
 
-    private static async Task<bool> Pings(IPAddress host)
+    private static async Task<bool> TryPing(IPAddress host)
     {
         try
         {
             using var ping = new Ping();
-            return (await ping.SendPingAsync(host, ToAnswer)).Status == IPStatus.Success;
+            return (await ping.SendPingAsync(host, PingTimeout)).Status == IPStatus.Success;
         }
         catch (PingException)
         {
@@ -64,15 +64,15 @@ internal static class TunnelProbe
 
     private static async Task<bool> Exchange(NetworkStream stream)
     {
-        var (sent, back) = (RandomNumberGenerator.GetBytes(Amount), new byte[Amount]);
+        var (sent, received) = (RandomNumberGenerator.GetBytes(PayloadBytes), new byte[PayloadBytes]);
         try
         {
-            using var late = new CancellationTokenSource(ToExchange);
+            using var timeout = new CancellationTokenSource(ExchangeTimeout);
             await Task.WhenAll(
-                stream.WriteAsync(sent, late.Token).AsTask(),
-                stream.ReadExactlyAsync(back, late.Token).AsTask()
+                stream.WriteAsync(sent, timeout.Token).AsTask(),
+                stream.ReadExactlyAsync(received, timeout.Token).AsTask()
             );
-            return back.AsSpan().SequenceEqual(sent);
+            return received.AsSpan().SequenceEqual(sent);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

@@ -12,19 +12,19 @@ namespace IpvlanActors.Daemon.Probe;
 /// </summary>
 public sealed class UdpEcho : IEcho
 {
-    private static readonly TimeSpan AfterTrouble = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ErrorDelay = TimeSpan.FromMilliseconds(50);
 
     private readonly int _port;
-    private readonly Action<ulong> _answered;
+    private readonly Action<ulong> _onReply;
     private readonly Socket? _v4;
     private readonly Socket? _v6;
     private readonly ManualResetEventSlim _closed = new(); // Not disposed, because the threads still use it.
 
     /// <param name="bind">The listen addresses. Tests run several instances on one host.</param>
     /// <exception cref="SocketException">The port is in use.</exception>
-    public UdpEcho((IPAddress V4, IPAddress? V6) bind, int port, Action<ulong> answered)
+    public UdpEcho((IPAddress V4, IPAddress? V6) bind, int port, Action<ulong> onReply)
     {
-        (_port, _answered) = (port, answered);
+        (_port, _onReply) = (port, onReply);
         try
         {
             _v4 = Open(bind.V4);
@@ -42,11 +42,11 @@ public sealed class UdpEcho : IEcho
 
     /// <summary>Listens on all addresses and links, because the set of next hops changes.</summary>
     /// <exception cref="IOException">The port is in use.</exception>
-    public static UdpEcho Open(int port, Action<ulong> answered)
+    public static UdpEcho Open(int port, Action<ulong> onReply)
     {
         try
         {
-            return new((IPAddress.Any, IPAddress.IPv6Any), port, answered);
+            return new((IPAddress.Any, IPAddress.IPv6Any), port, onReply);
         }
         catch (SocketException e)
         {
@@ -59,15 +59,15 @@ public sealed class UdpEcho : IEcho
         }
     }
 
-    public void Ask(Ip address, int link, ulong number)
+    public void SendProbe(Ip address, int link, ulong nonce)
     {
         if ((address.IsV4 ? _v4 : _v6) is not { } socket)
             return;
         Span<byte> packet = stackalloc byte[EchoPacket.Length];
-        EchoPacket.Write(packet, EchoKind.Question, number);
+        EchoPacket.Write(packet, EchoKind.Request, nonce);
         try
         {
-            socket.SendTo(packet, SocketFlags.None, new IPEndPoint(Address(address, link), _port));
+            socket.SendTo(packet, SocketFlags.None, new IPEndPoint(ToIPAddress(address, link), _port));
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
@@ -116,33 +116,33 @@ public sealed class UdpEcho : IEcho
         {
             try
             {
-                Take(packet.AsSpan(0, socket.ReceiveFrom(packet, SocketFlags.None, from)), socket, from);
+                HandlePacket(packet.AsSpan(0, socket.ReceiveFrom(packet, SocketFlags.None, from)), socket, from);
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
-                _closed.Wait(AfterTrouble);
+                _closed.Wait(ErrorDelay);
             }
         }
     }
 
-    private void Take(Span<byte> packet, Socket socket, SocketAddress from)
+    private void HandlePacket(Span<byte> packet, Socket socket, SocketAddress from)
     {
-        if (PortOf(from) != _port || !EchoPacket.TryRead(packet, out var kind, out var number))
+        if (GetPort(from) != _port || !EchoPacket.TryRead(packet, out var kind, out var number))
             return;
-        if (kind == EchoKind.Answer)
+        if (kind == EchoKind.Reply)
         {
-            _answered(number);
+            _onReply(number);
             return;
         }
 
-        EchoPacket.Write(packet, EchoKind.Answer, number);
+        EchoPacket.Write(packet, EchoKind.Reply, number);
         socket.SendTo(packet, SocketFlags.None, from);
     }
 
     // sin_port and sin6_port have the same offset and use network byte order.
-    private static int PortOf(SocketAddress address) => BinaryPrimitives.ReadUInt16BigEndian(address.Buffer.Span[2..]);
+    private static int GetPort(SocketAddress address) => BinaryPrimitives.ReadUInt16BigEndian(address.Buffer.Span[2..]);
 
-    private static IPAddress Address(Ip ip, int link)
+    private static IPAddress ToIPAddress(Ip ip, int link)
     {
         Span<byte> bytes = stackalloc byte[16];
         var length = ip.WriteNetworkBytes(bytes);

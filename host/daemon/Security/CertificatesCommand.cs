@@ -14,15 +14,15 @@ namespace IpvlanActors.Daemon.Security;
 /// </summary>
 public static class CertificatesCommand
 {
-    private const int Refused = 1;
-    private const int Usage = 2;
+    private const int FailureExitCode = 1;
+    private const int UsageExitCode = 2;
     private const int AuthorityDays = 3650;
     private const string AuthorityName = "ca";
-    private const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode Public = Secret | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    private const UnixFileMode KeyMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode CertificateMode = KeyMode | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     /// <summary>Backdates certificates so that hosts with slightly slow clocks accept them.</summary>
-    private static readonly TimeSpan Slack = TimeSpan.FromHours(1);
+    private static readonly TimeSpan ClockSkewAllowance = TimeSpan.FromHours(1);
 
     /// <param name="args">The arguments after <c>ipvland certs</c>.</param>
     /// <returns>0 on success, 1 if refused, or 2 for a usage error.</returns>
@@ -50,7 +50,7 @@ public static class CertificatesCommand
             DefaultValueFactory = _ => "host",
         };
         role.AcceptOnlyFromAmong("host", "admin", "client", "reader");
-        var networks = NetworkPatterns.Option();
+        var networks = NetworkPatterns.CreateOption();
         var hosts = new Argument<string[]>("NAME")
         {
             Description = "Host names (as in ipvland.host.name), or names of services or users",
@@ -76,7 +76,7 @@ public static class CertificatesCommand
         root.HelpName = "ipvland certs";
         root.Options.Remove(root.Options.First(o => o is VersionOption));
         root.SetAction(parsed =>
-            Make(
+            CreateCertificates(
                 parsed.GetRequiredValue(folder),
                 parsed.GetRequiredValue(hosts),
                 new(
@@ -85,7 +85,7 @@ public static class CertificatesCommand
                     parsed.GetResult(role) is { Implicit: false }
                         ? Enum.Parse<CertificateRole>(parsed.GetRequiredValue(role), ignoreCase: true)
                         : null,
-                    parsed.GetValue(networks) is { } some ? NetworkPatterns.Read(some) : null
+                    parsed.GetValue(networks) is { } patterns ? NetworkPatterns.Parse(patterns) : null
                 ),
                 output
             )
@@ -96,7 +96,7 @@ public static class CertificatesCommand
             foreach (var problem in parsed.Errors)
                 error.WriteLine($"ipvland certs: {problem.Message}");
             error.WriteLine("See 'ipvland certs --help'.");
-            return Usage;
+            return UsageExitCode;
         }
 
         try
@@ -114,11 +114,11 @@ public static class CertificatesCommand
             when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
             error.WriteLine($"ipvland certs: {e.Message}");
-            return Refused;
+            return FailureExitCode;
         }
     }
 
-    private static int Make(string folder, string[] hosts, Wanted wanted, TextWriter output)
+    private static int CreateCertificates(string folder, string[] hosts, IssueOptions options, TextWriter output)
     {
         foreach (
             var host in hosts.Where(h =>
@@ -132,46 +132,50 @@ public static class CertificatesCommand
             );
         }
 
-        if (wanted.Validity < TimeSpan.FromDays(1))
+        if (options.Validity < TimeSpan.FromDays(1))
             throw new ArgumentException("--days must be 1 or more.");
-        if (wanted is { Networks: not null, Role: null or CertificateRole.Host })
+        if (options is { Networks: not null, Role: null or CertificateRole.Host })
             throw new ArgumentException("--networks cannot restrict a host certificate. Add '--role client'.");
-        if (wanted is { Networks: not null, Role: CertificateRole.Admin })
+        if (options is { Networks: not null, Role: CertificateRole.Admin })
             throw new ArgumentException("--networks cannot restrict --role admin. Use '--role client' instead.");
 
         var now = DateTimeOffset.UtcNow;
         Directory.CreateDirectory(folder);
-        using var authority = Authority(folder, now, output);
+        using var authority = LoadOrCreateAuthority(folder, now, output);
         foreach (var host in hosts)
         {
-            if (File.Exists(Certificate(folder, host)) && !wanted.IsRenewal)
+            if (File.Exists(CertificatePath(folder, host)) && !options.IsRenewal)
             {
-                output.WriteLine($"{Certificate(folder, host)} already exists (use --renew to replace it)");
+                output.WriteLine($"{CertificatePath(folder, host)} already exists (use --renew to replace it)");
                 continue;
             }
 
-            var (role, networks) = wanted.For(Certificate(folder, host));
-            using var certificate = CertificateMaker.Signed(
+            var (role, networks) = options.ResolveRole(CertificatePath(folder, host));
+            using var certificate = CertificateFactory.Issue(
                 authority,
                 host,
                 PeerCertificate.RoleUri(role, networks),
-                now - Slack,
-                now + wanted.Validity
+                now - ClockSkewAllowance,
+                now + options.Validity
             );
             using var key = certificate.GetECDsaPrivateKey()!;
             Write(folder, host, certificate, key);
             output.WriteLine(
-                $"{Certificate(folder, host)} has the role {role.ToString().ToLowerInvariant()} and is valid until "
+                $"{CertificatePath(folder, host)} has the role {role.ToString().ToLowerInvariant()} and is valid until "
                     + $"{certificate.NotAfter.ToUniversalTime().ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)}"
             );
         }
 
-        output.WriteLine(wanted.Role is null or CertificateRole.Host ? ForHost(hosts[0]) : ForHolder(hosts[0]));
+        output.WriteLine(
+            options.Role is null or CertificateRole.Host
+                ? GetHostInstructions(hosts[0])
+                : GetClientInstructions(hosts[0])
+        );
         output.WriteLine($"\nDo not store {AuthorityName}.key on the hosts. Anyone who has it can join the cluster.");
         return 0;
     }
 
-    private static string ForHost(string host) =>
+    private static string GetHostInstructions(string host) =>
         $$"""
 
             Copy {{AuthorityName}}.pem, {{host}}.pem and {{host}}.key (mode 0600, owner root) to host {{host}},
@@ -184,34 +188,37 @@ public static class CertificatesCommand
                 }
             """;
 
-    private static string ForHolder(string name) =>
+    private static string GetClientInstructions(string name) =>
         $"""
 
             Send {AuthorityName}.pem, {name}.pem and {name}.key to {name} over a secure channel.
             Pass them to MeshCredentials.Load in the client package, or to curl as --cacert, --cert and --key.
             """;
 
-    private static X509Certificate2 Authority(string folder, DateTimeOffset now, TextWriter output)
+    private static X509Certificate2 LoadOrCreateAuthority(string folder, DateTimeOffset now, TextWriter output)
     {
-        if (File.Exists(Certificate(folder, AuthorityName)))
-            return X509Certificate2.CreateFromPemFile(Certificate(folder, AuthorityName), Key(folder, AuthorityName));
+        if (File.Exists(CertificatePath(folder, AuthorityName)))
+            return X509Certificate2.CreateFromPemFile(
+                CertificatePath(folder, AuthorityName),
+                KeyPath(folder, AuthorityName)
+            );
         // The random suffix distinguishes the CAs of different clusters.
-        var authority = CertificateMaker.Authority(
+        var authority = CertificateFactory.CreateAuthority(
             $"ipvland cluster CA {Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(3))}",
-            now - Slack,
+            now - ClockSkewAllowance,
             now + TimeSpan.FromDays(AuthorityDays)
         );
         using var key = authority.GetECDsaPrivateKey()!;
         Write(folder, AuthorityName, authority, key);
-        output.WriteLine($"{Certificate(folder, AuthorityName)} is a new CA");
+        output.WriteLine($"{CertificatePath(folder, AuthorityName)} is a new CA");
         return authority;
     }
 
     /// <summary>Writes the key first, because the next run treats an existing certificate as complete.</summary>
     private static void Write(string folder, string name, X509Certificate2 certificate, ECDsa key)
     {
-        Write(Key(folder, name), key.ExportPkcs8PrivateKeyPem(), Secret);
-        Write(Certificate(folder, name), certificate.ExportCertificatePem(), Public);
+        Write(KeyPath(folder, name), key.ExportPkcs8PrivateKeyPem(), KeyMode);
+        Write(CertificatePath(folder, name), certificate.ExportCertificatePem(), CertificateMode);
     }
 
     private static void Write(string path, string pem, UnixFileMode mode)
@@ -231,25 +238,25 @@ public static class CertificatesCommand
         File.SetUnixFileMode(file.SafeFileHandle, mode); // Overrides the restrictive umask.
     }
 
-    private static string Certificate(string folder, string name) => Path.Combine(folder, name + ".pem");
+    private static string CertificatePath(string folder, string name) => Path.Combine(folder, name + ".pem");
 
-    private static string Key(string folder, string name) => Path.Combine(folder, name + ".key");
+    private static string KeyPath(string folder, string name) => Path.Combine(folder, name + ".key");
 
     /// <param name="Role">The role, or null to keep that of a renewed certificate and otherwise use host.</param>
     /// <param name="Networks">The network patterns, or null to keep those of a renewed certificate.</param>
-    private sealed record Wanted(
+    private sealed record IssueOptions(
         TimeSpan Validity,
         bool IsRenewal,
         CertificateRole? Role,
         ImmutableArray<string>? Networks
     )
     {
-        public (CertificateRole Role, ImmutableArray<string> Networks) For(string file)
+        public (CertificateRole Role, ImmutableArray<string> Networks) ResolveRole(string file)
         {
             if (Role is not null || !File.Exists(file))
                 return (Role ?? CertificateRole.Host, Networks ?? []);
-            using var before = X509CertificateLoader.LoadCertificateFromFile(file);
-            var known = PeerCertificate.Of(before);
+            using var existing = X509CertificateLoader.LoadCertificateFromFile(file);
+            var known = PeerCertificate.Of(existing);
             return known.Role == CertificateRole.None
                 ? (CertificateRole.Host, [])
                 : (known.Role, Networks ?? known.Networks);

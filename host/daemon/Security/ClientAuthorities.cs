@@ -6,7 +6,7 @@ namespace IpvlanActors.Daemon.Security;
 /// <summary>The CAs whose client certificates the API accepts.</summary>
 public sealed record ClientAuthorities(X509Certificate2Collection Authorities)
 {
-    private const string ForClients = "1.3.6.1.5.5.7.3.2";
+    private const string ClientAuthOid = "1.3.6.1.5.5.7.3.2";
 
     /// <exception cref="CredentialsException">The file contains no certificate.</exception>
     public static ClientAuthorities Load(string file)
@@ -18,7 +18,7 @@ public sealed record ClientAuthorities(X509Certificate2Collection Authorities)
             : throw new CredentialsException($"{file} contains no PEM certificate.");
     }
 
-    public bool Signed(X509Certificate2 certificate)
+    public bool IsTrusted(X509Certificate2 certificate)
     {
         using var chain = new X509Chain();
         var policy = chain.ChainPolicy;
@@ -26,7 +26,7 @@ public sealed record ClientAuthorities(X509Certificate2Collection Authorities)
         policy.CustomTrustStore.AddRange(Authorities);
         policy.RevocationMode = X509RevocationMode.NoCheck;
         policy.DisableCertificateDownloads = true;
-        policy.ApplicationPolicy.Add(new(ForClients));
+        policy.ApplicationPolicy.Add(new(ClientAuthOid));
         return chain.Build(certificate);
     }
 }

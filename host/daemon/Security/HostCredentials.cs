@@ -18,8 +18,8 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
     /// <exception cref="CredentialsException">A file cannot be read, or peers would reject this host.</exception>
     public static HostCredentials Load(TlsFiles files)
     {
-        var read = MeshCredentials.Load(files.Authorities, files.Certificate, files.Key);
-        var own = PeerCertificate.Of(read.Certificate);
+        var loaded = MeshCredentials.Load(files.Authorities, files.Certificate, files.Key);
+        var own = PeerCertificate.Of(loaded.Certificate);
         if (!own.MayBeHost)
         {
             throw new CredentialsException(
@@ -36,9 +36,12 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
             );
         }
 
-        var credentials = new HostCredentials(read.Certificate, read.Authorities) { RequiresRole = files.RequiresRole };
-        return credentials.Judge(read.Certificate) is { } why
-            ? throw new CredentialsException($"other hosts would reject {files.Certificate}: {why}")
+        var credentials = new HostCredentials(loaded.Certificate, loaded.Authorities)
+        {
+            RequiresRole = files.RequiresRole,
+        };
+        return credentials.Validate(loaded.Certificate) is { } reason
+            ? throw new CredentialsException($"other hosts would reject {files.Certificate}: {reason}")
             : credentials;
     }
 
@@ -65,5 +68,5 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
     public DotNettySslSetup ForRemoting() => Rules.ForRemoting();
 
     /// <inheritdoc cref="MeshCredentials.Judge"/>
-    public string? Judge(X509Certificate2? certificate) => Rules.Judge(certificate);
+    public string? Validate(X509Certificate2? certificate) => Rules.Judge(certificate);
 }

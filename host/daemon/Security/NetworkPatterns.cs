@@ -9,14 +9,14 @@ namespace IpvlanActors.Daemon.Security;
 internal static class NetworkPatterns
 {
     /// <returns>The patterns, or null if any is empty or contains an invalid character.</returns>
-    public static ImmutableArray<string>? Read(string text)
+    public static ImmutableArray<string>? Parse(string text)
     {
         ImmutableArray<string> patterns = [.. text.Split(',')];
-        return patterns.All(p => p.Length > 0 && p.All(IsOfPattern)) ? patterns : null;
+        return patterns.All(p => p.Length > 0 && p.All(IsPatternCharacter)) ? patterns : null;
     }
 
     /// <summary>Creates the <c>--networks</c> option for the token and certificate commands.</summary>
-    public static Option<string?> Option()
+    public static Option<string?> CreateOption()
     {
         var option = new Option<string?>("--networks")
         {
@@ -27,7 +27,7 @@ internal static class NetworkPatterns
         };
         option.Validators.Add(result =>
         {
-            if (result.Tokens is [{ Value: var text }] && Read(text) is null)
+            if (result.Tokens is [{ Value: var text }] && Parse(text) is null)
             {
                 result.AddError(
                     $"--networks: invalid value '{text}'. Use comma-separated network names with optional * and ? "
@@ -38,5 +38,6 @@ internal static class NetworkPatterns
         return option;
     }
 
-    private static bool IsOfPattern(char c) => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-' or '*' or '?';
+    private static bool IsPatternCharacter(char c) =>
+        char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-' or '*' or '?';
 }

@@ -18,7 +18,7 @@ public sealed record TlsFiles(string Authorities, string Certificate, string Key
     {
         var requiresRole = tls.IsOn("require-role");
         string[] keys = ["ca", "certificate", "key"];
-        var paths = keys.Select(k => tls.Text(k)).ToArray();
+        var paths = keys.Select(k => tls.GetString(k)).ToArray();
         if (paths.All(p => p.Length == 0))
             return null;
         foreach (var (key, path) in keys.Zip(paths))

@@ -10,9 +10,9 @@ namespace IpvlanActors.Daemon.Security;
 public static class TokenCommand
 {
     /// <summary>A hundred years.</summary>
-    private const int MostDays = 36_500;
+    private const int MaxDays = 36_500;
 
-    private const UnixFileMode OnlyOwner = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode OwnerOnlyMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     public static Command Build()
     {
@@ -40,7 +40,7 @@ public static class TokenCommand
             HelpName = "N",
         };
         days.Validators.Add(CheckDays);
-        var networks = NetworkPatterns.Option();
+        var networks = NetworkPatterns.CreateOption();
         var command = new Command(
             "token",
             "Create a token for the TCP API. Example: ipvland token --role admin --file /etc/ipvland/tokens ops"
@@ -53,14 +53,14 @@ public static class TokenCommand
             file,
         };
         command.SetAction(parsed =>
-            Make(
+            Create(
                 new(
                     parsed.GetRequiredValue(name),
                     Enum.Parse<TokenRole>(parsed.GetRequiredValue(role), ignoreCase: true)
                 )
                 {
-                    Networks = NetworkPatterns.Read(parsed.GetValue(networks) ?? "") ?? [],
-                    Until = parsed.GetValue(days) is { } count
+                    Networks = NetworkPatterns.Parse(parsed.GetValue(networks) ?? "") ?? [],
+                    ValidUntil = parsed.GetValue(days) is { } count
                         ? DateOnly.FromDateTime(DateTime.UtcNow).AddDays(count)
                         : null,
                 },
@@ -72,9 +72,9 @@ public static class TokenCommand
         return command;
     }
 
-    public static int Make(Token limits, string? file, TextWriter output, TextWriter error)
+    public static int Create(Token limits, string? file, TextWriter output, TextWriter error)
     {
-        var (token, line) = TokenFile.Make(limits);
+        var (token, line) = TokenFile.Generate(limits);
         try
         {
             if (file is not null)
@@ -98,10 +98,10 @@ public static class TokenCommand
         {
             if (
                 !int.TryParse(token.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var days)
-                || days is 0 or > MostDays
+                || days is 0 or > MaxDays
             )
             {
-                result.AddError($"--days: '{token.Value}' is not a number of days from 1 to {MostDays}");
+                result.AddError($"--days: '{token.Value}' is not a number of days from 1 to {MaxDays}");
             }
         }
     }
@@ -114,7 +114,7 @@ public static class TokenCommand
             {
                 Mode = FileMode.OpenOrCreate,
                 Access = FileAccess.ReadWrite,
-                UnixCreateMode = OnlyOwner,
+                UnixCreateMode = OwnerOnlyMode,
             }
         );
         stream.Seek(-Math.Min(stream.Length, 1), SeekOrigin.End);

@@ -21,16 +21,17 @@ public enum TokenRole : byte
 /// <param name="Name">The name of the token's holder.</param>
 public sealed record Token(string Name, TokenRole Role)
 {
-    /// <inheritdoc cref="Runtime.Asker.Networks"/>
+    /// <inheritdoc cref="Runtime.Principal.Networks"/>
     public ImmutableArray<string> Networks { get; init; } = [];
 
     /// <summary>The last valid day in UTC, or null if the token never expires.</summary>
-    public DateOnly? Until { get; init; }
+    public DateOnly? ValidUntil { get; init; }
 
     /// <summary>The hexadecimal SHA-256 hash that identifies the token.</summary>
     public string Hash { get; init; } = "";
 
-    public bool HasExpired(DateTimeOffset now) => Until is { } last && DateOnly.FromDateTime(now.UtcDateTime) > last;
+    public bool HasExpired(DateTimeOffset now) =>
+        ValidUntil is { } last && DateOnly.FromDateTime(now.UtcDateTime) > last;
 }
 
 /// <summary>
@@ -60,7 +61,7 @@ public sealed class TokenFile
 
     /// <summary>Generates a token and its line for the file.</summary>
     /// <param name="limits">The token's name, role and restrictions.</param>
-    public static (string Token, string Line) Make(Token limits)
+    public static (string Token, string Line) Generate(Token limits)
     {
         const int Bytes = 32;
         var token = Convert
@@ -68,17 +69,17 @@ public sealed class TokenFile
             .TrimEnd('=')
             .Replace('+', '-')
             .Replace('/', '_');
-        return (token, TokenLine.Write(limits with { Hash = Hash(token) }));
+        return (token, TokenLine.Format(limits with { Hash = Hash(token) }));
     }
 
     public Token? Find(string token)
     {
         if (Version(_path) != _state.Version)
-            _state = LoadAgain();
+            _state = Reload();
         return _state.Tokens.GetValueOrDefault(Hash(token));
     }
 
-    private State LoadAgain()
+    private State Reload()
     {
         try
         {
@@ -96,11 +97,7 @@ public sealed class TokenFile
         var tokens = ImmutableDictionary.CreateBuilder<string, Token>(StringComparer.Ordinal);
         if ((File.GetUnixFileMode(path) & OthersWrite) != 0)
         {
-            return new(
-                version,
-                tokens.ToImmutable(),
-                $"{path} is writable by other users. Run 'chmod 600 {path}'."
-            );
+            return new(version, tokens.ToImmutable(), $"{path} is writable by other users. Run 'chmod 600 {path}'.");
         }
 
         var number = 0;
@@ -109,7 +106,7 @@ public sealed class TokenFile
             number++;
             if (line.TrimStart() is "" or ['#', ..])
                 continue;
-            if (TokenLine.Read(line) is not { } token)
+            if (TokenLine.Parse(line) is not { } token)
             {
                 return new(
                     version,

@@ -26,16 +26,16 @@ internal sealed class NodeGauges : IDisposable
     private readonly HashSet<(string Code, string Level)> _seenConditions = [(HealthCodes.Fenced, "error")];
     private readonly Meter _meter = new(Instruments.MeterName);
     private readonly SqliteDatabase _journal;
-    private readonly NodeFacts _facts;
+    private readonly DaemonContext _facts;
 
-    public NodeGauges(NodeFacts facts)
+    public NodeGauges(DaemonContext facts)
     {
         _facts = facts;
         _journal = SqliteDatabase.Open(facts.Settings.JournalPath);
-        OfNetworks();
-        OfRoutes();
-        OfHealth();
-        OfJournal();
+        AddNetworkMetrics();
+        AddRouteMetrics();
+        AddHealthMetrics();
+        AddJournalMetrics();
     }
 
     private ReadModels ReadModels => _facts.Node.Context.ReadModels;
@@ -46,46 +46,46 @@ internal sealed class NodeGauges : IDisposable
         _journal.Dispose();
     }
 
-    private void OfNetworks()
+    private void AddNetworkMetrics()
     {
         _meter.CreateObservableGauge(
             "ipvland.networks",
-            Networks,
+            ObserveNetworks,
             "{network}",
             "Cluster networks that are attached to this host or waiting to be attached."
         );
-        _meter.CreateObservableGauge("ipvland.endpoints", Endpoints, "{endpoint}", "Endpoints on this host.");
+        _meter.CreateObservableGauge("ipvland.endpoints", ObserveEndpoints, "{endpoint}", "Endpoints on this host.");
         _meter.CreateObservableGauge(
             "ipvland.blocks",
-            Blocks,
+            ObserveBlocks,
             "{block}",
             "Address blocks owned by this host, including loans from other hosts."
         );
         _meter.CreateObservableGauge(
             "ipvland.addresses",
-            Addresses,
+            ObserveAddresses,
             "{address}",
             "Addresses in this host's blocks that are in use, in cooldown or lent to another host."
         );
     }
 
-    private void OfRoutes()
+    private void AddRouteMetrics()
     {
         _meter.CreateObservableGauge(
             "ipvland.routes",
-            Routes,
+            ObserveRoutes,
             "{route}",
             "Routes advertised by this host or received from other hosts, by state."
         );
         _meter.CreateObservableGauge(
             "ipvland.routes.paths",
-            Paths,
+            ObservePaths,
             "{route}",
             "Routes to other hosts, by forwarding path: direct, through a tunnel or through a router."
         );
         _meter.CreateObservableCounter(
             "ipvland.routes.rejected",
-            Rejected,
+            ObserveRejectedRoutes,
             "{route}",
             "Routes and route messages rejected since startup."
         );
@@ -95,26 +95,26 @@ internal sealed class NodeGauges : IDisposable
             "{hop}",
             "Next hops whose daemon and kernel both fail to respond to probes. Their routes are withdrawn."
         );
-        _meter.CreateObservableGauge("ipvland.peers", Peers, "{host}", "Other hosts in the cluster, by state.");
+        _meter.CreateObservableGauge("ipvland.peers", ObservePeers, "{host}", "Other hosts in the cluster, by state.");
         _meter.CreateObservableGauge(
             "ipvland.gossip.age",
-            GossipAges,
+            ObserveGossipAges,
             "s",
             "Time since contact with a host was lost, or 0 while it is reachable."
         );
     }
 
-    private void OfHealth()
+    private void AddHealthMetrics()
     {
         _meter.CreateObservableGauge(
             "ipvland.health.conditions",
-            Conditions,
+            ObserveConditions,
             "{condition}",
             "Current health conditions, by code and severity."
         );
         _meter.CreateObservableGauge(
             "ipvland.problems",
-            () => NodeProblems.Of(ReadModels).Count(),
+            () => NodeProblems.List(ReadModels).Count(),
             "{problem}",
             "Problems that need operator attention. Run 'ipvlanctl status' for details."
         );
@@ -126,14 +126,17 @@ internal sealed class NodeGauges : IDisposable
         );
         _meter.CreateObservableGauge(
             "ipvland.registry.known",
-            () => ReadModels.Cluster.Current.Registry is null || !ReadModels.Registration.Current.IsServed ? 0 : 1,
+            () =>
+                ReadModels.Cluster.Current.Registry is null || !ReadModels.Registration.Current.IsRegistryAvailable
+                    ? 0
+                    : 1,
             "1",
             "1 if the registry is running on a cluster member and can write, otherwise 0."
         );
         _meter.CreateObservableGauge(
             "ipvland.database.away",
             () =>
-                (ReadModels.Database.Current.AwaySince ?? _facts.DatabaseUnreachableSince) is { } since
+                (ReadModels.Database.Current.UnavailableSince ?? _facts.DatabaseUnreachableSince) is { } since
                     ? Math.Max(0.001, (DateTimeOffset.UtcNow - since).TotalSeconds)
                     : 0,
             "s",
@@ -153,7 +156,7 @@ internal sealed class NodeGauges : IDisposable
         );
         _meter.CreateObservableGauge(
             "ipvland.clock.offset",
-            Clock,
+            ObserveClockOffset,
             "s",
             "Offset of the registry host's clock from this host's. Positive if the registry host is ahead."
         );
@@ -161,14 +164,14 @@ internal sealed class NodeGauges : IDisposable
         {
             _meter.CreateObservableGauge(
                 "ipvland.certificate.left",
-                () => Left(files),
+                () => GetSecondsUntilExpiry(files),
                 "s",
                 "Time until this host's certificate expires. Negative if it has expired."
             );
         }
     }
 
-    private void OfJournal()
+    private void AddJournalMetrics()
     {
         _meter.CreateObservableCounter(
             "ipvland.journal.commits",
@@ -196,7 +199,7 @@ internal sealed class NodeGauges : IDisposable
         );
         _meter.CreateObservableGauge(
             "ipvland.journal.size",
-            () => SizeOf(_facts.Settings.JournalPath),
+            () => GetJournalSize(_facts.Settings.JournalPath),
             "By",
             "Size of the journal file and its write-ahead log."
         );
@@ -209,63 +212,71 @@ internal sealed class NodeGauges : IDisposable
     }
 
     /// <summary>Includes resolved conditions with a count of 0, so that no series keeps a stale value.</summary>
-    private List<Measurement<long>> Conditions()
+    private List<Measurement<long>> ObserveConditions()
     {
-        var counts = NodeHealth.Of(ReadModels).CountBy(c => (c.Code, c.Level)).ToDictionary();
+        var counts = NodeHealth.Evaluate(ReadModels).CountBy(c => (c.Code, c.Level)).ToDictionary();
         lock (_seenConditions)
         {
             _seenConditions.UnionWith(counts.Keys);
             return
             [
-                .. _seenConditions.Select(c => Of(counts.GetValueOrDefault(c), CodeTag, c.Code, SeverityTag, c.Level)),
+                .. _seenConditions.Select(c =>
+                    Measure(counts.GetValueOrDefault(c), CodeTag, c.Code, SeverityTag, c.Level)
+                ),
             ];
         }
     }
 
-    private IEnumerable<Measurement<double>> Clock()
+    private IEnumerable<Measurement<double>> ObserveClockOffset()
     {
         if (ReadModels.Clock.Current.Offset is { } offset)
             yield return new(offset.Ahead.TotalSeconds);
     }
 
-    private IEnumerable<Measurement<long>> Networks()
+    private IEnumerable<Measurement<long>> ObserveNetworks()
     {
-        yield return Of(ReadModels.View.Current.Networks.Count, StateTag, "attached");
-        yield return Of(ReadModels.Waiting.Current.Count, StateTag, "waiting");
+        yield return Measure(ReadModels.View.Current.Networks.Count, StateTag, "attached");
+        yield return Measure(ReadModels.AttachFailures.Current.Count, StateTag, "waiting");
     }
 
-    private IEnumerable<Measurement<long>> Endpoints()
+    private IEnumerable<Measurement<long>> ObserveEndpoints()
     {
         var view = ReadModels.View.Current;
         return view
             .Endpoints.Values.GroupBy(e => (e.Network, e.IsJoined))
             .Select(g =>
-                Of(g.Count(), NetworkTag, NameOf(view, g.Key.Network), StateTag, g.Key.IsJoined ? "joined" : "left")
+                Measure(
+                    g.Count(),
+                    NetworkTag,
+                    GetNetworkName(view, g.Key.Network),
+                    StateTag,
+                    g.Key.IsJoined ? "joined" : "left"
+                )
             );
     }
 
-    private IEnumerable<Measurement<long>> Blocks() =>
-        ReadModels.View.Current.Networks.Values.Select(n => Of(n.Blocks.Count, NetworkTag, n.Spec!.Name));
+    private IEnumerable<Measurement<long>> ObserveBlocks() =>
+        ReadModels.View.Current.Networks.Values.Select(n => Measure(n.Blocks.Count, NetworkTag, n.Spec!.Name));
 
-    private IEnumerable<Measurement<long>> Addresses()
+    private IEnumerable<Measurement<long>> ObserveAddresses()
     {
         foreach (var network in ReadModels.View.Current.Networks.Values)
         {
-            yield return Of(
+            yield return Measure(
                 network.Blocks.Values.Sum(b => b.Used.Count),
                 NetworkTag,
                 network.Spec!.Name,
                 StateTag,
                 "used"
             );
-            yield return Of(
+            yield return Measure(
                 network.Blocks.Values.Sum(b => b.CoolingDown.Count),
                 NetworkTag,
                 network.Spec.Name,
                 StateTag,
                 "resting"
             );
-            yield return Of(
+            yield return Measure(
                 network.Blocks.Values.Sum(b => b.Lent.Count),
                 NetworkTag,
                 network.Spec.Name,
@@ -275,25 +286,28 @@ internal sealed class NodeGauges : IDisposable
         }
     }
 
-    private IEnumerable<Measurement<long>> Routes() =>
-        ShownRoutes.Of(_facts.Node.Context).CountBy(r => r.State).Select(s => Of(s.Value, StateTag, s.Key));
+    private IEnumerable<Measurement<long>> ObserveRoutes() =>
+        RouteListBuilder
+            .Build(_facts.Node.Context)
+            .CountBy(r => r.State)
+            .Select(s => Measure(s.Value, StateTag, s.Key));
 
-    private IEnumerable<Measurement<long>> Paths() =>
-        ShownRoutes
-            .Of(_facts.Node.Context)
+    private IEnumerable<Measurement<long>> ObservePaths() =>
+        RouteListBuilder
+            .Build(_facts.Node.Context)
             .Where(r => r.Path != "-")
             .CountBy(r => r.Path)
-            .Select(p => Of(p.Value, PathTag, p.Key));
+            .Select(p => Measure(p.Value, PathTag, p.Key));
 
-    private IEnumerable<Measurement<long>> Rejected() =>
-        ReadModels.Routes.Current.Rejected.Select(r => Of(r.Value, ReasonTag, r.Key));
+    private IEnumerable<Measurement<long>> ObserveRejectedRoutes() =>
+        ReadModels.Routes.Current.Rejected.Select(r => Measure(r.Value, ReasonTag, r.Key));
 
-    private IEnumerable<Measurement<long>> Peers() =>
-        Others()
-            .CountBy(h => ReadModels.Peers.Current.StateOf(h))
-            .Select(s => Of(s.Value, StateTag, s.Key.ToString().ToLowerInvariant()));
+    private IEnumerable<Measurement<long>> ObservePeers() =>
+        GetOtherHosts()
+            .CountBy(h => ReadModels.Peers.Current.GetState(h))
+            .Select(s => Measure(s.Value, StateTag, s.Key.ToString().ToLowerInvariant()));
 
-    private IEnumerable<Measurement<double>> GossipAges()
+    private IEnumerable<Measurement<double>> ObserveGossipAges()
     {
         var (peers, catalogue, now) = (
             ReadModels.Peers.Current.Peers,
@@ -307,13 +321,13 @@ internal sealed class NodeGauges : IDisposable
         }
     }
 
-    private IEnumerable<Domain.Addressing.HostId> Others() =>
+    private IEnumerable<Domain.Addressing.HostId> GetOtherHosts() =>
         ReadModels.Catalogue.Current.Hosts.Keys.Where(h => h != _facts.Node.Context.Host);
 
-    private static string NameOf(HostView view, Domain.Addressing.NetworkId network) =>
+    private static string GetNetworkName(HostView view, Domain.Addressing.NetworkId network) =>
         view.Networks.GetValueOrDefault(network)?.Spec?.Name ?? network.Short;
 
-    private static double Left(TlsFiles files)
+    private static double GetSecondsUntilExpiry(TlsFiles files)
     {
         try
         {
@@ -325,12 +339,22 @@ internal sealed class NodeGauges : IDisposable
         }
     }
 
-    private static long SizeOf(string journal) =>
+    private static long GetJournalSize(string journal) =>
         new[] { journal, journal + "-wal" }.Select(f => new FileInfo(f)).Where(f => f.Exists).Sum(f => f.Length);
 
-    private static Measurement<long> Of(long value, string tag, string is_) =>
-        new(value, new KeyValuePair<string, object?>(tag, is_));
+    private static Measurement<long> Measure(long value, string tag, string tagValue) =>
+        new(value, new KeyValuePair<string, object?>(tag, tagValue));
 
-    private static Measurement<long> Of(long value, string tag, string is_, string and, string isToo) =>
-        new(value, new KeyValuePair<string, object?>(tag, is_), new KeyValuePair<string, object?>(and, isToo));
+    private static Measurement<long> Measure(
+        long value,
+        string tag,
+        string tagValue,
+        string secondTag,
+        string secondTagValue
+    ) =>
+        new(
+            value,
+            new KeyValuePair<string, object?>(tag, tagValue),
+            new KeyValuePair<string, object?>(secondTag, secondTagValue)
+        );
 }

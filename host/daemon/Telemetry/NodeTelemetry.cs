@@ -17,35 +17,35 @@ internal sealed class NodeTelemetry : IDisposable
     private const string RuntimeMeter = "System.Runtime";
 
     /// <summary>ASP.NET Core's own source: a request is the root of a command's trace.</summary>
-    private const string Requests = "Microsoft.AspNetCore";
+    private const string RequestSource = "Microsoft.AspNetCore";
     private readonly NodeGauges _gauges;
     private readonly TracerProvider? _traces;
 
-    public NodeTelemetry(NodeFacts facts, bool scraped)
+    public NodeTelemetry(DaemonContext facts, bool enableScraping)
     {
         _gauges = new(facts);
         var node = ResourceBuilder
             .CreateEmpty()
             .AddService(
                 "ipvland",
-                serviceVersion: NodeApi.Version().Version,
+                serviceVersion: NodeApi.GetVersion().Version,
                 serviceInstanceId: facts.Node.Context.Host.ToString()
             )
             .AddAttributes([new("host.name", facts.Node.Context.HostName)]);
         var metrics = Sdk.CreateMeterProviderBuilder()
             .SetResourceBuilder(node)
             .AddMeter(Instruments.MeterName, RuntimeMeter);
-        if (scraped)
+        if (enableScraping)
             metrics.AddPrometheusExporter(o => o.ScrapeResponseCacheDurationMilliseconds = 0);
         if (facts.Settings.Collector is { } collector)
         {
             metrics
                 .SetExemplarFilter(ExemplarFilterType.TraceBased)
-                .AddOtlpExporter(o => SendTo(o, collector, "v1/metrics"));
+                .AddOtlpExporter(o => ConfigureExporter(o, collector, "v1/metrics"));
             _traces = Sdk.CreateTracerProviderBuilder()
                 .SetResourceBuilder(node)
-                .AddSource(Spans.SourceName, Requests)
-                .AddOtlpExporter(o => SendTo(o, collector, "v1/traces"))
+                .AddSource(Spans.SourceName, RequestSource)
+                .AddOtlpExporter(o => ConfigureExporter(o, collector, "v1/traces"))
                 .Build();
         }
 
@@ -65,7 +65,7 @@ internal sealed class NodeTelemetry : IDisposable
     /// Sets the full URL, because no signal path is appended to an explicit endpoint (OTLP/HTTP specification,
     /// "Endpoint URLs").
     /// </summary>
-    private static void SendTo(OtlpExporterOptions exporter, Uri collector, string signal)
+    private static void ConfigureExporter(OtlpExporterOptions exporter, Uri collector, string signal)
     {
         exporter.Protocol = OtlpExportProtocol.HttpProtobuf;
         exporter.Endpoint = Endpoint(collector, signal);

@@ -11,7 +11,7 @@ namespace IpvlanActors.Daemon.Web;
 internal static class PageFiles
 {
     private const string ResourcePrefix = "page/";
-    private const string First = "/page/index.html";
+    private const string IndexPath = "/page/index.html";
 
     /// <summary>
     /// Forbids external and inline content and HTML built from strings, so that a network name cannot inject a script.
@@ -24,7 +24,7 @@ internal static class PageFiles
     private static readonly Lazy<FrozenDictionary<string, PageFile>> Files = new(Load);
 
     /// <summary>Adds security headers to every response of this listener, including API responses.</summary>
-    public static Task Guard(HttpContext context, RequestDelegate next)
+    public static Task AddSecurityHeaders(HttpContext context, RequestDelegate next)
     {
         var headers = context.Response.Headers;
         headers.ContentSecurityPolicy = ContentSecurityPolicy;
@@ -37,18 +37,18 @@ internal static class PageFiles
 
     public static Task Serve(HttpContext context, RequestDelegate next)
     {
-        var path = context.Request.Path == "/" ? First : context.Request.Path.Value!;
+        var path = context.Request.Path == "/" ? IndexPath : context.Request.Path.Value!;
         return Files.Value.TryGetValue(path, out var file) ? Send(context, file) : next(context);
     }
 
     private static Task Send(HttpContext context, PageFile file)
     {
         var response = context.Response;
-        response.Headers.ETag = file.Tag;
+        response.Headers.ETag = file.ETag;
         response.Headers.CacheControl = "no-cache";
         if (
             context.Request.Headers.IfNoneMatch.Any(t =>
-                t is not null && t.Contains(file.Tag, StringComparison.Ordinal)
+                t is not null && t.Contains(file.ETag, StringComparison.Ordinal)
             )
         )
         {
@@ -56,7 +56,7 @@ internal static class PageFiles
             return Task.CompletedTask;
         }
 
-        response.ContentType = file.Type;
+        response.ContentType = file.ContentType;
         response.ContentLength = file.Bytes.Length;
         return HttpMethods.IsHead(context.Request.Method)
             ? Task.CompletedTask
@@ -65,22 +65,22 @@ internal static class PageFiles
 
     private static FrozenDictionary<string, PageFile> Load()
     {
-        var program = Assembly.GetExecutingAssembly();
-        return program
+        var assembly = Assembly.GetExecutingAssembly();
+        return assembly
             .GetManifestResourceNames()
             .Where(n => n.StartsWith(ResourcePrefix, StringComparison.Ordinal))
-            .ToFrozenDictionary(n => "/" + n, n => Read(program, n), StringComparer.Ordinal);
+            .ToFrozenDictionary(n => "/" + n, n => Read(assembly, n), StringComparer.Ordinal);
     }
 
-    private static PageFile Read(Assembly program, string name)
+    private static PageFile Read(Assembly assembly, string name)
     {
-        using var stream = program.GetManifestResourceStream(name)!;
+        using var stream = assembly.GetManifestResourceStream(name)!;
         var bytes = new byte[stream.Length];
         stream.ReadExactly(bytes);
-        return new(bytes, TypeOf(name), $"\"{Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8))}\"");
+        return new(bytes, GetContentType(name), $"\"{Convert.ToHexStringLower(SHA256.HashData(bytes).AsSpan(0, 8))}\"");
     }
 
-    private static string TypeOf(string name) =>
+    private static string GetContentType(string name) =>
         Path.GetExtension(name) switch
         {
             ".html" => "text/html; charset=utf-8",
@@ -90,6 +90,6 @@ internal static class PageFiles
             var other => throw new InvalidOperationException($"page file {name} has unknown extension {other}."),
         };
 
-    /// <param name="Tag">The ETag, derived from the content.</param>
-    private sealed record PageFile(ReadOnlyMemory<byte> Bytes, string Type, string Tag);
+    /// <param name="ETag">The ETag, derived from the content.</param>
+    private sealed record PageFile(ReadOnlyMemory<byte> Bytes, string ContentType, string ETag);
 }

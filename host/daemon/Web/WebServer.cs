@@ -25,11 +25,11 @@ internal static class WebServer
     /// The server, or null if it is disabled or fails to start. A failure is logged and reported as a health condition
     /// rather than thrown, so that networks keep working.
     /// </returns>
-    public static async Task<WebApplication?> Start(NodeFacts facts, NodeTelemetry telemetry)
+    public static async Task<WebApplication?> Start(DaemonContext daemon, NodeTelemetry telemetry)
     {
-        if (facts.Settings.Web.Port == 0)
+        if (daemon.Settings.Web.Port == 0)
             return null;
-        var app = Build(facts, telemetry);
+        var app = Build(daemon, telemetry);
         try
         {
             await app.StartAsync();
@@ -40,27 +40,27 @@ internal static class WebServer
             await app.DisposeAsync();
             var failed = HealthCondition.Error(
                 HealthCodes.ListenerFailed,
-                $"ipvland.web: failed to listen on {facts.Settings.Web} ({e.Message}), so the web page and "
+                $"ipvland.web: failed to listen on {daemon.Settings.Web} ({e.Message}), so the web page and "
                     + "metrics are unavailable",
                 "Free the port or choose another, and restart ipvland."
             );
-            facts.Report(nameof(WebServer), [failed]);
+            daemon.Report(nameof(WebServer), [failed]);
             return null;
         }
     }
 
-    private static WebApplication Build(NodeFacts facts, NodeTelemetry telemetry)
+    private static WebApplication Build(DaemonContext daemon, NodeTelemetry telemetry)
     {
-        var builder = BareWeb.New();
+        var builder = MinimalWebHost.CreateBuilder();
         builder.WebHost.UseKestrelHttpsConfiguration();
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.Limits.MaxRequestBodySize = NoBody;
             kestrel.AddServerHeader = false;
-            kestrel.Listen(facts.Settings.Web, listen =>
+            kestrel.Listen(daemon.Settings.Web, listen =>
             {
-                Secure(listen, facts);
-                ConnectionLimit.Guard(listen);
+                ConfigureTls(listen, daemon);
+                ConnectionLimit.Apply(listen);
             });
         });
         builder.Services.ConfigureHttpJsonOptions(o =>
@@ -68,55 +68,58 @@ internal static class WebServer
         );
 
         var app = builder.Build();
-        app.UseMiddleware<ProblemMiddleware>(facts.Node.System.Log);
-        app.Use(PageFiles.Guard);
-        app.Use((context, next) => OnlyReaders(context, next, facts));
-        app.Use(next => CheckCertificates(next, facts));
+        app.UseMiddleware<ProblemMiddleware>(daemon.Node.System.Log);
+        app.Use(PageFiles.AddSecurityHeaders);
+        app.Use((context, next) => ValidateHostAndMethod(context, next, daemon));
+        app.Use(next => CheckCertificates(next, daemon));
         app.Use(PageFiles.Serve);
         app.UseOpenTelemetryPrometheusScrapingEndpoint(telemetry.Metrics, null, MetricsPath, null, null);
         app.UseMiddleware<QueryLimits>();
-        ApiServer.Map(app, facts, isOpen: true);
-        Health.Map(app, facts.Node);
+        ApiServer.Map(app, daemon, isPublic: true);
+        HealthProbes.Map(app, daemon.Node);
         return app;
     }
 
     /// <summary>Requests on loopback have no certificate. Elsewhere the TLS handshake requires one.</summary>
-    private static RequestDelegate CheckCertificates(RequestDelegate next, NodeFacts facts)
+    private static RequestDelegate CheckCertificates(RequestDelegate next, DaemonContext daemon)
     {
-        var credentials = new RemoteCredentials(facts);
-        var remote = new RemoteAccess(facts.Node.Context.ReadModels.RevocationList);
+        var credentials = new RemoteCredentials(daemon);
+        var remote = new RemoteAccess(daemon.Node.Context.ReadModels.RevocationList);
         return context =>
             context.Connection.ClientCertificate is { } certificate
-                ? remote.Serve(context, () => credentials.Validate(certificate, facts.Credentials!.Authorities), next)
+                ? remote.Serve(context, () => credentials.Validate(certificate, daemon.Credentials!.Authorities), next)
                 : next(context);
     }
 
-    private static void Secure(ListenOptions listen, NodeFacts facts)
+    private static void ConfigureTls(ListenOptions listen, DaemonContext daemon)
     {
-        if (IPAddress.IsLoopback(facts.Settings.Web.Address))
+        if (IPAddress.IsLoopback(daemon.Settings.Web.Address))
             return;
-        var first = facts.Credentials ??= HostCredentials.Load(facts.Settings.Tls!);
-        var certificate = new FreshCertificate(() => (Now().Certificate, Now().Authorities));
+        var initial = daemon.Credentials ??= HostCredentials.Load(daemon.Settings.Tls!);
+        var certificate = new ReloadableCertificate(() =>
+            (CurrentCredentials().Certificate, CurrentCredentials().Authorities)
+        );
         listen.UseHttps(
             new HttpsConnectionAdapterOptions
             {
-                ServerCertificate = first.Certificate,
+                ServerCertificate = initial.Certificate,
                 // Send the intermediate certificates too, because a browser has only the root.
-                OnAuthenticate = (_, tls) => certificate.Show(tls),
+                OnAuthenticate = (_, tls) => certificate.ApplyTo(tls),
                 ClientCertificateMode = ClientCertificateMode.RequireCertificate,
-                ClientCertificateValidation = (shown, _, _) => Now().Judge(shown) is null,
+                ClientCertificateValidation = (clientCertificate, _, _) =>
+                    CurrentCredentials().Validate(clientCertificate) is null,
             }
         );
 
-        HostCredentials Now() => facts.Credentials ?? first;
+        HostCredentials CurrentCredentials() => daemon.Credentials ?? initial;
     }
 
     /// <summary>On loopback, accepts only loopback host names, to protect against DNS rebinding.</summary>
-    private static Task OnlyReaders(HttpContext context, RequestDelegate next, NodeFacts facts)
+    private static Task ValidateHostAndMethod(HttpContext context, RequestDelegate next, DaemonContext daemon)
     {
         var host = context.Request.Host.Host;
         if (
-            IPAddress.IsLoopback(facts.Settings.Web.Address)
+            IPAddress.IsLoopback(daemon.Settings.Web.Address)
             && host != "localhost"
             && !(IPAddress.TryParse(host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address))
         )
@@ -124,7 +127,7 @@ internal static class WebServer
             return Problems
                 .From(
                     RefusalCodes.RequestInvalid,
-                    $"invalid Host header '{host}'. Connect to localhost or {facts.Settings.Web}."
+                    $"invalid Host header '{host}'. Connect to localhost or {daemon.Settings.Web}."
                 )
                 .ExecuteAsync(context);
         }
@@ -135,7 +138,7 @@ internal static class WebServer
                 .From(
                     RefusalCodes.RequestUnknown,
                     $"{context.Request.Method} is not allowed: this listener is read-only. To make changes, "
-                        + $"use ipvlanctl or the API at {facts.Settings.Socket}.",
+                        + $"use ipvlanctl or the API at {daemon.Settings.Socket}.",
                     StatusCodes.Status405MethodNotAllowed
                 )
                 .ExecuteAsync(context);

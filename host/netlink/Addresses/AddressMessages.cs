@@ -22,7 +22,7 @@ internal static class AddressMessages
         );
         writer.Address(IfAddr.IFA_LOCAL, address.Address);
         writer.Address(IfAddr.IFA_ADDRESS, address.Address);
-        if (BroadcastOf(address) is { } broadcast)
+        if (GetBroadcast(address) is { } broadcast)
             writer.Address(IfAddr.IFA_BROADCAST, broadcast);
         writer.End();
     }
@@ -38,7 +38,7 @@ internal static class AddressMessages
     public static bool TryParse(NetlinkMessage message, out ObservedAddress address)
     {
         address = null!;
-        if (message.Type != Rtnetlink.RTM_NEWADDR || !message.TryHeader(out ifaddrmsg header, out var attributes))
+        if (message.Type != Rtnetlink.RTM_NEWADDR || !message.TryReadHeader(out ifaddrmsg header, out var attributes))
             return false;
         Ip? local = null,
             peer = null;
@@ -62,6 +62,6 @@ internal static class AddressMessages
     }
 
     /// <summary>A /31 has two hosts and no broadcast address (RFC 3021), a /32 has one host.</summary>
-    private static Ip? BroadcastOf(InterfaceAddress address) =>
+    private static Ip? GetBroadcast(InterfaceAddress address) =>
         address.Address.IsV4 && address.PrefixLength < 31 ? address.Prefix.Last : null;
 }

@@ -14,7 +14,7 @@ internal sealed class ChangeReader
     private readonly Dictionary<int, LinkReply> _links = [];
 
     /// <summary>Notifications were lost.</summary>
-    public KernelChanges Overrun()
+    public KernelChanges OnOverrun()
     {
         _links.Clear();
         return KernelChanges.All;
@@ -28,11 +28,11 @@ internal sealed class ChangeReader
         {
             changes |= message.Type switch
             {
-                Rtnetlink.RTM_NEWLINK => Link(message),
-                Rtnetlink.RTM_DELLINK => Gone(message),
+                Rtnetlink.RTM_NEWLINK => OnNewLink(message),
+                Rtnetlink.RTM_DELLINK => OnLinkDeleted(message),
                 Rtnetlink.RTM_NEWADDR or Rtnetlink.RTM_DELADDR => KernelChanges.Addresses,
-                Rtnetlink.RTM_NEWROUTE or Rtnetlink.RTM_DELROUTE when IsOfInterest(message) => KernelChanges.Routes,
-                Nl.NLMSG_OVERRUN => Overrun(),
+                Rtnetlink.RTM_NEWROUTE or Rtnetlink.RTM_DELROUTE when IsRelevantRoute(message) => KernelChanges.Routes,
+                Nl.NLMSG_OVERRUN => OnOverrun(),
                 _ => 0,
             };
         }
@@ -40,7 +40,7 @@ internal sealed class ChangeReader
         return changes;
     }
 
-    private KernelChanges Link(NetlinkMessage message)
+    private KernelChanges OnNewLink(NetlinkMessage message)
     {
         if (!LinkReplies.TryParse(message, out var link))
             return KernelChanges.Links;
@@ -50,16 +50,16 @@ internal sealed class ChangeReader
         return KernelChanges.Links;
     }
 
-    private KernelChanges Gone(NetlinkMessage message)
+    private KernelChanges OnLinkDeleted(NetlinkMessage message)
     {
-        if (message.TryHeader(out ifinfomsg header, out _))
+        if (message.TryReadHeader(out ifinfomsg header, out _))
             _links.Remove(header.ifi_index);
         return KernelChanges.Links;
     }
 
     /// <summary>Matches our routes and default routes, which <c>parent=auto</c> waits for.</summary>
-    private static bool IsOfInterest(NetlinkMessage message) =>
-        message.TryHeader(out rtmsg route, out _)
+    private static bool IsRelevantRoute(NetlinkMessage message) =>
+        message.TryReadHeader(out rtmsg route, out _)
         && (
             route.rtm_protocol == Ownership.RouteProtocol
             || route is { rtm_dst_len: 0, rtm_table: Rtnetlink.RT_TABLE_MAIN, rtm_type: Rtnetlink.RTN_UNICAST }

@@ -16,27 +16,27 @@ internal sealed class NetlinkMonitor : IDisposable
     /// <summary>
     /// The debounce delay. A burst, such as a link with its addresses and routes, causes one callback.
     /// </summary>
-    private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(5);
 
-    private static readonly TimeSpan ReopenAfter = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ReopenDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly Func<NetlinkSocket> _open;
-    private readonly Action<KernelChanges> _changed;
+    private readonly Action<KernelChanges> _onChanged;
     private readonly Thread _thread;
-    private readonly int _stop;
+    private readonly int _stopEventFd;
     private readonly byte[] _buffer = new byte[64 * 1024];
     private readonly ChangeReader _reader = new();
     private NetlinkSocket? _socket;
     private volatile bool _stopping;
 
     /// <param name="open">Opens a socket in the namespace to listen to.</param>
-    public NetlinkMonitor(Func<NetlinkSocket> open, Action<KernelChanges> changed)
+    public NetlinkMonitor(Func<NetlinkSocket> open, Action<KernelChanges> onChanged)
     {
         _open = open;
-        _changed = changed;
-        _stop = eventfd(0, EFD_CLOEXEC);
+        _onChanged = onChanged;
+        _stopEventFd = eventfd(0, EFD_CLOEXEC);
         // Subscribe before the caller's first Observe, so that no change is missed.
-        _socket = OpenJoined();
+        _socket = OpenAndSubscribe();
         _thread = new(Run) { IsBackground = true, Name = "netlink-monitor" };
         _thread.Start();
     }
@@ -47,21 +47,21 @@ internal sealed class NetlinkMonitor : IDisposable
             return;
         _stopping = true;
         var one = 1UL;
-        _ = write(_stop, &one, sizeof(ulong));
+        _ = write(_stopEventFd, &one, sizeof(ulong));
         if (Thread.CurrentThread != _thread)
             _thread.Join();
     }
 
-    private NetlinkSocket OpenJoined()
+    private NetlinkSocket OpenAndSubscribe()
     {
         var socket = _open();
         try
         {
-            socket.Join(Rtnetlink.RTNLGRP_LINK);
-            socket.Join(Rtnetlink.RTNLGRP_IPV4_IFADDR);
-            socket.Join(Rtnetlink.RTNLGRP_IPV6_IFADDR);
-            socket.Join(Rtnetlink.RTNLGRP_IPV4_ROUTE);
-            socket.Join(Rtnetlink.RTNLGRP_IPV6_ROUTE);
+            socket.JoinGroup(Rtnetlink.RTNLGRP_LINK);
+            socket.JoinGroup(Rtnetlink.RTNLGRP_IPV4_IFADDR);
+            socket.JoinGroup(Rtnetlink.RTNLGRP_IPV6_IFADDR);
+            socket.JoinGroup(Rtnetlink.RTNLGRP_IPV4_ROUTE);
+            socket.JoinGroup(Rtnetlink.RTNLGRP_IPV6_ROUTE);
             return socket;
         }
         catch
@@ -79,12 +79,12 @@ internal sealed class NetlinkMonitor : IDisposable
                 Listen(_socket);
             _socket?.Dispose();
             _socket = null;
-            Wait(null, ReopenAfter);
+            Wait(null, ReopenDelay);
             Reopen();
         }
 
         _socket?.Dispose();
-        _ = close(_stop);
+        _ = close(_stopEventFd);
     }
 
     private void Reopen()
@@ -93,8 +93,8 @@ internal sealed class NetlinkMonitor : IDisposable
         {
             if (_stopping)
                 return;
-            _socket = OpenJoined();
-            _changed(_reader.Overrun());
+            _socket = OpenAndSubscribe();
+            _onChanged(_reader.OnOverrun());
         }
         catch (Exception e) when (e is NetlinkException or ObjectDisposedException)
         {
@@ -108,23 +108,23 @@ internal sealed class NetlinkMonitor : IDisposable
         while (Wait(socket, Timeout.InfiniteTimeSpan))
         {
             // Let the rest of the burst queue up in the socket without waking this thread.
-            Wait(null, Quiet);
+            Wait(null, DebounceDelay);
             KernelChanges changes = 0;
-            var until = Stopwatch.GetTimestamp() + (long)(Quiet.TotalSeconds * Stopwatch.Frequency);
+            var deadline = Stopwatch.GetTimestamp() + (long)(DebounceDelay.TotalSeconds * Stopwatch.Frequency);
             int length;
             do
             {
-                length = socket.Receive(_buffer, waits: false);
+                length = socket.Receive(_buffer, blocking: false);
                 if (length < 0 && -length is not (Errno.ENOBUFS or Errno.EAGAIN))
                     return;
                 changes |=
-                    length == -Errno.ENOBUFS ? _reader.Overrun()
+                    length == -Errno.ENOBUFS ? _reader.OnOverrun()
                     : length > 0 ? _reader.Read(_buffer.AsSpan(0, length))
                     : 0;
-            } while (length != -Errno.EAGAIN && Stopwatch.GetTimestamp() < until);
+            } while (length != -Errno.EAGAIN && Stopwatch.GetTimestamp() < deadline);
 
             if (changes != 0 && !_stopping)
-                _changed(changes);
+                _onChanged(changes);
         }
     }
 
@@ -132,7 +132,7 @@ internal sealed class NetlinkMonitor : IDisposable
     private unsafe bool Wait(NetlinkSocket? socket, TimeSpan timeout)
     {
         var fds = stackalloc pollfd[2];
-        fds[0] = new() { fd = _stop, events = POLLIN };
+        fds[0] = new() { fd = _stopEventFd, events = POLLIN };
         fds[1] = new() { fd = socket?.Fd ?? -1, events = POLLIN };
         var milliseconds = timeout < TimeSpan.Zero ? -1 : Math.Max(1, (int)timeout.TotalMilliseconds);
         int ready;

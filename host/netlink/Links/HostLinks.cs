@@ -5,7 +5,7 @@ using IpvlanActors.Netlink.Sockets;
 namespace IpvlanActors.Netlink.Links;
 
 /// <summary>Dummies and 802.1q sub-interfaces in the host's own namespace.</summary>
-internal sealed class HostLinks(KernelLane lane)
+internal sealed class HostLinks(NetlinkConnection connection)
 {
     /// <summary>
     /// The start of the 2^30 interface indexes that we assign. The kernel assigns its own sequentially from 1 and does
@@ -18,18 +18,18 @@ internal sealed class HostLinks(KernelLane lane)
     public KernelFault? Create(CreateDummy op)
     {
         var index = NewIndex();
-        return Create(index, op.Name, op.Alias, KernelText.Of(op), (ref writer, sequence) =>
+        return Create(index, op.Name, op.Alias, KernelText.Format(op), (ref writer, sequence) =>
             LinkRequests.CreateDummy(ref writer, sequence, index, op.Name)
         );
     }
 
     public KernelFault? Create(CreateVlan op)
     {
-        var baseIndex = lane.IndexOf(op.Base);
+        var baseIndex = connection.IndexOf(op.Base);
         if (baseIndex == 0)
-            return Errno.Fault(Errno.ENODEV, KernelText.Of(op), $"link {op.Base} not found");
+            return Errno.Fault(Errno.ENODEV, KernelText.Format(op), $"link {op.Base} not found");
         var index = NewIndex();
-        return Create(index, op.Name, op.Alias, KernelText.Of(op), (ref writer, sequence) =>
+        return Create(index, op.Name, op.Alias, KernelText.Format(op), (ref writer, sequence) =>
             LinkRequests.CreateVlan(ref writer, sequence, index, baseIndex, (op.Name, op.Id))
         );
     }
@@ -40,17 +40,17 @@ internal sealed class HostLinks(KernelLane lane)
     /// </summary>
     public KernelFault? Create(CreateRuntimeLink op)
     {
-        var (slave, words) = (op.Slave, KernelText.Of(op));
-        var parent = lane.IndexOf(slave.Parent);
+        var (slave, command) = (op.Slave, KernelText.Format(op));
+        var parent = connection.IndexOf(slave.Parent);
         if (parent == 0)
-            return Errno.Fault(Errno.ENODEV, words, $"link {slave.Parent} not found");
-        var failures = lane.Host.Batch(
+            return Errno.Fault(Errno.ENODEV, command, $"link {slave.Parent} not found");
+        var failures = connection.Host.Batch(
             (ref writer, sequence) => LinkRequests.CreateRuntimeLink(ref writer, sequence, parent, slave),
-            (ref writer, sequence) => LinkRequests.Mark(ref writer, sequence, slave.Name, slave.Alias)
+            (ref writer, sequence) => LinkRequests.SetAlias(ref writer, sequence, slave.Name, slave.Alias)
         );
         if (failures[0] is { Errno: Errno.EEXIST } && failures[1] is null)
             return null; // the link already existed and now has our alias
-        return failures[0]?.ToFault(words) ?? failures[1]?.ToFault(words);
+        return failures[0]?.ToFault(command) ?? failures[1]?.ToFault(command);
     }
 
     /// <summary>
@@ -59,51 +59,58 @@ internal sealed class HostLinks(KernelLane lane)
     /// using the name would mark and bring up a foreign link.
     /// </summary>
     /// <param name="index">The <see cref="NewIndex"/> that <paramref name="create"/> requests.</param>
-    public KernelFault? Create(int index, LinkName name, string alias, string words, Request create, bool setsUp = true)
+    public KernelFault? Create(
+        int index,
+        LinkName name,
+        string alias,
+        string command,
+        Request create,
+        bool bringUp = true
+    )
     {
-        var failures = lane.Host.Batch(create, (ref writer, sequence) =>
-            LinkRequests.Change(ref writer, sequence, index, new LinkChange(Alias: alias, Up: setsUp ? true : null))
+        var failures = connection.Host.Batch(create, (ref writer, sequence) =>
+            LinkRequests.Change(ref writer, sequence, index, new LinkChange(Alias: alias, Up: bringUp ? true : null))
         );
         if (failures is [null, null])
             return null;
-        if (failures[0] is not { IsLost: false })
-            lane.Host.Execute((ref writer, sequence) => LinkRequests.Delete(ref writer, sequence, index));
-        return failures[0]?.ToFault(words) ?? failures[1]!.Value.ToFault($"ip link set {name} up");
+        if (failures[0] is not { IsReplyLost: false })
+            connection.Host.Execute((ref writer, sequence) => LinkRequests.Delete(ref writer, sequence, index));
+        return failures[0]?.ToFault(command) ?? failures[1]!.Value.ToFault($"ip link set {name} up");
     }
 
     public KernelFault? SetUp(SetLinkUp op) =>
-        lane
+        connection
             .Host.Execute((ref writer, sequence) => LinkRequests.SetUp(ref writer, sequence, op.Name))
-            ?.ToFault(KernelText.Of(op));
+            ?.ToFault(KernelText.Format(op));
 
     public KernelFault? SetMtu(SetLinkMtu op) =>
-        lane
+        connection
             .Host.Execute((ref writer, sequence) => LinkRequests.SetMtu(ref writer, sequence, op.Name, op.Mtu))
-            ?.ToFault(KernelText.Of(op));
+            ?.ToFault(KernelText.Format(op));
 
     /// <summary>Deletes links that have the expected alias. A batch costs little more than one deletion.</summary>
     public void Delete(ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
     {
-        var removal = new LinkRemoval(lane.Host);
+        var removal = new LinkRemoval(connection.Host);
         for (var i = 0; i < ops.Length; i++)
         {
             var op = (DeleteLink)ops[i];
-            var link = Tables.Find(lane.Host, op.Name)?.Link;
-            results[i] = Check(link, op);
+            var link = KernelTables.FindLink(connection.Host, op.Name)?.Link;
+            results[i] = CheckOwnership(link, op);
             if (results[i] is null)
-                removal.Add(i, link!.Index, KernelText.Of(op));
+                removal.Add(i, link!.Index, KernelText.Format(op));
         }
 
         removal.Run(results);
     }
 
-    private static KernelFault? Check(ObservedLink? link, DeleteLink op) =>
+    private static KernelFault? CheckOwnership(ObservedLink? link, DeleteLink op) =>
         link switch
         {
-            null => Errno.Fault(Errno.ENODEV, KernelText.Of(op)),
+            null => Errno.Fault(Errno.ENODEV, KernelText.Format(op)),
             _ when link.Alias != op.Alias => Errno.Fault(
                 Errno.EEXIST,
-                KernelText.Of(op),
+                KernelText.Format(op),
                 $"the link has another owner: its alias is '{link.Alias}', expected '{op.Alias}'"
             ),
             _ => null,

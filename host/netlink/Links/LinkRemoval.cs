@@ -11,23 +11,23 @@ internal sealed class LinkRemoval(NetlinkSocket socket)
 {
     private readonly List<(int Slot, int Index, string Words)> _links = [];
 
-    public void Add(int slot, int index, string words) => _links.Add((slot, index, words));
+    public void Add(int slot, int index, string command) => _links.Add((slot, index, command));
 
     /// <summary>Puts a failure into the slot of each link that was not deleted.</summary>
     public void Run(Span<KernelFault?> results)
     {
-        if (_links.Count > 1 && DeleteTogether())
+        if (_links.Count > 1 && TryDeleteAsGroup())
             return;
-        foreach (var (slot, index, words) in _links)
+        foreach (var (slot, index, command) in _links)
         {
             results[slot] = socket
                 .Execute((ref writer, sequence) => LinkRequests.Delete(ref writer, sequence, index))
-                ?.ToFault(words);
+                ?.ToFault(command);
         }
     }
 
     /// <returns>False on any failure. Deleting the links individually then yields each error.</returns>
-    private bool DeleteTogether()
+    private bool TryDeleteAsGroup()
     {
         // Pick a random group above the range that administrators typically use.
         var group = (uint)Random.Shared.Next(1 << 24, int.MaxValue);

@@ -17,18 +17,18 @@ internal static class LinkReplies
     public static bool TryParse(NetlinkMessage message, out LinkReply link)
     {
         link = null!;
-        if (message.Type != Rtnetlink.RTM_NEWLINK || !message.TryHeader(out ifinfomsg header, out var attributes))
+        if (message.Type != Rtnetlink.RTM_NEWLINK || !message.TryReadHeader(out ifinfomsg header, out var attributes))
             return false;
-        var found = default(Found);
+        var parsed = default(LinkAttributes);
         while (attributes.Next(out var attribute))
-            found.Take(attribute);
-        if (!LinkName.TryParse(found.Name, out var name))
+            parsed.Read(attribute);
+        if (!LinkName.TryParse(parsed.Name, out var name))
             return false;
-        link = new(found.ToLink(header, name), found.Ipv6, found.ParentNamespace);
+        link = new(parsed.ToLink(header, name), parsed.Ipv6, parsed.ParentNamespace);
         return true;
     }
 
-    private struct Found
+    private struct LinkAttributes
     {
         /// <summary>ETH_ALEN; other kinds of links cannot be parents.</summary>
         private const int MacBytes = 6;
@@ -50,12 +50,12 @@ internal static class LinkReplies
 
         public int? ParentNamespace { get; private set; }
 
-        public void Take(NetlinkAttribute attribute)
+        public void Read(NetlinkAttribute attribute)
         {
             switch (attribute.Type)
             {
                 case IfLink.IFLA_ADDRESS when attribute.Value.Length == MacBytes:
-                    _mac = MacOf(attribute.Value);
+                    _mac = FormatMac(attribute.Value);
                     break;
                 case IfLink.IFLA_IFNAME:
                     Name = attribute.Text;
@@ -76,10 +76,10 @@ internal static class LinkReplies
                     _master = attribute.I32;
                     break;
                 case IfLink.IFLA_PROP_LIST:
-                    _altNames = AltNamesOf(attribute.Nested);
+                    _altNames = ReadAltNames(attribute.Nested);
                     break;
                 case IfLink.IFLA_LINKINFO:
-                    TakeInfo(attribute.Nested);
+                    ReadLinkInfo(attribute.Nested);
                     break;
                 case IfLink.IFLA_AF_SPEC:
                     Ipv6 = HasIpv6(attribute.Nested);
@@ -108,7 +108,7 @@ internal static class LinkReplies
                 MasterIndex = _master,
             };
 
-        private static string AltNamesOf(AttributeReader properties)
+        private static string ReadAltNames(AttributeReader properties)
         {
             var names = new List<string>();
             while (properties.Next(out var attribute))
@@ -120,7 +120,7 @@ internal static class LinkReplies
             return string.Join(' ', names);
         }
 
-        private static string MacOf(ReadOnlySpan<byte> bytes) =>
+        private static string FormatMac(ReadOnlySpan<byte> bytes) =>
             string.Create(3 * bytes.Length - 1, bytes, static (text, bytes) =>
             {
                 text.Fill(':');
@@ -129,20 +129,20 @@ internal static class LinkReplies
             });
 
         // the kernel sends the kind before the data that it explains (rtnl_link_info_fill)
-        private void TakeInfo(AttributeReader info)
+        private void ReadLinkInfo(AttributeReader info)
         {
             while (info.Next(out var attribute))
             {
                 if (attribute.Type == IfLink.IFLA_INFO_KIND)
                     _kind = attribute.Text;
                 else if (attribute.Type == IfLink.IFLA_INFO_DATA && _kind == "vlan")
-                    TakeVlan(attribute.Nested);
+                    ReadVlan(attribute.Nested);
                 else if (attribute.Type == IfLink.IFLA_INFO_DATA && _kind == "ipvlan")
-                    TakeIpvlan(attribute.Nested);
+                    ReadIpvlan(attribute.Nested);
             }
         }
 
-        private void TakeVlan(AttributeReader data)
+        private void ReadVlan(AttributeReader data)
         {
             while (data.Next(out var attribute))
             {
@@ -151,18 +151,18 @@ internal static class LinkReplies
             }
         }
 
-        private void TakeIpvlan(AttributeReader data)
+        private void ReadIpvlan(AttributeReader data)
         {
             while (data.Next(out var attribute))
             {
                 if (attribute.Type == IfLink.IFLA_IPVLAN_MODE)
-                    _mode = ModeOf(attribute.U16);
+                    _mode = DecodeMode(attribute.U16);
                 else if (attribute.Type == IfLink.IFLA_IPVLAN_FLAGS)
-                    _flag = FlagOf(attribute.U16);
+                    _flag = DecodeFlag(attribute.U16);
             }
         }
 
-        private static IpvlanMode? ModeOf(ushort mode) =>
+        private static IpvlanMode? DecodeMode(ushort mode) =>
             mode switch
             {
                 0 => IpvlanMode.L2,
@@ -171,7 +171,7 @@ internal static class LinkReplies
                 _ => null,
             };
 
-        private static IpvlanFlag FlagOf(ushort flags) =>
+        private static IpvlanFlag DecodeFlag(ushort flags) =>
             (flags & IfLink.IPVLAN_F_PRIVATE) != 0 ? IpvlanFlag.Private
             : (flags & IfLink.IPVLAN_F_VEPA) != 0 ? IpvlanFlag.Vepa
             : IpvlanFlag.Bridge;
@@ -189,14 +189,14 @@ internal static class LinkReplies
                 while (nested.Next(out var attribute))
                 {
                     if (attribute.Type == IfLink.IFLA_INET6_CONF)
-                        return Setting(attribute.Value, IfLink.DEVCONF_DISABLE_IPV6) == 0;
+                        return ReadSetting(attribute.Value, IfLink.DEVCONF_DISABLE_IPV6) == 0;
                 }
             }
 
             return false;
         }
 
-        private static int Setting(ReadOnlySpan<byte> settings, int number) =>
+        private static int ReadSetting(ReadOnlySpan<byte> settings, int number) =>
             settings.Length >= (number + 1) * 4
                 ? BitConverter.IsLittleEndian
                     ? BinaryPrimitives.ReadInt32LittleEndian(settings[(number * 4)..])

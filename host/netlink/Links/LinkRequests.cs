@@ -7,14 +7,14 @@ using IpvlanActors.Netlink.Wire;
 namespace IpvlanActors.Netlink.Links;
 
 /// <summary>Changes to a link. Unspecified properties keep their values.</summary>
-/// <param name="Announces">Enables arp_notify, which sends gratuitous ARP when the link comes up.</param>
+/// <param name="ArpNotify">Enables arp_notify, which sends gratuitous ARP when the link comes up.</param>
 internal readonly record struct LinkChange(
     LinkName? Name = null,
     string? Alias = null,
     int? Mtu = null,
     uint? Group = null,
     bool? Up = null,
-    bool Announces = false
+    bool ArpNotify = false
 );
 
 /// <summary>
@@ -65,7 +65,7 @@ internal static class LinkRequests
         Slave slave
     )
     {
-        BeginIn(ref writer, sequence, parentIndex, namespaceFd, slave);
+        BeginCreateInNamespace(ref writer, sequence, parentIndex, namespaceFd, slave);
         EndSlave(ref writer, slave.Mode, slave.Flag);
     }
 
@@ -80,7 +80,7 @@ internal static class LinkRequests
     }
 
     /// <summary>Writes a link's alias, finding it by its name.</summary>
-    public static void Mark(ref NetlinkWriter writer, uint sequence, LinkName name, string alias)
+    public static void SetAlias(ref NetlinkWriter writer, uint sequence, LinkName name, string alias)
     {
         Begin(ref writer, Rtnetlink.RTM_SETLINK, 0, sequence, Header(0));
         writer.Text(IfLink.IFLA_IFNAME, name.Value);
@@ -99,7 +99,7 @@ internal static class LinkRequests
         Slave slave
     )
     {
-        BeginIn(ref writer, sequence, parentIndex, namespaceFd, slave);
+        BeginCreateInNamespace(ref writer, sequence, parentIndex, namespaceFd, slave);
         var info = writer.Open(IfLink.IFLA_LINKINFO);
         writer.Bytes(IfLink.IFLA_INFO_KIND, "macvlan"u8);
         var data = writer.Open(IfLink.IFLA_INFO_DATA);
@@ -120,8 +120,8 @@ internal static class LinkRequests
             writer.Text(IfLink.IFLA_IFNAME, name.Value);
         if (change.Alias is { } alias)
             writer.Text(IfLink.IFLA_IFALIAS, alias);
-        if (change.Announces)
-            Announce(ref writer);
+        if (change.ArpNotify)
+            WriteArpNotify(ref writer);
         writer.End();
     }
 
@@ -170,7 +170,7 @@ internal static class LinkRequests
     }
 
     /// <summary>Sets arp_notify through netlink, which needs no access to /proc/sys.</summary>
-    private static void Announce(ref NetlinkWriter writer)
+    private static void WriteArpNotify(ref NetlinkWriter writer)
     {
         var families = writer.Open(IfLink.IFLA_AF_SPEC);
         var inet = writer.Open(Rtnetlink.AF_INET);
@@ -186,14 +186,14 @@ internal static class LinkRequests
         var info = writer.Open(IfLink.IFLA_LINKINFO);
         writer.Bytes(IfLink.IFLA_INFO_KIND, "ipvlan"u8);
         var data = writer.Open(IfLink.IFLA_INFO_DATA);
-        writer.U16(IfLink.IFLA_IPVLAN_MODE, ModeOf(mode));
-        writer.U16(IfLink.IFLA_IPVLAN_FLAGS, FlagOf(flag));
+        writer.U16(IfLink.IFLA_IPVLAN_MODE, EncodeMode(mode));
+        writer.U16(IfLink.IFLA_IPVLAN_FLAGS, EncodeFlag(flag));
         writer.Close(data);
         writer.Close(info);
         writer.End();
     }
 
-    private static ushort ModeOf(IpvlanMode mode) =>
+    private static ushort EncodeMode(IpvlanMode mode) =>
         mode switch
         {
             IpvlanMode.L2 => 0,
@@ -202,7 +202,7 @@ internal static class LinkRequests
             _ => throw new ArgumentOutOfRangeException(nameof(mode), mode, "Invalid ipvlan mode."),
         };
 
-    private static ushort FlagOf(IpvlanFlag flag) =>
+    private static ushort EncodeFlag(IpvlanFlag flag) =>
         flag switch
         {
             IpvlanFlag.Bridge => 0,
@@ -211,7 +211,13 @@ internal static class LinkRequests
             _ => throw new ArgumentOutOfRangeException(nameof(flag), flag, "Invalid ipvlan flag."),
         };
 
-    private static void BeginIn(ref NetlinkWriter writer, uint sequence, int parentIndex, int namespaceFd, Slave slave)
+    private static void BeginCreateInNamespace(
+        ref NetlinkWriter writer,
+        uint sequence,
+        int parentIndex,
+        int namespaceFd,
+        Slave slave
+    )
     {
         BeginCreate(ref writer, sequence, 0, slave.TemporaryName);
         writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);

@@ -9,35 +9,35 @@ namespace IpvlanActors.Netlink.Links;
 /// one call in each sandbox configures the link. A link that cannot be configured is deleted. A slave whose parent is
 /// in the sandbox is also created from there.
 /// </summary>
-internal sealed class SlaveCreator(KernelLane lane)
+internal sealed class SlaveCreator(NetlinkConnection connection)
 {
     /// <summary>See <see cref="LinkRequests.CreateMacvlan"/>.</summary>
     public bool AsMacvlan { get; init; }
 
     /// <summary>The batch size. Each pending creation holds two file descriptors.</summary>
-    private const int AtOnce = 64;
+    private const int MaxBatchSize = 64;
 
     public void Plug(ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
     {
         while (ops.Length > 0)
         {
-            var count = Math.Min(AtOnce, ops.Length);
-            PlugSome(ops[..count], results[..count]);
+            var count = Math.Min(MaxBatchSize, ops.Length);
+            PlugBatch(ops[..count], results[..count]);
             ops = ops[count..];
             results = results[count..];
         }
     }
 
-    private void PlugSome(ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
+    private void PlugBatch(ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
     {
-        var creations = new List<Creation>(ops.Length);
+        var creations = new List<PendingSlave>(ops.Length);
         try
         {
             for (var i = 0; i < ops.Length; i++)
                 results[i] = Prepare(i, ((PlugSlave)ops[i]).Slave, creations);
-            FinishAll(lane.Host, [.. creations.Where(b => !b.Slave.IsParentInSandbox)], results);
+            CreateAndConfigure(connection.Host, [.. creations.Where(b => !b.Slave.IsParentInSandbox)], results);
             foreach (var creation in creations.Where(b => b.Slave.IsParentInSandbox))
-                FinishAll(creation.Socket, [creation], results);
+                CreateAndConfigure(creation.Socket, [creation], results);
         }
         finally
         {
@@ -45,11 +45,11 @@ internal sealed class SlaveCreator(KernelLane lane)
         }
     }
 
-    /// <param name="at">A socket in the namespace of the parent links.</param>
-    private void FinishAll(NetlinkSocket at, Creation[] creations, Span<KernelFault?> results)
+    /// <param name="parentSocket">A socket in the namespace of the parent links.</param>
+    private void CreateAndConfigure(NetlinkSocket parentSocket, PendingSlave[] creations, Span<KernelFault?> results)
     {
         var failures = new NetlinkFailure?[creations.Length];
-        at.Batch(creations, AsMacvlan ? CreateMacvlan : Create, failures);
+        parentSocket.Batch(creations, AsMacvlan ? CreateMacvlan : Create, failures);
         for (var i = 0; i < creations.Length; i++)
         {
             results[creations[i].Slot] = Finish(creations[i], failures[i]);
@@ -60,26 +60,26 @@ internal sealed class SlaveCreator(KernelLane lane)
     /// <summary>
     /// Runs the checks that need no rollback, and opens the sandbox's socket up front so that rollback is possible.
     /// </summary>
-    private KernelFault? Prepare(int slot, Slave slave, List<Creation> creations)
+    private KernelFault? Prepare(int slot, Slave slave, List<PendingSlave> creations)
     {
-        var words = KernelText.AddSlave(slave);
+        var command = KernelText.AddSlave(slave);
         NetworkNamespace? sandbox = null;
         NetlinkSocket? socket = null;
         KernelFault fault;
         try
         {
-            sandbox = NetworkNamespace.Open(slave.Sandbox, words);
-            socket = lane.OpenIn(sandbox);
+            sandbox = NetworkNamespace.Open(slave.Sandbox, command);
+            socket = connection.OpenIn(sandbox);
             var parent = slave.IsParentInSandbox
-                ? Tables.Find(socket, slave.Parent)?.Link.Index ?? 0
-                : lane.IndexOf(slave.Parent);
+                ? KernelTables.FindLink(socket, slave.Parent)?.Link.Index ?? 0
+                : connection.IndexOf(slave.Parent);
             if (parent != 0)
             {
                 creations.Add(new(slot, slave, parent, sandbox, socket));
                 return null;
             }
 
-            fault = Errno.Fault(Errno.ENODEV, words, KernelText.NoParent(slave));
+            fault = Errno.Fault(Errno.ENODEV, command, KernelText.ParentNotFound(slave));
         }
         catch (NetlinkException e)
         {
@@ -91,16 +91,16 @@ internal sealed class SlaveCreator(KernelLane lane)
         return fault;
     }
 
-    private static void Create(ref Wire.NetlinkWriter writer, uint sequence, in Creation creation) =>
+    private static void Create(ref Wire.NetlinkWriter writer, uint sequence, in PendingSlave creation) =>
         LinkRequests.CreateSlave(ref writer, sequence, creation.ParentIndex, creation.Sandbox.Fd, creation.Slave);
 
-    private static void CreateMacvlan(ref Wire.NetlinkWriter writer, uint sequence, in Creation creation) =>
+    private static void CreateMacvlan(ref Wire.NetlinkWriter writer, uint sequence, in PendingSlave creation) =>
         LinkRequests.CreateMacvlan(ref writer, sequence, creation.ParentIndex, creation.Sandbox.Fd, creation.Slave);
 
-    private KernelFault? Finish(Creation creation, NetlinkFailure? notMade)
+    private KernelFault? Finish(PendingSlave creation, NetlinkFailure? createFailure)
     {
         var slave = creation.Slave;
-        if (notMade is { Errno: Errno.EEXIST })
+        if (createFailure is { Errno: Errno.EEXIST })
         {
             return Errno.Fault(
                 Errno.EEXIST,
@@ -109,32 +109,32 @@ internal sealed class SlaveCreator(KernelLane lane)
             );
         }
 
-        var fault = notMade?.ToFault(KernelText.AddSlave(slave));
-        if (notMade is { IsLost: false })
+        var fault = createFailure?.ToFault(KernelText.AddSlave(slave));
+        if (createFailure is { IsReplyLost: false })
             return fault;
-        fault ??= Complete(creation);
+        fault ??= Configure(creation);
         if (fault is not null)
-            Undo(creation);
+            RollBack(creation);
         return fault;
     }
 
-    private KernelFault? Complete(Creation creation)
+    private KernelFault? Configure(PendingSlave creation)
     {
         try
         {
             var slave = creation.Slave;
-            if (Tables.Find(creation.Socket, slave.TemporaryName) is not { } made)
+            if (KernelTables.FindLink(creation.Socket, slave.TemporaryName) is not { } created)
                 return Errno.Fault(Errno.ENODEV, KernelText.MarkSlave(slave), "the link was deleted during setup");
-            creation.Index = made.Link.Index;
+            creation.Index = created.Link.Index;
             // Use the temporary name, because the final name might belong to an existing link.
-            lane.SetIpv6(creation.Sandbox, slave.TemporaryName, slave, made.Ipv6);
+            connection.SetIpv6(creation.Sandbox, slave.TemporaryName, slave, created.Ipv6);
             var steps = new SlaveSteps(slave, creation.Index, creation.Socket);
-            steps.Mark();
+            steps.SetNameAndAlias();
             steps.LoopbackUp();
-            steps.Limit();
+            steps.ApplyBandwidthLimits();
             steps.Add(slave.Addresses);
             steps.Up();
-            steps.Displace();
+            steps.DeleteDisplacedRoutes();
             steps.Add(slave.Routes);
             return steps.Run();
         }
@@ -144,12 +144,12 @@ internal sealed class SlaveCreator(KernelLane lane)
         }
     }
 
-    private static void Undo(Creation creation)
+    private static void RollBack(PendingSlave creation)
     {
         try
         {
             if (creation.Index == 0)
-                creation.Index = Tables.Find(creation.Socket, creation.Slave.TemporaryName)?.Link.Index ?? 0;
+                creation.Index = KernelTables.FindLink(creation.Socket, creation.Slave.TemporaryName)?.Link.Index ?? 0;
             if (creation.Index != 0)
             {
                 creation.Socket.Execute(
@@ -163,7 +163,7 @@ internal sealed class SlaveCreator(KernelLane lane)
         }
     }
 
-    private sealed class Creation(
+    private sealed class PendingSlave(
         int slot,
         Slave slave,
         int parentIndex,

@@ -8,7 +8,7 @@ using IpvlanActors.Netlink.Traffic;
 namespace IpvlanActors.Netlink.Links;
 
 /// <summary>Reads, repairs and deletes existing slaves, identified by alias or temporary name.</summary>
-internal sealed class SlaveMaintainer(KernelLane lane)
+internal sealed class SlaveMaintainer(NetlinkConnection connection)
 {
     /// <summary>
     /// Reads a sandbox. It is reported as gone, which removes its endpoints, only if the namespace itself is not found.
@@ -16,36 +16,39 @@ internal sealed class SlaveMaintainer(KernelLane lane)
     /// </summary>
     public ObservedSandbox Observe(Sandbox sandbox)
     {
-        NetworkNamespace there;
+        NetworkNamespace netns;
         try
         {
-            there = NetworkNamespace.Find(sandbox, $"ip -n {KernelText.NameOf(sandbox)} link show");
+            netns = NetworkNamespace.Find(sandbox, $"ip -n {KernelText.GetNamespaceName(sandbox)} link show");
         }
         catch (NetlinkException e) when (e.Fault.Class == FaultClass.NotFound)
         {
             return new(sandbox, false, []);
         }
 
-        using (there)
-            return Observe(sandbox, there);
+        using (netns)
+            return Observe(sandbox, netns);
     }
 
-    public ObservedSandbox Observe(Sandbox sandbox, NetworkNamespace there)
+    public ObservedSandbox Observe(Sandbox sandbox, NetworkNamespace netns)
     {
-        using var socket = lane.OpenIn(there);
-        var links = Tables.Links(socket);
-        var ours = links.Where(l => IsOurs(l.Link)).ToList();
-        var limits = ours.Count > 0 ? new LinkLimits(socket) : null;
-        var others = links.Where(l => !IsOurs(l.Link) && !l.Link.IsLoopback).Select(l => l.Link).ToImmutableArray();
+        using var socket = connection.OpenIn(netns);
+        var links = KernelTables.Links(socket);
+        var managed = links.Where(l => IsManaged(l.Link)).ToList();
+        var limits = managed.Count > 0 ? new LinkLimits(socket) : null;
+        var unmanaged = links
+            .Where(l => !IsManaged(l.Link) && !l.Link.IsLoopback)
+            .Select(l => l.Link)
+            .ToImmutableArray();
         return new(
             sandbox,
-            there.Path == sandbox.Path,
-            [.. ours.Select(l => Observe(socket, l, limits!)).OfType<ObservedSlave>()]
+            netns.Path == sandbox.Path,
+            [.. managed.Select(l => Observe(socket, l, limits!)).OfType<ObservedSlave>()]
         )
         {
-            Path = there.Path,
-            Others = others,
-            DefaultLink = others.IsEmpty ? null : DefaultLink(socket, others),
+            Path = netns.Path,
+            UnmanagedLinks = unmanaged,
+            DefaultLink = unmanaged.IsEmpty ? null : FindDefaultLink(socket, unmanaged),
         };
     }
 
@@ -54,9 +57,9 @@ internal sealed class SlaveMaintainer(KernelLane lane)
     {
         try
         {
-            using var there = NetworkNamespace.Find(slave.Sandbox, KernelText.SlaveUp(slave));
-            using var socket = lane.OpenIn(there);
-            var links = Tables.Links(socket);
+            using var netns = NetworkNamespace.Find(slave.Sandbox, KernelText.SlaveUp(slave));
+            using var socket = connection.OpenIn(netns);
+            var links = KernelTables.Links(socket);
             if (Find(links, slave.Alias, slave.TemporaryName) is not { } found)
             {
                 return Errno.Fault(
@@ -77,8 +80,8 @@ internal sealed class SlaveMaintainer(KernelLane lane)
 
             if (RepairLink(slave, found, socket) is { } fault)
                 return fault;
-            lane.SetIpv6(there, slave.Name, slave, found.Ipv6);
-            return Complete(slave, found.Link.Index, socket);
+            connection.SetIpv6(netns, slave.Name, slave, found.Ipv6);
+            return Configure(slave, found.Link.Index, socket);
         }
         catch (NetlinkException e)
         {
@@ -106,9 +109,9 @@ internal sealed class SlaveMaintainer(KernelLane lane)
     {
         try
         {
-            using var there = NetworkNamespace.Find(sandbox, KernelText.Of(ops[0].Op));
-            using var socket = lane.OpenIn(there);
-            var links = Tables.Links(socket);
+            using var netns = NetworkNamespace.Find(sandbox, KernelText.Format(ops[0].Op));
+            using var socket = connection.OpenIn(netns);
+            var links = KernelTables.Links(socket);
             var removal = new LinkRemoval(socket);
             foreach (var (slot, op) in ops)
             {
@@ -117,14 +120,14 @@ internal sealed class SlaveMaintainer(KernelLane lane)
                     removal.Add(
                         slot,
                         found.Link.Index,
-                        $"ip -n {KernelText.NameOf(sandbox)} link del {found.Link.Name}"
+                        $"ip -n {KernelText.GetNamespaceName(sandbox)} link del {found.Link.Name}"
                     );
                 }
                 else
                 {
                     results[slot] = Errno.Fault(
                         Errno.ENODEV,
-                        KernelText.Of(op),
+                        KernelText.Format(op),
                         $"link {op.Alias} not found in {sandbox.Path}"
                     );
                 }
@@ -146,56 +149,62 @@ internal sealed class SlaveMaintainer(KernelLane lane)
             link.Name == slave.Name ? null : slave.Name,
             link.Alias == slave.Alias ? null : slave.Alias,
             slave.Mtu is { } mtu && mtu != link.Mtu ? mtu : null,
-            Announces: link.Alias != slave.Alias && slave.HasNeighbours
+            ArpNotify: link.Alias != slave.Alias && slave.HasNeighbours
         ); // creation was interrupted
         if (change == default)
             return null;
         var steps = new SlaveSteps(slave, link.Index, socket);
         // Before Linux 6.2, a link that is up cannot be renamed (EBUSY). Its routes are restored afterwards.
         if (change.Name is not null && link.Up)
-            steps.Change(new(Up: false), $"ip -n {KernelText.NameOf(slave.Sandbox)} link set {link.Name} down");
+            steps.Change(
+                new(Up: false),
+                $"ip -n {KernelText.GetNamespaceName(slave.Sandbox)} link set {link.Name} down"
+            );
         steps.Change(change, KernelText.MarkSlave(slave));
         return steps.Run();
     }
 
-    private static KernelFault? Complete(Slave slave, int index, NetlinkSocket socket)
+    private static KernelFault? Configure(Slave slave, int index, NetlinkSocket socket)
     {
-        var addresses = Tables.Addresses(socket, index).Select(a => a.Address).ToHashSet();
+        var addresses = KernelTables.Addresses(socket, index).Select(a => a.Address).ToHashSet();
         var steps = new SlaveSteps(slave, index, socket);
         steps.LoopbackUp();
-        steps.Limit();
+        steps.ApplyBandwidthLimits();
         steps.Add(slave.Addresses.Where(a => !addresses.Contains(a)));
         steps.Up();
         if (steps.Run() is { } fault)
             return fault;
         // Read routes once the link is up: going down removes its routes, and coming up adds some automatically.
-        var routes = Tables.Routes(socket, index: index, anyTable: true).Select(r => r.ToRoute(slave.Name)).ToHashSet();
+        var routes = KernelTables
+            .Routes(socket, index: index, anyTable: true)
+            .Select(r => r.ToRoute(slave.Name))
+            .ToHashSet();
         steps = new(slave, index, socket);
-        steps.Displace();
-        steps.Add(slave.Routes.Where(r => !routes.Contains(Normal(r))));
+        steps.DeleteDisplacedRoutes();
+        steps.Add(slave.Routes.Where(r => !routes.Contains(Normalize(r))));
         return steps.Run();
     }
 
-    private static Route Normal(Route route) =>
+    private static Route Normalize(Route route) =>
         route with
         {
-            Metric = Routes.RouteMessages.MetricOf(route.Destination.Family, route.Metric),
+            Metric = Routes.RouteMessages.NormalizeMetric(route.Destination.Family, route.Metric),
         };
 
     /// <summary>
     /// Returns the link of the default route. Prefers IPv4, as users expect, and then the lowest metric, as the kernel
     /// does.
     /// </summary>
-    private static LinkName? DefaultLink(NetlinkSocket socket, ImmutableArray<ObservedLink> links)
+    private static LinkName? FindDefaultLink(NetlinkSocket socket, ImmutableArray<ObservedLink> links)
     {
-        var ways = Tables
+        var defaultRoutes = KernelTables
             .Routes(socket)
             .Where(r => r.Route.IsDefault)
             .OrderBy(r => r.Route.Destination.Family)
             .ThenBy(r => r.Route.Metric);
-        foreach (var way in ways)
+        foreach (var route in defaultRoutes)
         {
-            if (links.FirstOrDefault(l => l.Index == way.LinkIndex) is { } link)
+            if (links.FirstOrDefault(l => l.Index == route.LinkIndex) is { } link)
                 return link.Name;
         }
 
@@ -208,13 +217,13 @@ internal sealed class SlaveMaintainer(KernelLane lane)
         var index = link.Link.Index;
         try
         {
-            var routes = Tables
+            var routes = KernelTables
                 .Routes(socket, index: index, anyTable: true)
                 .Where(r => r.Route.Protocol != Uapi.Rtnetlink.RTPROT_KERNEL);
             return new(
                 link.Link,
                 [
-                    .. Tables
+                    .. KernelTables
                         .Addresses(socket, index)
                         .Select(a => a.Address)
                         .Where(a => a.Address is not { IsV6: true, IsLinkLocal: true }),
@@ -223,7 +232,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
                 link.Ipv6
             )
             {
-                Bandwidth = limits.Of(index),
+                Bandwidth = limits.GetBandwidth(index),
             };
         }
         catch (NetlinkException e) when (e.Fault.Errno == Errno.ENODEV)
@@ -232,7 +241,7 @@ internal sealed class SlaveMaintainer(KernelLane lane)
         }
     }
 
-    private static bool IsOurs(ObservedLink link) =>
+    private static bool IsManaged(ObservedLink link) =>
         Ownership.IsOurAlias(link.Alias) || Ownership.IsTemporaryName(link.Name.Value);
 
     private static LinkReply? Find(List<LinkReply> links, string alias, LinkName temporary) =>

@@ -13,11 +13,11 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
 {
     private readonly List<(Request Request, string Words)> _steps = [];
 
-    public void Mark() =>
-        Change(new(slave.Name, slave.Alias, slave.Mtu, Announces: slave.HasNeighbours), KernelText.MarkSlave(slave));
+    public void SetNameAndAlias() =>
+        Change(new(slave.Name, slave.Alias, slave.Mtu, ArpNotify: slave.HasNeighbours), KernelText.MarkSlave(slave));
 
-    public void Change(LinkChange change, string words) =>
-        Add((ref writer, sequence) => LinkRequests.Change(ref writer, sequence, index, change), words);
+    public void Change(LinkChange change, string command) =>
+        Add((ref writer, sequence) => LinkRequests.Change(ref writer, sequence, index, change), command);
 
     /// <summary>Brings lo up, as Docker does. It is down in a new namespace.</summary>
     public void LoopbackUp() =>
@@ -43,7 +43,7 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
     {
         foreach (var route in routes)
         {
-            var device = DeviceOf(route);
+            var device = GetLinkIndex(route);
             Add(
                 (ref writer, sequence) => RouteMessages.Add(ref writer, sequence, route, device),
                 KernelText.AddRoute(route, slave.Sandbox)
@@ -52,21 +52,21 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
     }
 
     /// <summary>Adds missing bandwidth limits, replacing any conflicting qdisc or filter.</summary>
-    public void Limit()
+    public void ApplyBandwidthLimits()
     {
-        if (slave.Bandwidth is not { } wanted)
+        if (slave.Bandwidth is not { } desired)
             return;
         var limits = new LinkLimits(socket);
-        var there = limits.Of(index);
-        if (!new Bandwidth(null, wanted.Egress).IsKeptBy(there))
+        var existing = limits.GetBandwidth(index);
+        if (!new Bandwidth(null, desired.Egress).IsEnforcedBy(existing))
         {
             Add(
-                (ref writer, sequence) => TbfMessages.Replace(ref writer, sequence, index, wanted.Egress!.Value),
+                (ref writer, sequence) => TbfMessages.Replace(ref writer, sequence, index, desired.Egress!.Value),
                 KernelText.LimitEgress(slave)
             );
         }
 
-        if (new Bandwidth(wanted.Ingress, null).IsKeptBy(there))
+        if (new Bandwidth(desired.Ingress, null).IsEnforcedBy(existing))
             return;
         if (limits.HasIngress(index))
         {
@@ -75,28 +75,28 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
         else
         {
             Add(
-                (ref writer, sequence) => FilterMessages.AddRoom(ref writer, sequence, index, "ingress"),
+                (ref writer, sequence) => FilterMessages.AddQdisc(ref writer, sequence, index, "ingress"),
                 KernelText.AddIngress(slave)
             );
         }
 
         Add(
-            (ref writer, sequence) => PoliceMessages.Add(ref writer, sequence, index, wanted.Ingress!.Value),
+            (ref writer, sequence) => PoliceMessages.Add(ref writer, sequence, index, desired.Ingress!.Value),
             KernelText.LimitIngress(slave)
         );
     }
 
     /// <summary>Deletes the routes through other links that this slave's routes replace, if they exist.</summary>
-    public void Displace()
+    public void DeleteDisplacedRoutes()
     {
-        if (slave.Displaced.IsEmpty)
+        if (slave.DisplacedRoutes.IsEmpty)
             return;
-        var there = Tables.Routes(socket);
-        foreach (var route in slave.Displaced)
+        var existing = KernelTables.Routes(socket);
+        foreach (var route in slave.DisplacedRoutes)
         {
-            if (Tables.Find(socket, route.Device!.Value)?.Link.Index is not { } device)
+            if (KernelTables.FindLink(socket, route.Device!.Value)?.Link.Index is not { } device)
                 continue;
-            if (there.Exists(r => r.LinkIndex == device && r.Route.Key == route.Key))
+            if (existing.Exists(r => r.LinkIndex == device && r.Route.Key == route.Key))
             {
                 Add(
                     (ref writer, sequence) => RouteMessages.Delete(ref writer, sequence, route, device),
@@ -122,11 +122,11 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
                 is { } route
         )
         {
-            return KernelText.IsTaken(route, InTheWayOf(route), slave.Sandbox);
+            return KernelText.RouteExistsFault(route, FindConflictingRoute(route), slave.Sandbox);
         }
 
-        if (failure.Errno == Errno.ENOENT && KernelText.LimitsOf(slave).Contains(_steps[first].Words))
-            return KernelText.LacksLimits(_steps[first].Words, failure.Detail);
+        if (failure.Errno == Errno.ENOENT && KernelText.GetLimitCommands(slave).Contains(_steps[first].Words))
+            return KernelText.LimitsUnsupportedFault(_steps[first].Words, failure.Detail);
 
         // The rename is the only step that can fail with EEXIST without the kernel giving details.
         if (failure is { Errno: Errno.EEXIST, Detail: null } && _steps[first].Words == KernelText.MarkSlave(slave))
@@ -134,20 +134,20 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
         return failure.ToFault(_steps[first].Words);
     }
 
-    private Route? InTheWayOf(Route route)
+    private Route? FindConflictingRoute(Route route)
     {
-        var there = Tables.Routes(socket, anyTable: true).Find(r => r.Route.Key == route.Key);
-        return there?.ToRoute(Tables.Links(socket).Find(l => l.Link.Index == there.LinkIndex)?.Link.Name);
+        var existing = KernelTables.Routes(socket, anyTable: true).Find(r => r.Route.Key == route.Key);
+        return existing?.ToRoute(KernelTables.Links(socket).Find(l => l.Link.Index == existing.LinkIndex)?.Link.Name);
     }
 
-    private void Add(Request request, string words) => _steps.Add((request, words));
+    private void Add(Request request, string command) => _steps.Add((request, command));
 
-    private int DeviceOf(Route route) =>
+    private int GetLinkIndex(Route route) =>
         route.Device switch
         {
             null => 0,
             { } name when name == slave.Name => index,
-            { } other => Tables.Find(socket, other)?.Link.Index
+            { } other => KernelTables.FindLink(socket, other)?.Link.Index
                 ?? throw new NetlinkException(
                     Errno.Fault(Errno.ENODEV, KernelText.AddRoute(route, slave.Sandbox), $"link {other} not found")
                 ),

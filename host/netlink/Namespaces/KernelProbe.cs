@@ -15,7 +15,7 @@ namespace IpvlanActors.Netlink.Namespaces;
 /// </summary>
 internal static class KernelProbe
 {
-    private const string Cloud =
+    private const string CloudKernelHint =
         "Cloud kernels may omit this module (on Debian, install linux-image-amd64 instead of "
         + "linux-image-cloud-amd64)";
 
@@ -23,88 +23,88 @@ internal static class KernelProbe
     private static readonly NetworkId Network = NetworkId.Parse(new string('0', 32));
     private static readonly EndpointId Endpoint = EndpointId.Parse(new string('0', 32));
 
-    public static KernelAbilities Run()
+    public static KernelFeatures Run()
     {
-        KernelAbilities abilities = new(false, false, false, []);
-        var thread = new Thread(() => abilities = RunHere()) { IsBackground = true, Name = "netlink-probe" };
+        KernelFeatures features = new(false, false, false, []);
+        var thread = new Thread(() => features = ProbeInNewNamespace()) { IsBackground = true, Name = "netlink-probe" };
         thread.Start();
         thread.Join();
-        return abilities with { PacketSocketFailure = PacketSocket.WhyUnavailable() };
+        return features with { PacketSocketFailure = PacketSocket.GetUnavailableReason() };
     }
 
-    private static KernelAbilities RunHere()
+    private static KernelFeatures ProbeInNewNamespace()
     {
         try
         {
             if (unshare(CLONE_NEWNET) != 0)
-                throw NetlinkException.Last("unshare(CLONE_NEWNET)");
-            using var here = NetworkNamespace.OfThisThread();
+                throw NetlinkException.FromErrno("unshare(CLONE_NEWNET)");
+            using var netns = NetworkNamespace.OpenCurrent();
             using var socket = NetlinkSocket.Open();
-            return Try(here, socket);
+            return ProbeLinkTypes(netns, socket);
         }
         catch (NetlinkException e)
         {
-            var way =
+            var hint =
                 e.Fault.Class == FaultClass.NotPermitted
                     ? " Run as root, or with CAP_NET_ADMIN and CAP_SYS_ADMIN."
                     : "";
-            return new(false, false, false, [$"Failed to detect kernel features: {e.Fault.Text}.{way}"]);
+            return new(false, false, false, [$"Failed to detect kernel features: {e.Fault.Text}.{hint}"]);
         }
     }
 
-    private static KernelAbilities Try(NetworkNamespace here, NetlinkSocket socket)
+    private static KernelFeatures ProbeLinkTypes(NetworkNamespace netns, NetlinkSocket socket)
     {
         var problems = ImmutableArray.CreateBuilder<string>();
         var dummy = socket.Execute((ref writer, sequence) => LinkRequests.CreateDummy(ref writer, sequence, 0, Dummy));
         // Without a dummy there is no parent for the other links. The errno for parent index 0 still shows whether the
         // kernel supports the link type.
-        var parent = dummy is null ? Tables.Find(socket, Dummy)?.Link.Index ?? 0 : 0;
+        var parent = dummy is null ? KernelTables.FindLink(socket, Dummy)?.Link.Index ?? 0 : 0;
         _ = VlanId.TryCreate(1, out var id);
         var vlan = socket.Execute(
             (ref writer, sequence) =>
                 LinkRequests.CreateVlan(ref writer, sequence, 0, parent, (LinkName.Parse("probe0.1"), id))
         );
-        var slave = Slave(here);
+        var slave = CreateProbeSlave(netns);
         var ipvlan = socket.Execute(
-            (ref writer, sequence) => LinkRequests.CreateSlave(ref writer, sequence, parent, here.Fd, slave)
+            (ref writer, sequence) => LinkRequests.CreateSlave(ref writer, sequence, parent, netns.Fd, slave)
         );
         return new(
-            Can(ipvlan, parent, "ipvlan", "ipvlan", "networks cannot be created", problems),
-            Can(vlan, parent, "802.1q", "8021q", "VLAN parents such as eth0.10 cannot be created", problems),
-            Can(dummy, 1, "dummy", "dummy", "internal and parentless networks cannot be created", problems),
+            CheckSupport(ipvlan, parent, "ipvlan", "ipvlan", "networks cannot be created", problems),
+            CheckSupport(vlan, parent, "802.1q", "8021q", "VLAN parents such as eth0.10 cannot be created", problems),
+            CheckSupport(dummy, 1, "dummy", "dummy", "internal and parentless networks cannot be created", problems),
             problems.ToImmutable()
         );
     }
 
-    private static bool Can(
+    private static bool CheckSupport(
         NetlinkFailure? failure,
         int parent,
         string kind,
         string module,
-        string without,
+        string consequence,
         ImmutableArray<string>.Builder problems
     )
     {
         if (
-            failure is not { } why
-            || (parent == 0 && Errno.ClassOf(why.Errno) is not (FaultClass.Unsupported or FaultClass.NotPermitted))
+            failure is not { } error
+            || (parent == 0 && Errno.Classify(error.Errno) is not (FaultClass.Unsupported or FaultClass.NotPermitted))
         )
         {
             return true;
         }
 
         problems.Add(
-            $"This kernel has no {kind} support ({why.ToFault(module).Text}), so {without}. Run 'modprobe "
-                + $"{module}'. {Cloud}."
+            $"This kernel has no {kind} support ({error.ToFault(module).Text}), so {consequence}. Run 'modprobe "
+                + $"{module}'. {CloudKernelHint}."
         );
         return false;
     }
 
-    private static Slave Slave(NetworkNamespace here) =>
+    private static Slave CreateProbeSlave(NetworkNamespace netns) =>
         new(
             Network,
             Endpoint,
-            here.Identity,
+            netns.Identity,
             LinkName.Parse("probe1"),
             Dummy,
             IpvlanMode.L3,

@@ -9,33 +9,33 @@ namespace IpvlanActors.Netlink.Namespaces;
 /// back would run unrelated work in a container. This thread exits in that case and is replaced. It only opens sockets,
 /// which stay bound to the namespace, and writes sysctls, which resolve in the calling thread's namespace.
 /// </summary>
-internal sealed class NamespaceThread(NetworkNamespace home) : IDisposable
+internal sealed class NamespaceThread(NetworkNamespace hostNamespace) : IDisposable
 {
-    private readonly Lock _callers = new();
+    private readonly Lock _lock = new();
 
     // SemaphoreSlim spins before it blocks, which cost 4% of CPU time on a busy host.
-    private readonly Semaphore _asked = new(0, int.MaxValue);
-    private readonly Semaphore _answered = new(0, int.MaxValue);
+    private readonly Semaphore _workReady = new(0, int.MaxValue);
+    private readonly Semaphore _workDone = new(0, int.MaxValue);
     private Thread? _thread;
-    private Work? _work;
-    private bool _ended;
+    private NamespaceWorkItem? _work;
+    private bool _disposed;
 
     /// <summary>
     /// Runs work in a namespace and waits for the thread to switch back. Concurrent calls are serialized.
     /// </summary>
     /// <exception cref="NetlinkException">The namespace could not be entered (EPERM without CAP_SYS_ADMIN).</exception>
-    public T Run<T>(NetworkNamespace there, Func<T> work)
+    public T Run<T>(NetworkNamespace target, Func<T> work)
     {
         T? result = default;
-        lock (_callers)
+        lock (_lock)
         {
-            ObjectDisposedException.ThrowIf(_ended, this);
-            Start();
-            var asked = new Work(there, () => result = work());
-            _work = asked;
-            _asked.Release();
-            _answered.WaitOne();
-            asked.Error?.Throw();
+            ObjectDisposedException.ThrowIf(_disposed, this);
+            EnsureStarted();
+            var item = new NamespaceWorkItem(target, () => result = work());
+            _work = item;
+            _workReady.Release();
+            _workDone.WaitOne();
+            item.Error?.Throw();
         }
 
         return result!;
@@ -43,72 +43,72 @@ internal sealed class NamespaceThread(NetworkNamespace home) : IDisposable
 
     public void Dispose()
     {
-        lock (_callers)
+        lock (_lock)
         {
-            if (_ended)
+            if (_disposed)
                 return;
-            _ended = true;
+            _disposed = true;
             _work = null;
-            _asked.Release();
+            _workReady.Release();
             _thread?.Join();
         }
 
-        _asked.Dispose();
-        _answered.Dispose();
+        _workReady.Dispose();
+        _workDone.Dispose();
     }
 
-    private void Start()
+    private void EnsureStarted()
     {
         if (_thread is { IsAlive: true })
             return;
-        _thread = new(Live) { IsBackground = true, Name = "netlink-namespaces" };
+        _thread = new(RunLoop) { IsBackground = true, Name = "netlink-namespaces" };
         _thread.Start();
     }
 
-    private void Live()
+    private void RunLoop()
     {
         // A new thread inherits its creator's namespace, which may not be the host's.
-        var lost = GoHome();
+        var restoreError = RestoreHostNamespace();
         do
         {
-            _asked.WaitOne();
+            _workReady.WaitOne();
             if (_work is not { } work)
                 return;
-            if (lost is null)
-                lost = Visit(work);
+            if (restoreError is null)
+                restoreError = RunInNamespace(work);
             else
-                work.Error = ExceptionDispatchInfo.Capture(lost);
-            if (lost is not null)
+                work.Error = ExceptionDispatchInfo.Capture(restoreError);
+            if (restoreError is not null)
                 _thread = null; // before releasing the caller, so that its next call starts a new thread
-            _answered.Release();
-        } while (lost is null);
+            _workDone.Release();
+        } while (restoreError is null);
     }
 
-    private NetlinkException? GoHome() =>
-        setns(home.Fd, CLONE_NEWNET) == 0 ? null : NetlinkException.Last("setns to the host namespace");
+    private NetlinkException? RestoreHostNamespace() =>
+        setns(hostNamespace.Fd, CLONE_NEWNET) == 0 ? null : NetlinkException.FromErrno("setns to the host namespace");
 
     /// <returns>The error from switching back to the host namespace, or null on success.</returns>
-    private NetlinkException? Visit(Work work)
+    private NetlinkException? RunInNamespace(NamespaceWorkItem work)
     {
         try
         {
-            if (setns(work.There.Fd, CLONE_NEWNET) != 0)
-                throw NetlinkException.Last($"setns {work.There.Path}");
-            work.Do();
+            if (setns(work.Target.Fd, CLONE_NEWNET) != 0)
+                throw NetlinkException.FromErrno($"setns {work.Target.Path}");
+            work.Callback();
         }
         catch (Exception e)
         {
             work.Error = ExceptionDispatchInfo.Capture(e);
         }
 
-        return GoHome();
+        return RestoreHostNamespace();
     }
 
-    private sealed class Work(NetworkNamespace there, Action @do)
+    private sealed class NamespaceWorkItem(NetworkNamespace target, Action callback)
     {
-        public NetworkNamespace There { get; } = there;
+        public NetworkNamespace Target { get; } = target;
 
-        public Action Do { get; } = @do;
+        public Action Callback { get; } = callback;
 
         public ExceptionDispatchInfo? Error { get; set; }
     }

@@ -13,12 +13,12 @@ namespace IpvlanActors.Netlink.Namespaces;
 /// </summary>
 internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
 {
-    private const string Own = "/proc/thread-self/ns/net";
+    private const string CurrentThreadPath = "/proc/thread-self/ns/net";
 
     // linux/nsfs.h: _IO(0xb7, 3), returns the CLONE_NEW* type of a namespace
     private const int NS_GET_NSTYPE = 0xb703;
 
-    private static readonly Lazy<string> ThisBoot = new(() =>
+    private static readonly Lazy<string> CurrentBootId = new(() =>
         File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim()
     );
 
@@ -33,10 +33,10 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
 
     public string Path { get; }
 
-    public static string BootId => ThisBoot.Value;
+    public static string BootId => CurrentBootId.Value;
 
     /// <summary>The namespace of the calling thread.</summary>
-    public static NetworkNamespace OfThisThread() => Open(Own);
+    public static NetworkNamespace OpenCurrent() => Open(CurrentThreadPath);
 
     /// <exception cref="NetlinkException">The path does not exist or is not a network namespace.</exception>
     public static unsafe NetworkNamespace Open(string path)
@@ -46,7 +46,7 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
         fixed (byte* name = Encoding.UTF8.GetBytes(path + '\0'))
             fd = open(name, O_RDONLY | O_CLOEXEC | O_NONBLOCK, default);
         if (fd < 0)
-            throw NetlinkException.Last($"open {path}");
+            throw NetlinkException.FromErrno($"open {path}");
         var opened = new NetworkNamespace(fd, path);
         if (ioctl(fd, NS_GET_NSTYPE) == CLONE_NEWNET)
             return opened;
@@ -59,17 +59,17 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
     /// path may have exited while others remain. The result may be a newer namespace that reuses the inode, so callers
     /// must only touch links marked as the expected endpoint's.
     /// </summary>
-    public static NetworkNamespace Find(Sandbox sandbox, string asked)
+    public static NetworkNamespace Find(Sandbox sandbox, string operation)
     {
         try
         {
-            return Open(sandbox, asked);
+            return Open(sandbox, operation);
         }
         catch (NetlinkException e) when (e.Fault.Class == FaultClass.NotFound && sandbox.BootId == BootId)
         {
-            foreach (var path in OtherPaths.To(sandbox.Inode))
+            foreach (var path in NamespacePathFinder.Find(sandbox.Inode))
             {
-                if (TryOpen(sandbox with { Path = path }, asked) is { } found)
+                if (TryOpen(sandbox with { Path = path }, operation) is { } found)
                     return found;
             }
 
@@ -78,10 +78,10 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
     }
 
     /// <summary>Opens a sandbox and verifies that its path still refers to the recorded namespace.</summary>
-    public static NetworkNamespace Open(Sandbox sandbox, string asked)
+    public static NetworkNamespace Open(Sandbox sandbox, string operation)
     {
         if (sandbox.BootId != BootId)
-            throw Gone(sandbox, asked, "belongs to a previous boot");
+            throw NotFoundError(sandbox, operation, "belongs to a previous boot");
         NetworkNamespace opened;
         try
         {
@@ -91,21 +91,21 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
         {
             // EINVAL means that ip-netns left the file behind without its mount. Treat it like ENOENT.
             throw e.Fault is { Class: FaultClass.NotFound } or { Errno: Errno.EINVAL }
-                ? Gone(sandbox, asked, "no longer exists")
-                : new NetlinkException(Errno.Fault(e.Fault.Errno, asked, e.Fault.Text));
+                ? NotFoundError(sandbox, operation, "no longer exists")
+                : new NetlinkException(Errno.Fault(e.Fault.Errno, operation, e.Fault.Text));
         }
 
         if (opened.Inode == sandbox.Inode)
             return opened;
         opened.Dispose();
-        throw Gone(sandbox, asked, "was replaced by another namespace");
+        throw NotFoundError(sandbox, operation, "was replaced by another namespace");
     }
 
-    private static NetworkNamespace? TryOpen(Sandbox sandbox, string asked)
+    private static NetworkNamespace? TryOpen(Sandbox sandbox, string operation)
     {
         try
         {
-            return Open(sandbox, asked);
+            return Open(sandbox, operation);
         }
         catch (NetlinkException e) when (e.Fault.Class == FaultClass.NotFound)
         {
@@ -119,7 +119,7 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
         {
             stat status;
             if (fstat(Fd, &status) != 0)
-                throw NetlinkException.Last($"fstat {Path}");
+                throw NetlinkException.FromErrno($"fstat {Path}");
             return status.st_ino;
         }
     }
@@ -128,6 +128,6 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
 
     protected override bool ReleaseHandle() => close((int)handle) == 0;
 
-    private static NetlinkException Gone(Sandbox sandbox, string asked, string how) =>
-        new(Errno.Fault(Errno.ENOENT, asked, $"namespace {sandbox.Inode} at {sandbox.Path} {how}"));
+    private static NetlinkException NotFoundError(Sandbox sandbox, string operation, string reason) =>
+        new(Errno.Fault(Errno.ENOENT, operation, $"namespace {sandbox.Inode} at {sandbox.Path} {reason}"));
 }

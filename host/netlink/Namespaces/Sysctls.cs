@@ -14,7 +14,7 @@ namespace IpvlanActors.Netlink.Namespaces;
 /// </summary>
 internal sealed partial class Sysctls : IDisposable
 {
-    private const int LooksOfOne = 64;
+    private const int MaxUsesPerMount = 64;
 
     /// <summary>System call numbers added after Linux 5.0 are the same on all architectures.</summary>
     private const int FsOpen = 430,
@@ -22,26 +22,26 @@ internal sealed partial class Sysctls : IDisposable
         FsMount = 432;
 
     private const int CloseOnExec = 1;
-    private const int Create = 6;
-    private const int NoSetUidNoDevicesNoPrograms = 2 | 4 | 8;
+    private const int FsConfigCmdCreate = 6;
+    private const int NoSuidNoDevNoExec = 2 | 4 | 8;
 
-    private int _proc = -1;
-    private int _left;
+    private int _procFd = -1;
+    private int _remainingUses;
 
     /// <summary>
     /// Enables or disables IPv6 on a link, including its link-local address. Does nothing on a kernel without IPv6,
     /// where adding an IPv6 address fails later with a clearer error.
     /// </summary>
-    public void SetIpv6(LinkName link, bool on) => Set(link, "disable_ipv6", !on);
+    public void SetIpv6(LinkName link, bool enabled) => Set(link, "disable_ipv6", !enabled);
 
     /// <summary>Makes the link ignore addresses and default routes from router advertisements.</summary>
-    public void IgnoreRouters(LinkName link) => Set(link, "accept_ra", false);
+    public void DisableAcceptRa(LinkName link) => Set(link, "accept_ra", false);
 
     /// <summary>
     /// Makes the link announce its IPv6 addresses when it comes up. If this cannot be set, neighbours discover them
     /// later.
     /// </summary>
-    public void AnnounceIpv6(LinkName link)
+    public void EnableNdiscNotify(LinkName link)
     {
         try
         {
@@ -53,62 +53,62 @@ internal sealed partial class Sysctls : IDisposable
         }
     }
 
-    private unsafe void Set(LinkName link, string setting, bool on)
+    private unsafe void Set(LinkName link, string setting, bool enabled)
     {
         int fd;
         fixed (byte* path = Encoding.UTF8.GetBytes($"sys/net/ipv6/conf/{link}/{setting}\0"))
-            fd = openat(Proc(), path, O_WRONLY | O_CLOEXEC, default);
+            fd = openat(GetProcFd(), path, O_WRONLY | O_CLOEXEC, default);
         if (fd < 0 && errno == Errno.ENOENT)
             return;
         if (fd < 0)
-            throw NetlinkException.Last(Words(link, setting, on));
-        var value = (byte)(on ? '1' : '0');
+            throw NetlinkException.FromErrno(FormatCommand(link, setting, enabled));
+        var value = (byte)(enabled ? '1' : '0');
         var written = (long)write(fd, &value, 1);
-        var failed = written == 1 ? null : NetlinkException.Last(Words(link, setting, on));
+        var error = written == 1 ? null : NetlinkException.FromErrno(FormatCommand(link, setting, enabled));
         _ = close(fd);
-        if (failed is not null)
-            throw failed;
+        if (error is not null)
+            throw error;
     }
 
     public void Dispose()
     {
-        if (_proc >= 0)
-            _ = close(_proc);
-        _proc = -1;
+        if (_procFd >= 0)
+            _ = close(_procFd);
+        _procFd = -1;
     }
 
-    private unsafe int Proc()
+    private unsafe int GetProcFd()
     {
-        if (_proc >= 0 && _left-- > 0)
-            return _proc;
+        if (_procFd >= 0 && _remainingUses-- > 0)
+            return _procFd;
         Dispose();
-        (_proc, _left) = (Mount(), LooksOfOne - 1);
-        if (_proc >= 0)
-            return _proc;
+        (_procFd, _remainingUses) = (Mount(), MaxUsesPerMount - 1);
+        if (_procFd >= 0)
+            return _procFd;
         // Fall back to the shared /proc before Linux 5.2, or if mounting is not permitted.
         fixed (byte* path = "/proc\0"u8)
-            _proc = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC, default);
-        return _proc;
+            _procFd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC, default);
+        return _procFd;
     }
 
     /// <summary>Creates a detached procfs mount that lasts until it is closed. Returns -1 on failure.</summary>
     private static int Mount()
     {
         var type = Marshal.StringToCoTaskMemUTF8("proc");
-        var made = (int)SystemCall(FsOpen, type, CloseOnExec, 0, 0, 0);
+        var contextFd = (int)SystemCall(FsOpen, type, CloseOnExec, 0, 0, 0);
         Marshal.FreeCoTaskMem(type);
-        if (made < 0)
+        if (contextFd < 0)
             return -1;
-        var mounted =
-            SystemCall(FsConfig, made, Create, 0, 0, 0) == 0
-                ? (int)SystemCall(FsMount, made, CloseOnExec, NoSetUidNoDevicesNoPrograms, 0, 0)
+        var mountFd =
+            SystemCall(FsConfig, contextFd, FsConfigCmdCreate, 0, 0, 0) == 0
+                ? (int)SystemCall(FsMount, contextFd, CloseOnExec, NoSuidNoDevNoExec, 0, 0)
                 : -1;
-        _ = close(made);
-        return mounted;
+        _ = close(contextFd);
+        return mountFd;
     }
 
-    private static string Words(LinkName link, string setting, bool on) =>
-        $"sysctl net.ipv6.conf.{link}.{setting}={(on ? 1 : 0)}";
+    private static string FormatCommand(LinkName link, string setting, bool enabled) =>
+        $"sysctl net.ipv6.conf.{link}.{setting}={(enabled ? 1 : 0)}";
 
     [LibraryImport("libc", EntryPoint = "syscall")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

@@ -10,10 +10,10 @@ public static class EchoRequest
 {
     public const int MaxPacket = ushort.MaxValue;
 
-    private const int Header = 8;
-    private const int ChecksumAt = 2;
-    private const int IdAt = 4;
-    private const int SequenceAt = 6;
+    private const int HeaderLength = 8;
+    private const int ChecksumOffset = 2;
+    private const int IdOffset = 4;
+    private const int SequenceOffset = 6;
     private const int Ipv4Header = 20;
     private const int Ipv6Header = 40;
 
@@ -21,41 +21,42 @@ public static class EchoRequest
     /// <returns>
     /// The packet, with a checksum for ICMPv4. The kernel computes the ICMPv6 checksum, which covers the addresses.
     /// </returns>
-    public static byte[] Packet(bool isV6, ushort id, ushort sequence, int size)
+    public static byte[] CreatePacket(bool isV6, ushort id, ushort sequence, int size)
     {
-        var packet = new byte[Math.Max(size - (isV6 ? Ipv6Header : Ipv4Header), Header)];
-        packet[0] = Type(isV6, isAnswer: false);
-        BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(IdAt), id);
-        BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(SequenceAt), sequence);
+        var packet = new byte[Math.Max(size - (isV6 ? Ipv6Header : Ipv4Header), HeaderLength)];
+        packet[0] = GetIcmpType(isV6, isReply: false);
+        BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(IdOffset), id);
+        BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(SequenceOffset), sequence);
         if (!isV6)
-            BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(ChecksumAt), Checksum(packet));
+            BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(ChecksumOffset), Checksum(packet));
         return packet;
     }
 
     /// <param name="packet">A packet from a raw socket. It includes the IP header only for IPv4.</param>
-    public static bool IsAnswer(ReadOnlySpan<byte> packet, bool isV6, ushort id, out ushort sequence)
+    public static bool IsReply(ReadOnlySpan<byte> packet, bool isV6, ushort id, out ushort sequence)
     {
         sequence = 0;
         var skip = isV6 || packet.IsEmpty ? 0 : (packet[0] & 0xf) * sizeof(uint);
-        if (packet.Length < skip + Header)
+        if (packet.Length < skip + HeaderLength)
             return false;
         var echo = packet[skip..];
-        sequence = BinaryPrimitives.ReadUInt16BigEndian(echo[SequenceAt..]);
-        return echo[0] == Type(isV6, isAnswer: true) && BinaryPrimitives.ReadUInt16BigEndian(echo[IdAt..]) == id;
+        sequence = BinaryPrimitives.ReadUInt16BigEndian(echo[SequenceOffset..]);
+        return echo[0] == GetIcmpType(isV6, isReply: true)
+            && BinaryPrimitives.ReadUInt16BigEndian(echo[IdOffset..]) == id;
     }
 
     /// <summary>The ones' complement of the ones' complement sum of all 16-bit words (RFC 1071).</summary>
     public static ushort Checksum(ReadOnlySpan<byte> bytes)
     {
         uint sum = 0;
-        for (var at = 0; at < bytes.Length; at += 2)
-            sum += (uint)(bytes[at] << 8) | (at + 1 < bytes.Length ? bytes[at + 1] : 0u);
+        for (var offset = 0; offset < bytes.Length; offset += 2)
+            sum += (uint)(bytes[offset] << 8) | (offset + 1 < bytes.Length ? bytes[offset + 1] : 0u);
         sum = (sum & 0xffff) + (sum >> 16);
         return (ushort)~((sum & 0xffff) + (sum >> 16));
     }
 
-    private static byte Type(bool isV6, bool isAnswer) =>
-        (isV6, isAnswer) switch
+    private static byte GetIcmpType(bool isV6, bool isReply) =>
+        (isV6, isReply) switch
         {
             (false, false) => 8,
             (false, true) => 0,

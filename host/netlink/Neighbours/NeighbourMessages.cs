@@ -17,16 +17,16 @@ internal readonly record struct NeighbourReply(int LinkIndex, Ip Address, ushort
         Nud switch
         {
             Neigh.NUD_REACHABLE => NeighbourState.Reachable,
-            Neigh.NUD_INCOMPLETE or Neigh.NUD_PROBE => NeighbourState.Asked,
+            Neigh.NUD_INCOMPLETE or Neigh.NUD_PROBE => NeighbourState.Probing,
             Neigh.NUD_FAILED => NeighbourState.Failed,
-            Neigh.NUD_PERMANENT or Neigh.NUD_NOARP => NeighbourState.Fixed,
-            _ => NeighbourState.Unproven,
+            Neigh.NUD_PERMANENT or Neigh.NUD_NOARP => NeighbourState.Permanent,
+            _ => NeighbourState.Unconfirmed,
         };
 
     /// <summary>
     /// Whether the kernel considers the entry valid, and would only reverify it seconds after its next use.
     /// </summary>
-    public bool IsTakenForKnown => Nud is Neigh.NUD_REACHABLE or Neigh.NUD_STALE or Neigh.NUD_DELAY;
+    public bool IsValid => Nud is Neigh.NUD_REACHABLE or Neigh.NUD_STALE or Neigh.NUD_DELAY;
 }
 
 /// <summary>Encodes and parses RTM_*NEIGH messages for the ARP and neighbour discovery table.</summary>
@@ -46,7 +46,13 @@ internal static class NeighbourMessages
         Write(ref writer, (Rtnetlink.RTM_NEWNEIGH, sequence), index, address, Neigh.NUD_PROBE);
 
     /// <summary>Adds or replaces a permanent entry, which needs no address resolution.</summary>
-    public static void Fix(ref NetlinkWriter writer, uint sequence, int index, Ip address, ReadOnlySpan<byte> mac) =>
+    public static void SetPermanent(
+        ref NetlinkWriter writer,
+        uint sequence,
+        int index,
+        Ip address,
+        ReadOnlySpan<byte> mac
+    ) =>
         Write(
             ref writer,
             (Rtnetlink.RTM_NEWNEIGH, sequence),
@@ -71,7 +77,7 @@ internal static class NeighbourMessages
     public static bool TryParse(NetlinkMessage message, out NeighbourReply neighbour)
     {
         neighbour = default;
-        if (message.Type != Rtnetlink.RTM_NEWNEIGH || !message.TryHeader(out ndmsg header, out var attributes))
+        if (message.Type != Rtnetlink.RTM_NEWNEIGH || !message.TryReadHeader(out ndmsg header, out var attributes))
             return false;
         Ip? found = null;
         var mac = 0UL;
@@ -80,7 +86,7 @@ internal static class NeighbourMessages
             if (attribute.Type == Neigh.NDA_DST && (byte?)attribute.Address?.Family == header.ndm_family)
                 found = attribute.Address;
             else if (attribute.Type == Neigh.NDA_LLADDR)
-                mac = MacOf(attribute.Value);
+                mac = ReadMac(attribute.Value);
         }
 
         if (found is not { } address)
@@ -89,7 +95,7 @@ internal static class NeighbourMessages
         return true;
     }
 
-    private static ulong MacOf(ReadOnlySpan<byte> bytes) =>
+    private static ulong ReadMac(ReadOnlySpan<byte> bytes) =>
         bytes.Length == MacBytes
             ? ((ulong)BinaryPrimitives.ReadUInt16BigEndian(bytes) << 32)
                 | BinaryPrimitives.ReadUInt32BigEndian(bytes[2..])
@@ -97,7 +103,7 @@ internal static class NeighbourMessages
 
     private static void Write(
         ref NetlinkWriter writer,
-        (ushort Type, uint Sequence) what,
+        (ushort Type, uint Sequence) header,
         int index,
         Ip address,
         ushort state,
@@ -105,7 +111,7 @@ internal static class NeighbourMessages
         ReadOnlySpan<byte> mac = default
     )
     {
-        writer.Begin(what.Type, flags, what.Sequence);
+        writer.Begin(header.Type, flags, header.Sequence);
         writer.Header(
             new ndmsg
             {

@@ -8,13 +8,13 @@ using IpvlanActors.Netlink.Uapi;
 namespace IpvlanActors.Netlink.Occupancy;
 
 /// <summary>Probes a host link for addresses that are already in use.</summary>
-internal sealed class OccupancyProbe(KernelLane lane)
+internal sealed class OccupancyProbe(NetlinkConnection connection)
 {
-    private const int LongestFrame = 2048;
+    private const int MaxFrameLength = 2048;
 
     /// <summary>Frames can be lost, so an unanswered probe is retried once.</summary>
     private const int Rounds = 2;
-    private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(150);
+    private static readonly TimeSpan RoundTimeout = TimeSpan.FromMilliseconds(150);
 
     /// <summary>The last /24 of the link-local range, which RFC 3927 excludes from autoconfiguration.</summary>
     private static readonly Ip TemporarySources = Ip.Parse("169.254.255.0");
@@ -22,16 +22,19 @@ internal sealed class OccupancyProbe(KernelLane lane)
     /// <param name="addresses">The addresses to probe, all of the same family.</param>
     /// <returns>The addresses that are in use, and the MAC address that responded for each.</returns>
     /// <exception cref="IOException">The probe cannot be sent.</exception>
-    public ImmutableDictionary<Ip, string> Ask(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses)
+    public ImmutableDictionary<Ip, string> Run(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses)
     {
         if (addresses.IsEmpty)
             return [];
-        if (Tables.Find(lane.Host, link)?.Link is not { Up: true, Running: true, Mac.Length: > 0 } parent)
+        if (
+            KernelTables.FindLink(connection.Host, link)?.Link
+            is not { Up: true, Running: true, Mac.Length: > 0 } parent
+        )
             throw new IOException($"{link} is missing, down or has no carrier");
         var family = addresses[0].Family;
         var mac = ProbeFrames.MacOf(parent.Mac);
-        var source = Tables
-            .Addresses(lane.Host, parent.Index)
+        var source = KernelTables
+            .Addresses(connection.Host, parent.Index)
             .Where(a => !a.Tentative)
             .Select(a => a.Address.Address)
             .Where(a => a.Family == family)
@@ -66,19 +69,19 @@ internal sealed class OccupancyProbe(KernelLane lane)
             (_, IpvlanMode.L2) => Packets.ETH_P_ARP,
             _ => Packets.ETH_P_IP,
         };
-        using var socket = lane.InHost(() => PacketSocket.Open(parent.Index, protocol));
-        return Ask(socket, frames, announcement, parent.Mac);
+        using var socket = connection.RunInHost(() => PacketSocket.Open(parent.Index, protocol));
+        return Run(socket, frames, announcement, parent.Mac);
     }
 
-    private static ImmutableDictionary<Ip, string> Ask(
+    private static ImmutableDictionary<Ip, string> Run(
         PacketSocket socket,
         Dictionary<Ip, byte[]> frames,
         byte[]? announcement,
-        string self
+        string ownMac
     )
     {
         var found = ImmutableDictionary.CreateBuilder<Ip, string>();
-        var buffer = new byte[LongestFrame];
+        var buffer = new byte[MaxFrameLength];
         var unsent = frames.Keys.ToHashSet();
         for (var round = 0; round < (announcement is null ? Rounds : Rounds + 1); round++)
         {
@@ -90,22 +93,22 @@ internal sealed class OccupancyProbe(KernelLane lane)
                     unsent.Remove(address);
             }
 
-            var since = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             while (
-                Round - Stopwatch.GetElapsedTime(since) is var left
-                && left > TimeSpan.Zero
+                RoundTimeout - Stopwatch.GetElapsedTime(startedAt) is var remaining
+                && remaining > TimeSpan.Zero
                 && found.Count < frames.Count
             )
             {
-                var length = socket.Receive(buffer, left);
+                var length = socket.Receive(buffer, remaining);
                 if (
                     length > 0
-                    && ProbeFrames.Answer(buffer.AsSpan(0, length)) is var (address, by)
-                    && by != self
+                    && ProbeFrames.ParseReply(buffer.AsSpan(0, length)) is var (address, responderMac)
+                    && responderMac != ownMac
                     && frames.ContainsKey(address)
                 )
                 {
-                    found[address] = by;
+                    found[address] = responderMac;
                 }
             }
         }

@@ -27,12 +27,12 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
     {
         var fd = socket(Packets.AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
         if (fd < 0)
-            throw NetlinkException.Last("socket(AF_PACKET)");
+            throw NetlinkException.FromErrno("socket(AF_PACKET)");
         var opened = new PacketSocket(fd);
         try
         {
-            if (ProbeFrames.FilterOf(etherType) is { } filter)
-                opened.Attach(filter.Offset, filter.Value);
+            if (ProbeFrames.GetFilter(etherType) is { } filter)
+                opened.AttachFilter(filter.Offset, filter.Value);
             var address = new sockaddr_ll
             {
                 sll_family = Packets.AF_PACKET,
@@ -40,7 +40,7 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
                 sll_ifindex = link,
             };
             if (bind(fd, (sockaddr*)&address, (uint)sizeof(sockaddr_ll)) != 0)
-                throw NetlinkException.Last("bind(AF_PACKET)");
+                throw NetlinkException.FromErrno("bind(AF_PACKET)");
             return opened;
         }
         catch
@@ -51,7 +51,7 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
     }
 
     /// <summary>Returns why this process cannot open packet sockets, or null if it can. Sends nothing.</summary>
-    public static string? WhyUnavailable()
+    public static string? GetUnavailableReason()
     {
         try
         {
@@ -75,17 +75,17 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
 
         return errno is Errno.EAGAIN or Errno.EINTR or Errno.ENOBUFS
             ? false
-            : throw NetlinkException.Last("send(AF_PACKET)");
+            : throw NetlinkException.FromErrno("send(AF_PACKET)");
     }
 
     /// <returns>The frame length, or 0 on timeout.</returns>
-    public unsafe int Receive(Span<byte> buffer, TimeSpan patience)
+    public unsafe int Receive(Span<byte> buffer, TimeSpan timeout)
     {
-        Span<nint> time = [(nint)patience.TotalSeconds, Math.Max(1, patience.Milliseconds) * 1000];
+        Span<nint> time = [(nint)timeout.TotalSeconds, Math.Max(1, timeout.Milliseconds) * 1000];
         fixed (nint* value = time)
         {
             if (setsockopt((int)handle, SOL_SOCKET, SO_RCVTIMEO, value, (uint)(2 * sizeof(nint))) != 0)
-                throw NetlinkException.Last("setsockopt(SO_RCVTIMEO)");
+                throw NetlinkException.FromErrno("setsockopt(SO_RCVTIMEO)");
         }
 
         fixed (byte* bytes = buffer)
@@ -95,12 +95,12 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
                 return (int)length;
         }
 
-        return errno is Errno.EAGAIN or Errno.EINTR ? 0 : throw NetlinkException.Last("recv(AF_PACKET)");
+        return errno is Errno.EAGAIN or Errno.EINTR ? 0 : throw NetlinkException.FromErrno("recv(AF_PACKET)");
     }
 
     protected override bool ReleaseHandle() => close((int)handle) == 0;
 
-    private unsafe void Attach(uint offset, uint value)
+    private unsafe void AttachFilter(uint offset, uint value)
     {
         var program = stackalloc sock_filter[]
         {
@@ -117,6 +117,6 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
         };
         var attached = new sock_fprog { len = 4, filter = program };
         if (setsockopt((int)handle, SOL_SOCKET, Packets.SO_ATTACH_FILTER, &attached, (uint)sizeof(sock_fprog)) != 0)
-            throw NetlinkException.Last("setsockopt(SO_ATTACH_FILTER)");
+            throw NetlinkException.FromErrno("setsockopt(SO_ATTACH_FILTER)");
     }
 }

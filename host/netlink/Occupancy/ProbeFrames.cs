@@ -12,7 +12,7 @@ namespace IpvlanActors.Netlink.Occupancy;
 /// </summary>
 internal static class ProbeFrames
 {
-    private const int Ethernet = 14;
+    private const int EthernetHeader = 14;
     private const int Ipv4Header = 20;
     private const int Ipv6Header = 40;
     private const int MacBytes = 6;
@@ -26,18 +26,18 @@ internal static class ProbeFrames
     private const byte Advertisement = 136;
 
     /// <summary>Returns the offset and required value of the IP protocol byte, for the socket filter.</summary>
-    public static (uint Offset, uint Value)? FilterOf(ushort etherType) =>
+    public static (uint Offset, uint Value)? GetFilter(ushort etherType) =>
         etherType switch
         {
-            Packets.ETH_P_IP => (Ethernet + 9, Icmp),
-            Packets.ETH_P_IPV6 => (Ethernet + 6, Icmpv6),
+            Packets.ETH_P_IP => (EthernetHeader + 9, Icmp),
+            Packets.ETH_P_IPV6 => (EthernetHeader + 6, Icmpv6),
             _ => null,
         };
 
     public static byte[] Arp(ReadOnlySpan<byte> mac, Ip target)
     {
-        var frame = Begin(Ethernet + 28, mac, Broadcast, Packets.ETH_P_ARP);
-        var arp = frame.AsSpan(Ethernet);
+        var frame = CreateFrame(EthernetHeader + 28, mac, Broadcast, Packets.ETH_P_ARP);
+        var arp = frame.AsSpan(EthernetHeader);
         ReadOnlySpan<byte> request = [0, 1, 8, 0, MacBytes, 4, 0, 1]; // Ethernet, IPv4, ARP request
         request.CopyTo(arp);
         mac.CopyTo(arp[8..]);
@@ -50,7 +50,7 @@ internal static class ProbeFrames
     {
         const byte Reply = 2;
         var frame = Arp(mac, address);
-        var arp = frame.AsSpan(Ethernet);
+        var arp = frame.AsSpan(EthernetHeader);
         arp[7] = Reply;
         address.WriteNetworkBytes(arp[14..]);
         mac.CopyTo(arp[18..]);
@@ -63,34 +63,44 @@ internal static class ProbeFrames
         Span<byte> address = stackalloc byte[16];
         target.WriteNetworkBytes(address);
         byte[] group = [0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff, .. address[13..]];
-        var frame = Begin(Ethernet + Ipv6Header + Length, mac, [0x33, 0x33, .. group[12..]], Packets.ETH_P_IPV6);
+        var frame = CreateFrame(
+            EthernetHeader + Ipv6Header + Length,
+            mac,
+            [0x33, 0x33, .. group[12..]],
+            Packets.ETH_P_IPV6
+        );
         WriteIpv6(frame, Length, new byte[16], group);
-        var icmp = frame.AsSpan(Ethernet + Ipv6Header);
+        var icmp = frame.AsSpan(EthernetHeader + Ipv6Header);
         icmp[0] = Solicitation;
         address.CopyTo(icmp[8..]);
         WriteChecksum6(frame);
         return frame;
     }
 
-    public static byte[] Echo(ReadOnlySpan<byte> mac, Ip source, Ip target, ushort number)
+    public static byte[] Echo(ReadOnlySpan<byte> mac, Ip source, Ip target, ushort identifier)
     {
         const int Length = 8;
         if (target.IsV6)
         {
-            var frame6 = Begin(Ethernet + Ipv6Header + Length, mac, [0x33, 0x33, 0, 0, 0, 1], Packets.ETH_P_IPV6);
+            var frame6 = CreateFrame(
+                EthernetHeader + Ipv6Header + Length,
+                mac,
+                [0x33, 0x33, 0, 0, 0, 1],
+                Packets.ETH_P_IPV6
+            );
             Span<byte> addresses = stackalloc byte[32];
             source.WriteNetworkBytes(addresses);
             target.WriteNetworkBytes(addresses[16..]);
             WriteIpv6(frame6, Length, addresses[..16], addresses[16..]);
-            frame6[Ethernet + Ipv6Header] = EchoRequest6;
-            BinaryPrimitives.WriteUInt16BigEndian(frame6.AsSpan(Ethernet + Ipv6Header + 4), number);
+            frame6[EthernetHeader + Ipv6Header] = EchoRequest6;
+            BinaryPrimitives.WriteUInt16BigEndian(frame6.AsSpan(EthernetHeader + Ipv6Header + 4), identifier);
             WriteChecksum6(frame6);
             return frame6;
         }
 
-        var frame = Begin(Ethernet + Ipv4Header + Length, mac, Broadcast, Packets.ETH_P_IP);
-        var ip = frame.AsSpan(Ethernet, Ipv4Header);
-        var icmp = frame.AsSpan(Ethernet + Ipv4Header);
+        var frame = CreateFrame(EthernetHeader + Ipv4Header + Length, mac, Broadcast, Packets.ETH_P_IP);
+        var ip = frame.AsSpan(EthernetHeader, Ipv4Header);
+        var icmp = frame.AsSpan(EthernetHeader + Ipv4Header);
         ip[0] = 0x45;
         BinaryPrimitives.WriteUInt16BigEndian(ip[2..], Ipv4Header + Length);
         ip[8] = 64;
@@ -99,18 +109,18 @@ internal static class ProbeFrames
         target.WriteNetworkBytes(ip[16..]);
         BinaryPrimitives.WriteUInt16BigEndian(ip[10..], Checksum(ip));
         icmp[0] = EchoRequest4;
-        BinaryPrimitives.WriteUInt16BigEndian(icmp[4..], number);
+        BinaryPrimitives.WriteUInt16BigEndian(icmp[4..], identifier);
         BinaryPrimitives.WriteUInt16BigEndian(icmp[2..], Checksum(icmp));
         return frame;
     }
 
     /// <summary>Returns the address that a frame shows to be in use and the sender's MAC, or null.</summary>
-    public static (Ip Address, string Mac)? Answer(ReadOnlySpan<byte> frame)
+    public static (Ip Address, string Mac)? ParseReply(ReadOnlySpan<byte> frame)
     {
-        if (frame.Length < Ethernet)
+        if (frame.Length < EthernetHeader)
             return null;
         var mac = MacOf(frame.Slice(MacBytes, MacBytes));
-        var body = frame[Ethernet..];
+        var body = frame[EthernetHeader..];
         return BinaryPrimitives.ReadUInt16BigEndian(frame[(2 * MacBytes)..]) switch
         {
             Packets.ETH_P_ARP when body.Length >= 28 => (
@@ -144,7 +154,7 @@ internal static class ProbeFrames
     private static string MacOf(ReadOnlySpan<byte> bytes) =>
         string.Join(':', bytes.ToArray().Select(b => b.ToString("x2", CultureInfo.InvariantCulture)));
 
-    private static byte[] Begin(int length, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, ushort etherType)
+    private static byte[] CreateFrame(int length, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, ushort etherType)
     {
         var frame = new byte[length];
         to.CopyTo(frame);
@@ -155,7 +165,7 @@ internal static class ProbeFrames
 
     private static void WriteIpv6(byte[] frame, int length, ReadOnlySpan<byte> source, ReadOnlySpan<byte> destination)
     {
-        var ip = frame.AsSpan(Ethernet, Ipv6Header);
+        var ip = frame.AsSpan(EthernetHeader, Ipv6Header);
         ip[0] = 0x60;
         BinaryPrimitives.WriteUInt16BigEndian(ip[4..], (ushort)length);
         ip[6] = Icmpv6;
@@ -167,8 +177,20 @@ internal static class ProbeFrames
     /// <summary>Writes the checksum over the pseudo-header and message (RFC 8200, 8.1).</summary>
     private static void WriteChecksum6(byte[] frame)
     {
-        var message = frame.AsSpan(Ethernet + Ipv6Header);
-        byte[] all = [.. frame.AsSpan(Ethernet + 8, 32), 0, 0, 0, (byte)message.Length, 0, 0, 0, Icmpv6, .. message];
+        var message = frame.AsSpan(EthernetHeader + Ipv6Header);
+        byte[] all =
+        [
+            .. frame.AsSpan(EthernetHeader + 8, 32),
+            0,
+            0,
+            0,
+            (byte)message.Length,
+            0,
+            0,
+            0,
+            Icmpv6,
+            .. message,
+        ];
         BinaryPrimitives.WriteUInt16BigEndian(message[2..], Checksum(all));
     }
 

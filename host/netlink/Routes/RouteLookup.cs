@@ -4,24 +4,24 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Netlink.Routes;
 
 /// <summary>Queries which route the kernel selects, like <c>ip route get fibmatch</c>.</summary>
-internal sealed class RouteLookup(KernelLane lane)
+internal sealed class RouteLookup(NetlinkConnection connection)
 {
     /// <summary>Returns each of our routes that is shadowed, with the foreign route that the kernel prefers.</summary>
-    public ImmutableArray<RouteOverruled> Overruled(ImmutableArray<Route> ours)
+    public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes)
     {
         var found = new List<(Route Ours, RouteReply Chosen)>();
-        foreach (var route in ours)
+        foreach (var route in ownRoutes)
         {
-            if (Chosen(route) is { Route.Protocol: not Ownership.RouteProtocol } chosen)
+            if (GetSelectedRoute(route) is { Route.Protocol: not Ownership.RouteProtocol } chosen)
                 found.Add((route, chosen));
         }
 
         if (found.Count == 0)
             return [];
-        var names = Tables.Links(lane.Host).ToDictionary(l => l.Link.Index, l => l.Link.Name);
+        var names = KernelTables.Links(connection.Host).ToDictionary(l => l.Link.Index, l => l.Link.Name);
         return
         [
-            .. found.Select(f => new RouteOverruled(
+            .. found.Select(f => new ShadowedRoute(
                 f.Ours,
                 f.Chosen.ToRoute(names.TryGetValue(f.Chosen.LinkIndex, out var name) ? name : null)
             )),
@@ -32,10 +32,10 @@ internal sealed class RouteLookup(KernelLane lane)
     /// Looks up the destination on the route's output link, as ipvlan does for container traffic. Returns null if there
     /// is no route or it is an unreachable route, such as those for local blocks.
     /// </summary>
-    private RouteReply? Chosen(Route route)
+    private RouteReply? GetSelectedRoute(Route route)
     {
-        var index = route.Device is { } device ? lane.IndexOf(device) : 0;
-        var failure = lane.Host.Ask<RouteReply>(
+        var index = route.Device is { } device ? connection.IndexOf(device) : 0;
+        var failure = connection.Host.Query<RouteReply>(
             (ref writer, sequence) => RouteMessages.Get(ref writer, sequence, route.Destination.First, index),
             RouteMessages.TryParse,
             out var chosen

@@ -68,7 +68,7 @@ internal static class RouteMessages
         ref NetlinkWriter writer,
         uint sequence,
         IpFamily family,
-        (byte Protocol, int Index, bool AnyTable) which
+        (byte Protocol, int Index, bool AnyTable) filter
     )
     {
         writer.Begin(Rtnetlink.RTM_GETROUTE, Nl.NLM_F_DUMP, sequence);
@@ -76,12 +76,12 @@ internal static class RouteMessages
             new rtmsg
             {
                 rtm_family = (byte)family,
-                rtm_table = which.AnyTable ? Rtnetlink.RT_TABLE_UNSPEC : Rtnetlink.RT_TABLE_MAIN,
-                rtm_protocol = which.Protocol,
+                rtm_table = filter.AnyTable ? Rtnetlink.RT_TABLE_UNSPEC : Rtnetlink.RT_TABLE_MAIN,
+                rtm_protocol = filter.Protocol,
             }
         );
-        if (which.Index != 0)
-            writer.U32(Rtnetlink.RTA_OIF, (uint)which.Index);
+        if (filter.Index != 0)
+            writer.U32(Rtnetlink.RTA_OIF, (uint)filter.Index);
         writer.End();
     }
 
@@ -107,9 +107,9 @@ internal static class RouteMessages
     public static bool TryParse(NetlinkMessage message, out RouteReply route)
     {
         route = null!;
-        if (message.Type != Rtnetlink.RTM_NEWROUTE || !message.TryHeader(out rtmsg header, out var attributes))
+        if (message.Type != Rtnetlink.RTM_NEWROUTE || !message.TryReadHeader(out rtmsg header, out var attributes))
             return false;
-        if (!IsOfInterest(header))
+        if (!IsSupportedRoute(header))
             return false;
         Ip? destination = null,
             hop = null;
@@ -133,13 +133,13 @@ internal static class RouteMessages
             };
         }
 
-        if (table == Rtnetlink.RT_TABLE_LOCAL || !TryPrefix(header, destination, out var prefix))
+        if (table == Rtnetlink.RT_TABLE_LOCAL || !TryGetPrefix(header, destination, out var prefix))
             return false;
         var kind = (RouteKind)header.rtm_type;
         // IPv6 attaches unreachable and blackhole routes to lo.
         index = kind == RouteKind.Unicast ? index : 0;
         route = new(
-            new(prefix, kind, hop, null, MetricOf(prefix.Family, metric), header.rtm_protocol)
+            new(prefix, kind, hop, null, NormalizeMetric(prefix.Family, metric), header.rtm_protocol)
             {
                 OnLink = (header.rtm_flags & Rtnetlink.RTNH_F_ONLINK) != 0,
                 Mtu = mtu,
@@ -152,14 +152,14 @@ internal static class RouteMessages
     }
 
     /// <summary>Normalizes a metric for comparison. The kernel stores an IPv6 metric of 0 as 1024.</summary>
-    public static uint MetricOf(IpFamily family, uint metric) =>
+    public static uint NormalizeMetric(IpFamily family, uint metric) =>
         family == IpFamily.V6 && metric == 0 ? DefaultIpv6Metric : metric;
 
-    private static bool IsOfInterest(in rtmsg header) =>
+    private static bool IsSupportedRoute(in rtmsg header) =>
         (RouteKind)header.rtm_type is RouteKind.Unicast or RouteKind.Unreachable or RouteKind.Blackhole
         && (header.rtm_flags & Rtnetlink.RTM_F_CLONED) == 0;
 
-    private static bool TryPrefix(in rtmsg header, Ip? destination, out Prefix prefix)
+    private static bool TryGetPrefix(in rtmsg header, Ip? destination, out Prefix prefix)
     {
         prefix = default;
         if (header.rtm_family is not (Rtnetlink.AF_INET or Rtnetlink.AF_INET6))
@@ -168,7 +168,7 @@ internal static class RouteMessages
         var first = destination ?? Ip.FromBits(0, 0, family); // a default route has no RTA_DST
         if (first.Family != family || header.rtm_dst_len > first.BitWidth)
             return false;
-        prefix = Prefix.Of(first, header.rtm_dst_len);
+        prefix = Prefix.Create(first, header.rtm_dst_len);
         return true;
     }
 
@@ -186,7 +186,7 @@ internal static class RouteMessages
 
     private static void WriteMetric(ref NetlinkWriter writer, Route route)
     {
-        if (MetricOf(route.Destination.Family, route.Metric) is var metric and not 0)
+        if (NormalizeMetric(route.Destination.Family, route.Metric) is var metric and not 0)
             writer.U32(Rtnetlink.RTA_PRIORITY, metric);
     }
 

@@ -6,9 +6,9 @@ namespace IpvlanActors.Netlink.Sockets;
 internal readonly record struct NetlinkFailure(int Errno, string? Detail = null)
 {
     /// <summary>Whether the reply was lost, in which case the request may have succeeded.</summary>
-    public bool IsLost => Errno is Domain.Kernel.Errno.ETIMEDOUT or Domain.Kernel.Errno.ENOBUFS;
+    public bool IsReplyLost => Errno is Domain.Kernel.Errno.ETIMEDOUT or Domain.Kernel.Errno.ENOBUFS;
 
-    public KernelFault ToFault(string asked) => Domain.Kernel.Errno.Fault(Errno, asked, Detail);
+    public KernelFault ToFault(string operation) => Domain.Kernel.Errno.Fault(Errno, operation, Detail);
 }
 
 /// <summary>
@@ -18,5 +18,5 @@ internal sealed class NetlinkException(KernelFault fault) : IOException(fault.Te
 {
     public KernelFault Fault { get; } = fault;
 
-    public static NetlinkException Last(string asked) => new(Errno.Fault(Tmds.Linux.LibC.errno, asked));
+    public static NetlinkException FromErrno(string operation) => new(Errno.Fault(Tmds.Linux.LibC.errno, operation));
 }

@@ -28,14 +28,14 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     private const int BufferLength = 64 * 1024;
 
     /// <summary>An upper bound on the size of one request.</summary>
-    private const int RequestRoom = 2048;
+    private const int MaxRequestLength = 2048;
 
     /// <summary>
     /// The time after which a reply is considered lost. Except for dumps, replies are queued before sendmsg returns.
     /// </summary>
     private const int TimeoutSeconds = 5;
 
-    private const int MaxInterrupted = 20;
+    private const int MaxDumpAttempts = 20;
 
     private uint _sequence;
 
@@ -55,11 +55,11 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     {
         var fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, Nl.NETLINK_ROUTE);
         if (fd < 0)
-            throw NetlinkException.Last("socket(AF_NETLINK)");
+            throw NetlinkException.FromErrno("socket(AF_NETLINK)");
         var opened = new NetlinkSocket(fd);
         try
         {
-            opened.SetUp(receiveBuffer);
+            opened.Configure(receiveBuffer);
             return opened;
         }
         catch
@@ -69,10 +69,10 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
-    public void Join(int group)
+    public void JoinGroup(int group)
     {
-        if (!Set(SOL_NETLINK, Nl.NETLINK_ADD_MEMBERSHIP, group))
-            throw NetlinkException.Last($"join netlink group {group}");
+        if (!TrySetOption(SOL_NETLINK, Nl.NETLINK_ADD_MEMBERSHIP, group))
+            throw NetlinkException.FromErrno($"join netlink group {group}");
     }
 
     /// <summary>
@@ -86,7 +86,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         try
         {
             for (var done = 0; done < requests.Length; )
-                done += SendSome(requests[done..], encode, results[done..], buffer);
+                done += SendBatch(requests[done..], encode, results[done..], buffer);
         }
         finally
         {
@@ -104,36 +104,38 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     public NetlinkFailure? Execute(Request request) => Batch(request)[0];
 
     /// <summary>Requests a single object.</summary>
-    public NetlinkFailure? Ask<T>(Request request, Parse<T> parse, out T? item)
+    public NetlinkFailure? Query<T>(Request request, Parse<T> parse, out T? item)
     {
         var items = new List<T>(1);
-        var failure = Collect(request, parse, items, single: true, out _);
+        var failure = SendAndReceive(request, parse, items, single: true, out _);
         item = items.Count > 0 ? items[0] : default;
         return failure ?? (items.Count > 0 ? null : new(Errno.ENODEV));
     }
 
     /// <summary>Dumps a table, and restarts if it changes during the dump (NLM_F_DUMP_INTR).</summary>
-    public List<T> Dump<T>(string asked, Request request, Parse<T> parse)
+    public List<T> Dump<T>(string operation, Request request, Parse<T> parse)
     {
         var items = new List<T>();
-        for (var i = 0; i < MaxInterrupted; i++)
+        for (var i = 0; i < MaxDumpAttempts; i++)
         {
             items.Clear();
-            if (Collect(request, parse, items, single: false, out var interrupted) is { } failure)
-                throw new NetlinkException(failure.ToFault(asked));
+            if (SendAndReceive(request, parse, items, single: false, out var interrupted) is { } failure)
+                throw new NetlinkException(failure.ToFault(operation));
             if (!interrupted)
                 return items;
         }
 
-        throw new NetlinkException(Errno.Fault(Errno.EINTR, asked, "the table changed faster than it could be read"));
+        throw new NetlinkException(
+            Errno.Fault(Errno.EINTR, operation, "the table changed faster than it could be read")
+        );
     }
 
     /// <summary>Receives one datagram from the kernel.</summary>
-    /// <param name="waits">False to return EAGAIN instead of blocking.</param>
+    /// <param name="blocking">False to return EAGAIN instead of blocking.</param>
     /// <returns>
     /// The length, or a negative errno. ENOBUFS means that messages were lost or the buffer is too small.
     /// </returns>
-    public unsafe int Receive(Span<byte> buffer, bool waits = true)
+    public unsafe int Receive(Span<byte> buffer, bool blocking = true)
     {
         while (true)
         {
@@ -146,7 +148,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
                     Fd,
                     target,
                     buffer.Length,
-                    waits ? MSG_TRUNC : MSG_TRUNC | MSG_DONTWAIT,
+                    blocking ? MSG_TRUNC : MSG_TRUNC | MSG_DONTWAIT,
                     (sockaddr*)&from,
                     &fromLength
                 );
@@ -167,24 +169,24 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
 
     protected override bool ReleaseHandle() => close((int)handle) == 0;
 
-    private int SendSome<T>(ReadOnlySpan<T> requests, Encode<T> encode, Span<NetlinkFailure?> results, byte[] buffer)
+    private int SendBatch<T>(ReadOnlySpan<T> requests, Encode<T> encode, Span<NetlinkFailure?> results, byte[] buffer)
     {
         var first = _sequence + 1;
         var count = 0;
         var writer = new NetlinkWriter(buffer);
-        while (count < requests.Length && count < MaxBatch && writer.Length < BufferLength - RequestRoom)
+        while (count < requests.Length && count < MaxBatch && writer.Length < BufferLength - MaxRequestLength)
             encode(ref writer, ++_sequence, in requests[count++]);
-        writer.AskAck();
+        writer.RequestAck();
 
         results = results[..count];
-        if (Send(writer.Written) is var refused and not 0)
-            results.Fill(new NetlinkFailure(refused));
-        else if (CollectAnswers(first, results, buffer) is var lost and not 0)
-            MarkUnanswered(results, lost);
+        if (Send(writer.Written) is var sendErrno and not 0)
+            results.Fill(new NetlinkFailure(sendErrno));
+        else if (ReceiveAcks(first, results, buffer) is var receiveErrno and not 0)
+            FailPendingRequests(results, receiveErrno);
         return count;
     }
 
-    private void MarkUnanswered(Span<NetlinkFailure?> results, int errno)
+    private void FailPendingRequests(Span<NetlinkFailure?> results, int errno)
     {
         IsBroken = true;
         foreach (ref var result in results)
@@ -192,7 +194,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     }
 
     /// <returns>0 once the last request is acknowledged, or the errno of the failed receive.</returns>
-    private int CollectAnswers(uint first, Span<NetlinkFailure?> results, byte[] buffer)
+    private int ReceiveAcks(uint first, Span<NetlinkFailure?> results, byte[] buffer)
     {
         while (true)
         {
@@ -203,7 +205,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
             while (reader.Next(out var message))
             {
                 var index = message.Sequence - first;
-                if (index >= results.Length || !message.TryError(out var errno, out var text))
+                if (index >= results.Length || !message.TryReadError(out var errno, out var text))
                     continue; // a reply to an abandoned request
                 if (errno != 0)
                     results[(int)index] = new(errno, text);
@@ -213,7 +215,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
-    private NetlinkFailure? Collect<T>(
+    private NetlinkFailure? SendAndReceive<T>(
         Request request,
         Parse<T> parse,
         List<T> items,
@@ -227,14 +229,14 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         {
             var writer = new NetlinkWriter(buffer);
             request(ref writer, ++_sequence);
-            if (Send(writer.Written) is var refused and not 0)
-                return new(refused);
+            if (Send(writer.Written) is var sendErrno and not 0)
+                return new(sendErrno);
             while (true)
             {
                 var length = Receive(buffer);
                 if (length < 0)
-                    return Lost(-length);
-                if (Take(buffer.AsSpan(0, length), parse, items, single, ref interrupted) is { } end)
+                    return OnReplyLost(-length);
+                if (ParseDatagram(buffer.AsSpan(0, length), parse, items, single, ref interrupted) is { } end)
                     return end.Errno == 0 ? null : end;
             }
         }
@@ -244,14 +246,14 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
-    private NetlinkFailure Lost(int errno)
+    private NetlinkFailure OnReplyLost(int errno)
     {
         IsBroken = true;
         return new(errno == Errno.EAGAIN ? Errno.ETIMEDOUT : errno, "the netlink reply was lost");
     }
 
     /// <returns>Null if more messages follow; otherwise the result, with errno 0 on success.</returns>
-    private NetlinkFailure? Take<T>(
+    private NetlinkFailure? ParseDatagram<T>(
         ReadOnlySpan<byte> datagram,
         Parse<T> parse,
         List<T> items,
@@ -265,10 +267,10 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
             if (message.Sequence != _sequence)
                 continue;
             interrupted |= (message.Flags & Nl.NLM_F_DUMP_INTR) != 0;
-            if (message.TryError(out var errno, out var text))
+            if (message.TryReadError(out var errno, out var text))
                 return new(errno, text);
             if (message.Type == Nl.NLMSG_DONE)
-                return new(message.TryHeader(out int code, out _) && code < 0 ? -code : 0);
+                return new(message.TryReadHeader(out int code, out _) && code < 0 ? -code : 0);
             if (parse(message, out var item))
                 items.Add(item);
             if (single)
@@ -293,18 +295,18 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
-    private unsafe void SetUp(int receiveBuffer)
+    private unsafe void Configure(int receiveBuffer)
     {
         // These options are optional, as older kernels may lack them. Dumps are also filtered in user space.
-        Set(SOL_NETLINK, Nl.NETLINK_CAP_ACK, 1);
-        Set(SOL_NETLINK, Nl.NETLINK_EXT_ACK, 1);
-        Set(SOL_NETLINK, Nl.NETLINK_GET_STRICT_CHK, 1);
-        if (receiveBuffer > 0 && !Set(SOL_SOCKET, SO_RCVBUFFORCE, receiveBuffer))
-            Set(SOL_SOCKET, SO_RCVBUF, receiveBuffer);
+        TrySetOption(SOL_NETLINK, Nl.NETLINK_CAP_ACK, 1);
+        TrySetOption(SOL_NETLINK, Nl.NETLINK_EXT_ACK, 1);
+        TrySetOption(SOL_NETLINK, Nl.NETLINK_GET_STRICT_CHK, 1);
+        if (receiveBuffer > 0 && !TrySetOption(SOL_SOCKET, SO_RCVBUFFORCE, receiveBuffer))
+            TrySetOption(SOL_SOCKET, SO_RCVBUF, receiveBuffer);
         SetTimeout(TimeSpan.FromSeconds(TimeoutSeconds));
         var address = new sockaddr_nl { nl_family = (ushort)(int)AF_NETLINK };
         if (bind(Fd, (sockaddr*)&address, (uint)sizeof(sockaddr_nl)) != 0)
-            throw NetlinkException.Last("bind(AF_NETLINK)");
+            throw NetlinkException.FromErrno("bind(AF_NETLINK)");
     }
 
     private unsafe void SetTimeout(TimeSpan timeout)
@@ -314,10 +316,10 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         fixed (nint* value = time)
         {
             if (setsockopt(Fd, SOL_SOCKET, SO_RCVTIMEO, value, (uint)(2 * Unsafe.SizeOf<nint>())) != 0)
-                throw NetlinkException.Last("setsockopt(SO_RCVTIMEO)");
+                throw NetlinkException.FromErrno("setsockopt(SO_RCVTIMEO)");
         }
     }
 
-    private unsafe bool Set(int level, int option, int value) =>
+    private unsafe bool TrySetOption(int level, int option, int value) =>
         setsockopt(Fd, level, option, &value, sizeof(int)) == 0;
 }

@@ -25,7 +25,7 @@ internal readonly record struct Filter(int Link, uint Parent, uint Chain, ushort
             tcm_info = ((uint)Priority << 16) | BinaryPrimitives.ReverseEndianness(Protocol),
         };
 
-    public static Filter Of(in tcmsg header, uint chain) =>
+    public static Filter FromHeader(in tcmsg header, uint chain) =>
         new(
             header.tcm_ifindex,
             header.tcm_parent,

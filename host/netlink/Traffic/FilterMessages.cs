@@ -41,18 +41,18 @@ internal static class FilterMessages
     }
 
     /// <param name="kind"><c>ingress</c> or <c>clsact</c>. Fails with EEXIST if the link has either.</param>
-    public static void AddRoom(ref NetlinkWriter writer, uint sequence, int link, string kind)
+    public static void AddQdisc(ref NetlinkWriter writer, uint sequence, int link, string kind)
     {
         writer.Begin(RTM_NEWQDISC, Nl.NLM_F_CREATE | Nl.NLM_F_EXCL, sequence);
-        writer.Header(Room(link));
+        writer.Header(QdiscHeader(link));
         writer.Text(TCA_KIND, kind);
         writer.End();
     }
 
-    public static void DeleteRoom(ref NetlinkWriter writer, uint sequence, int link)
+    public static void DeleteQdisc(ref NetlinkWriter writer, uint sequence, int link)
     {
         writer.Begin(RTM_DELQDISC, 0, sequence);
-        writer.Header(Room(link));
+        writer.Header(QdiscHeader(link));
         writer.End();
     }
 
@@ -73,10 +73,10 @@ internal static class FilterMessages
         return (action, options);
     }
 
-    public static void EndAction(ref NetlinkWriter writer, (int Action, int Options) marks)
+    public static void EndAction(ref NetlinkWriter writer, (int Action, int Options) offsets)
     {
-        writer.Close(marks.Options);
-        writer.Close(marks.Action);
+        writer.Close(offsets.Options);
+        writer.Close(offsets.Action);
     }
 
     private static void WriteChain(ref NetlinkWriter writer, in Filter filter)
@@ -85,7 +85,7 @@ internal static class FilterMessages
             writer.U32(TCA_CHAIN, filter.Chain);
     }
 
-    private static tcmsg Room(int link) =>
+    private static tcmsg QdiscHeader(int link) =>
         new()
         {
             tcm_ifindex = link,

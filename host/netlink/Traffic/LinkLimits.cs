@@ -26,14 +26,14 @@ internal sealed class LinkLimits
     public bool HasIngress(int link) => _qdiscs.Exists(q => q.LinkIndex == link && q.IsIngress);
 
     /// <returns>The limits that we installed on the link, or null if there are none.</returns>
-    public Bandwidth? Of(int link)
+    public Bandwidth? GetBandwidth(int link)
     {
         var egress = _qdiscs.Find(q => q.LinkIndex == link && q.Egress is not null)?.Egress;
-        RateLimit? ingress = HasIngress(link) && Filters(link) is [var first, ..] ? first : null;
+        RateLimit? ingress = HasIngress(link) && ReadIngressLimits(link) is [var first, ..] ? first : null;
         return (ingress ?? egress) is null ? null : new(ingress, egress);
     }
 
-    private List<RateLimit> Filters(int link) =>
+    private List<RateLimit> ReadIngressLimits(int link) =>
         _socket.Dump<RateLimit>(
             "tc filter show ingress",
             (ref writer, sequence) => PoliceMessages.Dump(ref writer, sequence, link),

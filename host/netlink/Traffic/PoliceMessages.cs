@@ -17,12 +17,12 @@ internal static class PoliceMessages
     public const ushort Preference = Ownership.RouteProtocol;
 
     /// <summary>The rate table is required, but ignored since Linux 3.13 if the link layer is specified.</summary>
-    private static readonly byte[] NoTable = new byte[TrafficControl.TC_RTAB_SIZE];
+    private static readonly byte[] EmptyRateTable = new byte[TrafficControl.TC_RTAB_SIZE];
 
     public static void Add(ref NetlinkWriter writer, uint sequence, int index, RateLimit limit)
     {
-        var rate = KernelRate.Of(limit);
-        var options = FilterMessages.Begin(ref writer, sequence, On(index), "matchall", Nl.NLM_F_EXCL);
+        var rate = KernelRate.From(limit);
+        var options = FilterMessages.Begin(ref writer, sequence, GetFilter(index), "matchall", Nl.NLM_F_EXCL);
         var actions = writer.Open(TrafficControl.TCA_MATCHALL_ACT);
         var police = FilterMessages.BeginAction(
             ref writer,
@@ -31,16 +31,16 @@ internal static class PoliceMessages
             new tc_police
             {
                 action = TrafficControl.TC_ACT_SHOT,
-                burst = rate.Ticks,
+                burst = rate.BurstTicks,
                 mtu = int.MaxValue, // otherwise coalesced (GRO) packets are dropped as oversized
                 rate = rate.Spec,
             }
         );
-        writer.Bytes(TrafficControl.TCA_POLICE_RATE, NoTable);
+        writer.Bytes(TrafficControl.TCA_POLICE_RATE, EmptyRateTable);
         // Packets within the rate limit continue to the next filter.
         writer.U32(TrafficControl.TCA_POLICE_RESULT, unchecked((uint)TrafficControl.TC_ACT_UNSPEC));
-        if (rate.IsLarge)
-            writer.Struct(TrafficControl.TCA_POLICE_RATE64, rate.Bytes);
+        if (rate.NeedsRate64)
+            writer.Struct(TrafficControl.TCA_POLICE_RATE64, rate.BytesPerSecond);
         FilterMessages.EndAction(ref writer, police);
         writer.Close(actions);
         FilterMessages.End(ref writer, options);
@@ -48,11 +48,11 @@ internal static class PoliceMessages
 
     /// <summary>Deletes any filter at our priority. A matchall filter cannot be modified in place.</summary>
     public static void Delete(ref NetlinkWriter writer, uint sequence, int index) =>
-        FilterMessages.Delete(ref writer, sequence, On(index));
+        FilterMessages.Delete(ref writer, sequence, GetFilter(index));
 
     /// <summary>The filters of one link that have our preference.</summary>
     public static void Dump(ref NetlinkWriter writer, uint sequence, int index) =>
-        FilterMessages.Dump(ref writer, sequence, On(index));
+        FilterMessages.Dump(ref writer, sequence, GetFilter(index));
 
     /// <returns>False if the message does not describe a rate limit.</returns>
     public static bool TryParse(NetlinkMessage message, out RateLimit limit)
@@ -60,12 +60,12 @@ internal static class PoliceMessages
         limit = default;
         if (
             message.Type != TrafficControl.RTM_NEWTFILTER
-            || !message.TryHeader(out tcmsg header, out var attributes)
+            || !message.TryReadHeader(out tcmsg header, out var attributes)
             || header.tcm_info >> 16 != Preference
-            || !Find(attributes, TrafficControl.TCA_OPTIONS, out var options)
-            || !Find(options, TrafficControl.TCA_MATCHALL_ACT, out var actions)
-            || !Find(actions, 1, out var first)
-            || !Find(first, TrafficControl.TCA_ACT_OPTIONS, out var police)
+            || !TryFindNested(attributes, TrafficControl.TCA_OPTIONS, out var options)
+            || !TryFindNested(options, TrafficControl.TCA_MATCHALL_ACT, out var actions)
+            || !TryFindNested(actions, 1, out var first)
+            || !TryFindNested(first, TrafficControl.TCA_ACT_OPTIONS, out var police)
         )
         {
             return false;
@@ -82,13 +82,14 @@ internal static class PoliceMessages
 
         if (parameters.rate.rate == 0 || parameters.action != TrafficControl.TC_ACT_SHOT)
             return false;
-        limit = KernelRate.Of(parameters.rate, rate64, parameters.burst).ToLimit();
+        limit = KernelRate.From(parameters.rate, rate64, parameters.burst).ToLimit();
         return true;
     }
 
-    private static Filter On(int index) => new(index, Filter.Ingress, 0, Preference, TrafficControl.ETH_P_ALL, 0);
+    private static Filter GetFilter(int index) =>
+        new(index, Filter.Ingress, 0, Preference, TrafficControl.ETH_P_ALL, 0);
 
-    private static bool Find(AttributeReader attributes, ushort type, out AttributeReader nested)
+    private static bool TryFindNested(AttributeReader attributes, ushort type, out AttributeReader nested)
     {
         nested = default;
         while (attributes.Next(out var attribute))

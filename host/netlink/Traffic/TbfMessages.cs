@@ -23,13 +23,13 @@ internal static class TbfMessages
     private const uint Handle = Ownership.RouteProtocol << 16;
 
     /// <summary>The queue holds 1/20 s of traffic, and at least two maximum-size packets.</summary>
-    private const int QueuePartOfSecond = 20;
-    private const uint ShortestQueue = 2 * 65_536;
+    private const int QueueRateDivisor = 20;
+    private const uint MinQueueBytes = 2 * 65_536;
 
     /// <summary>Replaces the link's root qdisc, or updates its rate if it is already ours.</summary>
     public static void Replace(ref NetlinkWriter writer, uint sequence, int index, RateLimit limit)
     {
-        var rate = KernelRate.Of(limit);
+        var rate = KernelRate.From(limit);
         writer.Begin(TrafficControl.RTM_NEWQDISC, Nl.NLM_F_CREATE | Nl.NLM_F_REPLACE, sequence);
         writer.Header(
             new tcmsg
@@ -46,12 +46,12 @@ internal static class TbfMessages
             new tc_tbf_qopt
             {
                 rate = rate.Spec,
-                limit = (uint)Math.Clamp(rate.Bytes / QueuePartOfSecond, ShortestQueue, uint.MaxValue),
-                buffer = rate.Ticks,
+                limit = (uint)Math.Clamp(rate.BytesPerSecond / QueueRateDivisor, MinQueueBytes, uint.MaxValue),
+                buffer = rate.BurstTicks,
             }
         );
-        if (rate.IsLarge)
-            writer.Struct(TrafficControl.TCA_TBF_RATE64, rate.Bytes);
+        if (rate.NeedsRate64)
+            writer.Struct(TrafficControl.TCA_TBF_RATE64, rate.BytesPerSecond);
         // Without this attribute, the kernel does not accept bursts longer than 4 s.
         writer.U32(TrafficControl.TCA_TBF_BURST, (uint)(limit.Burst / 8));
         writer.Close(options);
@@ -69,7 +69,7 @@ internal static class TbfMessages
     public static bool TryParse(NetlinkMessage message, out QdiscReply qdisc)
     {
         qdisc = null!;
-        if (message.Type != TrafficControl.RTM_NEWQDISC || !message.TryHeader(out tcmsg header, out var attributes))
+        if (message.Type != TrafficControl.RTM_NEWQDISC || !message.TryReadHeader(out tcmsg header, out var attributes))
             return false;
         var kind = "";
         RateLimit? limit = null;
@@ -78,7 +78,7 @@ internal static class TbfMessages
             if (attribute.Type == TrafficControl.TCA_KIND)
                 kind = attribute.Text;
             else if (attribute.Type == TrafficControl.TCA_OPTIONS && kind == "tbf") // the kernel sends the kind first
-                limit = LimitOf(attribute.Nested);
+                limit = ReadLimit(attribute.Nested);
         }
 
         var isOurs = header.tcm_parent == TrafficControl.TC_H_ROOT && header.tcm_handle == Handle;
@@ -86,7 +86,7 @@ internal static class TbfMessages
         return true;
     }
 
-    private static RateLimit? LimitOf(AttributeReader options)
+    private static RateLimit? ReadLimit(AttributeReader options)
     {
         var (parameters, rate64) = (default(tc_tbf_qopt), 0UL);
         while (options.Next(out var attribute))
@@ -97,6 +97,6 @@ internal static class TbfMessages
                 MemoryMarshal.TryRead(attribute.Value, out rate64);
         }
 
-        return parameters.rate.rate == 0 ? null : KernelRate.Of(parameters.rate, rate64, parameters.buffer).ToLimit();
+        return parameters.rate.rate == 0 ? null : KernelRate.From(parameters.rate, rate64, parameters.buffer).ToLimit();
     }
 }

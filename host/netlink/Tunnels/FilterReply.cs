@@ -26,7 +26,7 @@ internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destinatio
     private static bool TryParse(NetlinkMessage message, out FilterReply filter)
     {
         filter = null!;
-        if (message.Type != RTM_NEWTFILTER || !message.TryHeader(out tcmsg header, out var attributes))
+        if (message.Type != RTM_NEWTFILTER || !message.TryReadHeader(out tcmsg header, out var attributes))
             return false;
         uint chain = 0;
         var found = default(Options);
@@ -35,11 +35,11 @@ internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destinatio
             if (attribute.Type == TCA_CHAIN)
                 chain = attribute.U32;
             else if (attribute.Type == TCA_OPTIONS)
-                found.Take(attribute.Nested);
+                found.Parse(attribute.Nested);
         }
 
         // The dump also has an entry without a handle for each priority, which is skipped.
-        filter = new(Filter.Of(header, chain), found.Sender, found.Subnet, found.Target);
+        filter = new(Filter.FromHeader(header, chain), found.Sender, found.Subnet, found.Target);
         return header.tcm_handle != 0;
     }
 
@@ -54,10 +54,10 @@ internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destinatio
 
         public readonly Prefix? Subnet =>
             _destination is { } address && _mask is { } mask
-                ? Prefix.Of(address, BitOperations.PopCount(mask.High) + BitOperations.PopCount(mask.Low))
+                ? Prefix.Create(address, BitOperations.PopCount(mask.High) + BitOperations.PopCount(mask.Low))
                 : null;
 
-        public void Take(AttributeReader options)
+        public void Parse(AttributeReader options)
         {
             while (options.Next(out var option))
             {
@@ -73,13 +73,13 @@ internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destinatio
                         _mask = option.Address;
                         break;
                     case TCA_FLOWER_ACT:
-                        TakeActions(option.Nested);
+                        ParseActions(option.Nested);
                         break;
                 }
             }
         }
 
-        private void TakeActions(AttributeReader actions)
+        private void ParseActions(AttributeReader actions)
         {
             while (actions.Next(out var action))
             {
@@ -90,12 +90,12 @@ internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destinatio
                     if (part.Type == TCA_ACT_KIND)
                         kind = part.Text;
                     else if (part.Type == TCA_ACT_OPTIONS && kind == "mirred")
-                        TakeTarget(part.Nested);
+                        ParseTarget(part.Nested);
                 }
             }
         }
 
-        private void TakeTarget(AttributeReader options)
+        private void ParseTarget(AttributeReader options)
         {
             while (options.Next(out var option))
             {

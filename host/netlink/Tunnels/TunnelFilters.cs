@@ -24,42 +24,43 @@ internal static class TunnelFilters
     /// The priority on parent links. It precedes kernel-assigned priorities (49152 downwards) and is unlikely to be in
     /// use.
     /// </summary>
-    private const ushort OnParent = 213;
+    private const ushort ParentPriority = 213;
 
-    private const ushort First = 1;
-    private const ushort Last = 9;
+    private const ushort MatchPriority = 1;
+    private const ushort DropPriority = 9;
 
     /// <summary>
     /// The handle of our filter on a parent records whether its clsact qdisc already existed or we created it.
     /// </summary>
-    private const uint OnTheirs = 1;
-    private const uint OnOurs = 2;
+    private const uint ForeignQdiscHandle = 1;
+    private const uint OwnedQdiscHandle = 2;
 
-    public static Filter ToTunnel(int parent, bool isClsactOurs) =>
-        new(parent, Filter.Egress, 0, OnParent, ETH_P_ALL, isClsactOurs ? OnOurs : OnTheirs);
+    public static Filter ToTunnel(int parent, bool ownsClsact) =>
+        new(parent, Filter.Egress, 0, ParentPriority, ETH_P_ALL, ownsClsact ? OwnedQdiscHandle : ForeignQdiscHandle);
 
     public static bool IsToTunnel(in Filter filter) =>
-        filter is { Parent: Filter.Egress, Priority: OnParent, Handle: OnTheirs or OnOurs };
+        filter is { Parent: Filter.Egress, Priority: ParentPriority, Handle: ForeignQdiscHandle or OwnedQdiscHandle };
 
-    public static bool IsClsactOurs(in Filter filter) => filter.Handle == OnOurs;
+    public static bool OwnsClsact(in Filter filter) => filter.Handle == OwnedQdiscHandle;
 
     public static Filter ToHost(int tunnel, Ip host) =>
-        new(tunnel, Filter.Egress, 0, First, ETH_P_ALL, TunnelHop.NumberOf(host));
+        new(tunnel, Filter.Egress, 0, MatchPriority, ETH_P_ALL, TunnelHop.GetHostNumber(host));
 
     public static Filter FromHost(int tunnel, Ip host) =>
-        new(tunnel, Filter.Ingress, 0, First, ETH_P_ALL, TunnelHop.NumberOf(host));
+        new(tunnel, Filter.Ingress, 0, MatchPriority, ETH_P_ALL, TunnelHop.GetHostNumber(host));
 
     /// <summary>The handle is derived from the subnet, so the filter can be replaced when the parent changes.</summary>
     public static Filter ToSubnet(int tunnel, Prefix subnet) =>
         subnet.Family == IpFamily.V4
-            ? new(tunnel, Filter.Ingress, 1, First, ETH_P_IP, TunnelHop.NumberOf(subnet.First))
-            : new(tunnel, Filter.Ingress, 1, First + 1, ETH_P_IPV6, TunnelHop.NumberOf(subnet.First));
+            ? new(tunnel, Filter.Ingress, 1, MatchPriority, ETH_P_IP, TunnelHop.GetHostNumber(subnet.First))
+            : new(tunnel, Filter.Ingress, 1, MatchPriority + 1, ETH_P_IPV6, TunnelHop.GetHostNumber(subnet.First));
 
-    public static Filter Rest(int tunnel, uint chain) => new(tunnel, Filter.Ingress, chain, Last, ETH_P_ALL, 1);
+    public static Filter DefaultDrop(int tunnel, uint chain) =>
+        new(tunnel, Filter.Ingress, chain, DropPriority, ETH_P_ALL, 1);
 
     /// <returns>Whether both ingress chains have their final drop filter.</returns>
-    public static bool DropRest(IEnumerable<Filter> ingress) =>
-        ingress.Where(f => f.Priority == Last).Select(f => f.Chain).Distinct().Count() == 2;
+    public static bool HasDefaultDrops(IEnumerable<Filter> ingress) =>
+        ingress.Where(f => f.Priority == DropPriority).Select(f => f.Chain).Distinct().Count() == 2;
 
     public static void AddToTunnel(ref NetlinkWriter writer, uint sequence, in Filter filter, int tunnel)
     {
@@ -70,10 +71,10 @@ internal static class TunnelFilters
         FilterMessages.End(ref writer, options);
     }
 
-    public static void AddToHost(ref NetlinkWriter writer, uint sequence, int tunnel, TunnelEnd self, Ip host)
+    public static void AddToHost(ref NetlinkWriter writer, uint sequence, int tunnel, TunnelEndpoint self, Ip host)
     {
         var options = FilterMessages.Begin(ref writer, sequence, ToHost(tunnel, host), "flower");
-        writer.Bytes(TCA_FLOWER_KEY_ETH_DST, TunnelMac.Of(host));
+        writer.Bytes(TCA_FLOWER_KEY_ETH_DST, TunnelMac.ForHost(host));
         var actions = writer.Open(TCA_FLOWER_ACT);
         var action = FilterMessages.BeginAction(
             ref writer,
@@ -100,9 +101,9 @@ internal static class TunnelFilters
             host.IsV4
                 ? (TCA_FLOWER_KEY_ENC_IPV4_SRC, TCA_FLOWER_KEY_ENC_IPV4_SRC_MASK)
                 : (TCA_FLOWER_KEY_ENC_IPV6_SRC, TCA_FLOWER_KEY_ENC_IPV6_SRC_MASK),
-            Prefix.Of(host, host.BitWidth)
+            Prefix.Create(host, host.BitWidth)
         );
-        Decide(ref writer, TCA_FLOWER_ACT, TC_ACT_GOTO_CHAIN | 1);
+        WriteVerdict(ref writer, TCA_FLOWER_ACT, TC_ACT_GOTO_CHAIN | 1);
         SkipHardware(ref writer);
         FilterMessages.End(ref writer, options);
     }
@@ -123,21 +124,21 @@ internal static class TunnelFilters
         FilterMessages.End(ref writer, options);
     }
 
-    public static void AddRest(ref NetlinkWriter writer, uint sequence, int tunnel, uint chain)
+    public static void AddDefaultDrop(ref NetlinkWriter writer, uint sequence, int tunnel, uint chain)
     {
-        var options = FilterMessages.Begin(ref writer, sequence, Rest(tunnel, chain), "matchall");
-        Decide(ref writer, TCA_MATCHALL_ACT, TC_ACT_SHOT);
+        var options = FilterMessages.Begin(ref writer, sequence, DefaultDrop(tunnel, chain), "matchall");
+        WriteVerdict(ref writer, TCA_MATCHALL_ACT, TC_ACT_SHOT);
         FilterMessages.End(ref writer, options);
     }
 
     private static void Match(ref NetlinkWriter writer, (ushort Key, ushort Mask) types, Prefix prefix)
     {
         writer.Address(types.Key, prefix.First);
-        var all = Ip.FromBits(0, 0, prefix.Family).WithBits(prefix.Family.BitWidth());
-        writer.Address(types.Mask, all.WithoutBits(prefix.HostBits));
+        var all = Ip.FromBits(0, 0, prefix.Family).SetLowBits(prefix.Family.BitWidth());
+        writer.Address(types.Mask, all.ClearLowBits(prefix.HostBits));
     }
 
-    private static void Redirect(ref NetlinkWriter writer, int how, int link)
+    private static void Redirect(ref NetlinkWriter writer, int direction, int link)
     {
         var actions = writer.Open(TCA_FLOWER_ACT);
         var mirred = FilterMessages.BeginAction(
@@ -147,7 +148,7 @@ internal static class TunnelFilters
             new tc_mirred
             {
                 action = TC_ACT_STOLEN,
-                eaction = how,
+                eaction = direction,
                 ifindex = (uint)link,
             }
         );
@@ -156,7 +157,7 @@ internal static class TunnelFilters
         SkipHardware(ref writer);
     }
 
-    private static void Decide(ref NetlinkWriter writer, ushort type, int verdict)
+    private static void WriteVerdict(ref NetlinkWriter writer, ushort type, int verdict)
     {
         var actions = writer.Open(type);
         var gact = FilterMessages.BeginAction(ref writer, "gact", TCA_GACT_PARMS, new tc_gact { action = verdict });

@@ -22,10 +22,10 @@ internal static class TunnelLink
     /// <summary>
     /// Creates the VXLAN link in external mode. Destinations are set per packet, so one link serves all hosts.
     /// </summary>
-    public static void Create(ref NetlinkWriter writer, uint sequence, int index, TunnelEnd self, int bridge)
+    public static void Create(ref NetlinkWriter writer, uint sequence, int index, TunnelEndpoint self, int bridge)
     {
         LinkRequests.BeginCreate(ref writer, sequence, index, Ownership.TunnelLink);
-        writer.Bytes(IFLA_ADDRESS, TunnelMac.Of(self.Address));
+        writer.Bytes(IFLA_ADDRESS, TunnelMac.ForHost(self.Address));
         writer.U32(IFLA_MASTER, (uint)bridge);
         var info = writer.Open(IFLA_LINKINFO);
         writer.Bytes(IFLA_INFO_KIND, "vxlan"u8);
@@ -40,7 +40,7 @@ internal static class TunnelLink
     }
 
     /// <summary>Disables IPv6 address generation, so that the link originates no traffic of its own.</summary>
-    public static void Silence(ref NetlinkWriter writer, uint sequence, int link)
+    public static void DisableAddressGeneration(ref NetlinkWriter writer, uint sequence, int link)
     {
         writer.Begin(Rtnetlink.RTM_SETLINK, 0, sequence);
         writer.Header(new ifinfomsg { ifi_index = link });
@@ -52,6 +52,6 @@ internal static class TunnelLink
         writer.End();
     }
 
-    public static void Finish(ref NetlinkWriter writer, uint sequence, int link, TunnelEnd self) =>
-        LinkRequests.Change(ref writer, sequence, link, new LinkChange(Alias: TunnelState.AliasOf(self), Up: true));
+    public static void Activate(ref NetlinkWriter writer, uint sequence, int link, TunnelEndpoint self) =>
+        LinkRequests.Change(ref writer, sequence, link, new LinkChange(Alias: TunnelState.FormatAlias(self), Up: true));
 }

@@ -15,14 +15,14 @@ internal static class TunnelMac
 
     public static ReadOnlySpan<byte> PrefixMask => [0xFF, 0xFF, 0, 0, 0, 0];
 
-    public static byte[] Of(Ip host)
+    public static byte[] ForHost(Ip host)
     {
         var mac = Prefix.ToArray();
-        BinaryPrimitives.WriteUInt32BigEndian(mac.AsSpan(2), TunnelHop.NumberOf(host));
+        BinaryPrimitives.WriteUInt32BigEndian(mac.AsSpan(2), TunnelHop.GetHostNumber(host));
         return mac;
     }
 
     /// <param name="mac">The MAC address as a 48-bit number.</param>
     /// <returns>The host number, or null if this is not a tunnel MAC address.</returns>
-    public static uint? NumberIn(ulong mac) => mac >> 32 == 0x4A76 ? (uint)mac : null;
+    public static uint? GetHostNumber(ulong mac) => mac >> 32 == 0x4A76 ? (uint)mac : null;
 }

@@ -7,13 +7,13 @@ using IpvlanActors.Netlink.Uapi;
 namespace IpvlanActors.Netlink.Tunnels;
 
 /// <summary>A neighbour table entry for a host behind a router.</summary>
-/// <param name="Number">The host number from <see cref="TunnelHop.NumberOf"/>.</param>
+/// <param name="Number">The host number from <see cref="TunnelHop.GetHostNumber"/>.</param>
 internal readonly record struct TunnelNeighbour(int Link, Ip Gateway, uint Number)
 {
     public static IEnumerable<TunnelNeighbour> ReadAll(NetlinkSocket socket) =>
         from entry in socket.Dump<NeighbourReply>("ip neigh show", NeighbourMessages.Dump, NeighbourMessages.TryParse)
         where entry.Nud == Neigh.NUD_PERMANENT
-        let number = TunnelMac.NumberIn(entry.Mac)
+        let number = TunnelMac.GetHostNumber(entry.Mac)
         where number is not null
         select new TunnelNeighbour(entry.LinkIndex, entry.Address, number.Value);
 }

@@ -18,7 +18,7 @@ namespace IpvlanActors.Netlink.Tunnels;
 internal sealed record TunnelState(
     int Link,
     int Bridge,
-    TunnelEnd? Self,
+    TunnelEndpoint? Self,
     HashSet<Ip> Senders,
     HashSet<uint> Receivers,
     Dictionary<Prefix, int> Subnets,
@@ -34,7 +34,7 @@ internal sealed record TunnelState(
         var state = new TunnelState(
             link?.Index ?? 0,
             Find(socket, Ownership.TunnelBridge)?.Index ?? 0,
-            TunnelFilters.DropRest(ingress.Select(f => f.Filter)) ? SelfOf(link) : null,
+            TunnelFilters.HasDefaultDrops(ingress.Select(f => f.Filter)) ? ParseLocalEndpoint(link) : null,
             [],
             [],
             [],
@@ -62,35 +62,37 @@ internal sealed record TunnelState(
     }
 
     /// <summary>Returns the tunnels whose components are all present.</summary>
-    /// <param name="nameOf">Resolves a link index to its name, or null if the link no longer exists.</param>
-    public HostTunnels AsTunnels(Func<int, LinkName?> nameOf)
+    /// <param name="getLinkName">Resolves a link index to its name, or null if the link no longer exists.</param>
+    public HostTunnels ToTunnels(Func<int, LinkName?> getLinkName)
     {
-        var hosts = Senders.Where(h => Receivers.Contains(TunnelHop.NumberOf(h))).ToLookup(TunnelHop.NumberOf);
+        var hosts = Senders
+            .Where(h => Receivers.Contains(TunnelHop.GetHostNumber(h)))
+            .ToLookup(TunnelHop.GetHostNumber);
         return new(
-            Self ?? new TunnelEnd(default, 0),
+            Self ?? new TunnelEndpoint(default, 0),
             [
                 .. Neighbours
                     .Where(n => Parents.TryGetValue(n.Link, out var parent) && parent.Target == Link)
-                    .SelectMany(n => hosts[n.Number], (n, host) => (Name: nameOf(n.Link), n.Gateway, Host: host))
+                    .SelectMany(n => hosts[n.Number], (n, host) => (Name: getLinkName(n.Link), n.Gateway, Host: host))
                     .Where(h => h.Name is not null)
                     .Select(h => new TunnelHop(h.Name!.Value, h.Gateway, h.Host)),
             ],
             Subnets
-                .Select(s => (Subnet: s.Key, Parent: nameOf(s.Value)))
+                .Select(s => (Subnet: s.Key, Parent: getLinkName(s.Value)))
                 .Where(s => s.Parent is not null)
                 .ToImmutableDictionary(s => s.Subnet, s => s.Parent!.Value)
         );
     }
 
     /// <summary>Returns the alias that marks the link as fully configured.</summary>
-    public static string AliasOf(TunnelEnd self) =>
+    public static string FormatAlias(TunnelEndpoint self) =>
         string.Create(CultureInfo.InvariantCulture, $"{Ownership.TunnelAlias} {self.Address} {self.Port}");
 
     /// <returns>The link, or null if it does not exist or is not ours.</returns>
     private static ObservedLink? Find(NetlinkSocket socket, LinkName name) =>
-        Tables.Find(socket, name)?.Link is { } link && Ownership.IsTunnelAlias(link.Alias) ? link : null;
+        KernelTables.FindLink(socket, name)?.Link is { } link && Ownership.IsTunnelAlias(link.Alias) ? link : null;
 
-    private static TunnelEnd? SelfOf(ObservedLink? link) =>
+    private static TunnelEndpoint? ParseLocalEndpoint(ObservedLink? link) =>
         link is { Kind: "vxlan", Up: true }
         && link.Alias.Split(' ') is [Ownership.TunnelAlias, var address, var port]
         && Ip.TryParse(address, out var ip)

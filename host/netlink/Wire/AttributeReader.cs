@@ -9,17 +9,20 @@ namespace IpvlanActors.Netlink.Wire;
 /// <summary>Iterates over the attributes of a message or nested attribute. Stops at the first truncated one.</summary>
 internal ref struct AttributeReader(ReadOnlySpan<byte> bytes)
 {
-    private ReadOnlySpan<byte> _rest = bytes;
+    private ReadOnlySpan<byte> _remaining = bytes;
 
     public bool Next(out NetlinkAttribute attribute)
     {
         attribute = default;
-        if (!MemoryMarshal.TryRead(_rest, out nlattr header))
+        if (!MemoryMarshal.TryRead(_remaining, out nlattr header))
             return false;
-        if (header.nla_len < Unsafe.SizeOf<nlattr>() || header.nla_len > _rest.Length)
+        if (header.nla_len < Unsafe.SizeOf<nlattr>() || header.nla_len > _remaining.Length)
             return false;
-        attribute = new((ushort)(header.nla_type & Nl.NLA_TYPE_MASK), _rest[Unsafe.SizeOf<nlattr>()..header.nla_len]);
-        _rest = _rest[Math.Min(_rest.Length, NetlinkReader.Align(header.nla_len))..];
+        attribute = new(
+            (ushort)(header.nla_type & Nl.NLA_TYPE_MASK),
+            _remaining[Unsafe.SizeOf<nlattr>()..header.nla_len]
+        );
+        _remaining = _remaining[Math.Min(_remaining.Length, NetlinkReader.Align(header.nla_len))..];
         return true;
     }
 }

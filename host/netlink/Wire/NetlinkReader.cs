@@ -10,18 +10,18 @@ namespace IpvlanActors.Netlink.Wire;
 /// </summary>
 internal ref struct NetlinkReader(ReadOnlySpan<byte> datagram)
 {
-    private ReadOnlySpan<byte> _rest = datagram;
+    private ReadOnlySpan<byte> _remaining = datagram;
 
     public bool Next(out NetlinkMessage message)
     {
         message = default;
-        if (!MemoryMarshal.TryRead(_rest, out nlmsghdr header))
+        if (!MemoryMarshal.TryRead(_remaining, out nlmsghdr header))
             return false;
         var size = Unsafe.SizeOf<nlmsghdr>();
-        if (header.nlmsg_len < size || header.nlmsg_len > _rest.Length)
+        if (header.nlmsg_len < size || header.nlmsg_len > _remaining.Length)
             return false;
-        message = new(header, _rest[size..(int)header.nlmsg_len]);
-        _rest = _rest[Math.Min(_rest.Length, Align((int)header.nlmsg_len))..];
+        message = new(header, _remaining[size..(int)header.nlmsg_len]);
+        _remaining = _remaining[Math.Min(_remaining.Length, Align((int)header.nlmsg_len))..];
         return true;
     }
 
@@ -40,7 +40,7 @@ internal readonly ref struct NetlinkMessage(nlmsghdr header, ReadOnlySpan<byte> 
     public ReadOnlySpan<byte> Body { get; } = body;
 
     /// <summary>Reads the family's fixed header and returns the attributes after it.</summary>
-    public bool TryHeader<T>(out T header, out AttributeReader attributes)
+    public bool TryReadHeader<T>(out T header, out AttributeReader attributes)
         where T : unmanaged
     {
         attributes = default;
@@ -51,19 +51,19 @@ internal readonly ref struct NetlinkMessage(nlmsghdr header, ReadOnlySpan<byte> 
     }
 
     /// <summary>Parses NLMSG_ERROR into a positive errno (0 for an ACK) and the extended ACK message, if any.</summary>
-    public bool TryError(out int errno, out string? text)
+    public bool TryReadError(out int errno, out string? text)
     {
         (errno, text) = (0, null);
         if (Type != Nl.NLMSG_ERROR || !MemoryMarshal.TryRead(Body, out nlmsgerr error))
             return false;
         errno = error.error == int.MinValue ? int.MaxValue : Math.Abs(error.error);
         if ((Flags & Nl.NLM_F_ACK_TLVS) != 0)
-            text = ExtendedAck(Body[Math.Min(Body.Length, AttributesOf(error, Flags))..]);
+            text = ReadExtendedAck(Body[Math.Min(Body.Length, GetAttributesOffset(error, Flags))..]);
         return true;
     }
 
     // without NLM_F_CAPPED the kernel repeats the whole request before the attributes
-    private static int AttributesOf(in nlmsgerr error, ushort flags)
+    private static int GetAttributesOffset(in nlmsgerr error, ushort flags)
     {
         var size = Unsafe.SizeOf<nlmsgerr>();
         var echoed = (long)error.msg.nlmsg_len - Unsafe.SizeOf<nlmsghdr>();
@@ -72,7 +72,7 @@ internal readonly ref struct NetlinkMessage(nlmsghdr header, ReadOnlySpan<byte> 
             : (int)Math.Min(int.MaxValue - 3, size + ((echoed + 3) & ~3L));
     }
 
-    private static string? ExtendedAck(ReadOnlySpan<byte> bytes)
+    private static string? ReadExtendedAck(ReadOnlySpan<byte> bytes)
     {
         var attributes = new AttributeReader(bytes);
         while (attributes.Next(out var attribute))

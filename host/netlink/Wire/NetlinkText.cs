@@ -28,8 +28,8 @@ internal static class NetlinkText
                 CultureInfo.InvariantCulture,
                 $"{direction} {TypeName(message.Type)} flags {message.Flags:x} seq {message.Sequence}"
             );
-            if (message.TryError(out var errno, out var words))
-                text.Append(CultureInfo.InvariantCulture, $" errno {errno} {words}");
+            if (message.TryReadError(out var errno, out var detail))
+                text.Append(CultureInfo.InvariantCulture, $" errno {errno} {detail}");
             else
                 Describe(text, message);
             text.Append('\n');

@@ -43,7 +43,7 @@ internal ref struct NetlinkWriter(Span<byte> buffer)
     public readonly void End() => MemoryMarshal.Write(_buffer[_start..], (uint)(_position - _start));
 
     /// <summary>Sets NLM_F_ACK on the last message, so that the kernel also replies on success.</summary>
-    public readonly void AskAck() => _buffer[_start + FlagsOffset] |= (byte)Nl.NLM_F_ACK;
+    public readonly void RequestAck() => _buffer[_start + FlagsOffset] |= (byte)Nl.NLM_F_ACK;
 
     /// <summary>Writes the fixed header that the family puts after nlmsghdr, such as ifinfomsg.</summary>
     public void Header<T>(in T header)
@@ -84,12 +84,12 @@ internal ref struct NetlinkWriter(Span<byte> buffer)
     /// <summary>Begins a nested attribute and returns the offset to pass to <see cref="Close"/>.</summary>
     public int Open(ushort type)
     {
-        var mark = _position;
+        var offset = _position;
         Reserve((ushort)(type | Nl.NLA_F_NESTED), 0);
-        return mark;
+        return offset;
     }
 
-    public readonly void Close(int mark) => MemoryMarshal.Write(_buffer[mark..], (ushort)(_position - mark));
+    public readonly void Close(int offset) => MemoryMarshal.Write(_buffer[offset..], (ushort)(_position - offset));
 
     private Span<byte> Reserve(ushort type, int length)
     {

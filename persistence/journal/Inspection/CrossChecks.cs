@@ -41,10 +41,11 @@ internal sealed class CrossChecks
         + $"{_attached.Values.Sum(n => n.Blocks.Count)} blocks held here, "
         + $"{_networks.Values.Sum(n => n.Blocks.Count)} owned in the cluster";
 
-    public IEnumerable<string> Problems() => [.. Addresses(), .. Endpoints(), .. Blocks(), .. Names()];
+    public IEnumerable<string> FindProblems() =>
+        [.. CheckAddresses(), .. CheckEndpoints(), .. CheckBlocks(), .. CheckNames()];
 
     /// <summary>Lists leftovers of interrupted operations, which the node repairs automatically.</summary>
-    public IEnumerable<string> Notes()
+    public IEnumerable<string> GetNotes()
     {
         var known = _endpoints.Select(e => e.Endpoint).ToHashSet();
         foreach (var (network, state) in _attached)
@@ -76,7 +77,7 @@ internal sealed class CrossChecks
         }
     }
 
-    private IEnumerable<string> Addresses()
+    private IEnumerable<string> CheckAddresses()
     {
         var holders = new Dictionary<Ip, EndpointId>();
         foreach (var (network, state) in _attached)
@@ -87,7 +88,7 @@ internal sealed class CrossChecks
             {
                 if (!holders.TryAdd(address, endpoint))
                     yield return $"{address} is allocated twice, to endpoints {holders[address]} and {endpoint}";
-                if (state.BlockOf(address) is not { } block)
+                if (state.FindBlock(address) is not { } block)
                 {
                     if (!state.Lost.Keys.Any(b => b.Contains(address)))
                     {
@@ -103,7 +104,7 @@ internal sealed class CrossChecks
         }
     }
 
-    private IEnumerable<string> Endpoints()
+    private IEnumerable<string> CheckEndpoints()
     {
         foreach (var endpoint in _endpoints)
         {
@@ -114,17 +115,21 @@ internal sealed class CrossChecks
                 continue;
             }
 
-            var held = network.Holders.GetValueOrDefault(endpoint.Endpoint)?.Addresses ?? [];
-            foreach (var address in endpoint.Addresses.Select(a => a.Address).Where(a => !held.Contains(a)))
+            var allocated = network.Holders.GetValueOrDefault(endpoint.Endpoint)?.Addresses ?? [];
+            foreach (var address in endpoint.Addresses.Select(a => a.Address).Where(a => !allocated.Contains(a)))
                 yield return $"{id}: the endpoint uses {address}, which is not allocated to it";
         }
     }
 
     /// <summary>Checks block ownership if the registry's journal is in the same file.</summary>
-    private IEnumerable<string> Blocks()
+    private IEnumerable<string> CheckBlocks()
     {
         // After a merge or a takeover the registry runs elsewhere, and its journal in this file is only history.
-        if (_host.Cluster is { } cluster && cluster.Id != default && _registry?.IsOf(cluster.Id, cluster.Term) == false)
+        if (
+            _host.Cluster is { } cluster
+            && cluster.Id != default
+            && _registry?.IsCurrentFor(cluster.Id, cluster.Term) == false
+        )
             yield break;
         foreach (
             var (network, state) in _attached.Where(a =>
@@ -133,23 +138,27 @@ internal sealed class CrossChecks
         )
         {
             var owners = _networks[network].Owners;
-            foreach (var (block, own) in state.Blocks.Where(b => _networks[network].Contested.Around(b.Key) is null))
+            foreach (
+                var (block, localBlock) in state.Blocks.Where(b =>
+                    _networks[network].Contested.FindLongestMatch(b.Key) is null
+                )
+            )
             {
                 if (!owners.TryGetValue(block, out var owner))
                 {
-                    yield return $"this host holds block {block} of network {network.Short} (epoch {own.Epoch}), but "
+                    yield return $"this host holds block {block} of network {network.Short} (epoch {localBlock.Epoch}), but "
                         + "the registry records no owner";
                 }
-                else if (owner.Host != _host.Id || owner.Epoch < own.Epoch) // higher: the reply is still pending
+                else if (owner.Host != _host.Id || owner.Epoch < localBlock.Epoch) // higher: the reply is still pending
                 {
-                    yield return $"this host holds block {block} of network {network.Short} (epoch {own.Epoch}), but "
+                    yield return $"this host holds block {block} of network {network.Short} (epoch {localBlock.Epoch}), but "
                         + $"the registry assigns it to host {owner.Host} (epoch {owner.Epoch})";
                 }
             }
         }
     }
 
-    private IEnumerable<string> Names()
+    private IEnumerable<string> CheckNames()
     {
         foreach (
             var (network, state) in _networks.Where(n =>

@@ -14,18 +14,18 @@ namespace IpvlanActors.Journal.Inspection;
 internal static class EventRules
 {
     /// <returns>The violations, or an empty sequence if the event is valid.</returns>
-    public static IEnumerable<string> Broken(string persistenceId, object state, object @event) =>
+    public static IEnumerable<string> Validate(string persistenceId, object state, object @event) =>
         (state, @event) switch
         {
-            (HostState s, HostEvent e) => OfHost(s, e),
-            (RegistryState s, RegistryEvent e) => OfRegistry(s, e),
-            (NetworkState s, NetworkEvent e) => OfNetwork(persistenceId, s, e),
-            (HostNetworkState s, HostNetworkEvent e) => OfHostNetwork(persistenceId, s, e),
-            (EndpointState s, EndpointEvent e) => OfEndpoint(persistenceId, s, e),
+            (HostState s, HostEvent e) => ValidateHost(s, e),
+            (RegistryState s, RegistryEvent e) => ValidateRegistry(s, e),
+            (NetworkState s, NetworkEvent e) => ValidateNetwork(persistenceId, s, e),
+            (HostNetworkState s, HostNetworkEvent e) => ValidateHostNetwork(persistenceId, s, e),
+            (EndpointState s, EndpointEvent e) => ValidateEndpoint(persistenceId, s, e),
             _ => ["this event type is not valid for this persistence ID"],
         };
 
-    private static IEnumerable<string> OfHost(HostState state, HostEvent @event) =>
+    private static IEnumerable<string> ValidateHost(HostState state, HostEvent @event) =>
         (@event, state) switch
         {
             (HostBorn, { Id: not null }) => ["the host already has an ID"],
@@ -42,7 +42,7 @@ internal static class EventRules
             _ => [],
         };
 
-    private static IEnumerable<string> OfRegistry(RegistryState state, RegistryEvent @event) =>
+    private static IEnumerable<string> ValidateRegistry(RegistryState state, RegistryEvent @event) =>
         @event switch
         {
             HostForgotten e when !state.Hosts.ContainsKey(e.Id) => [$"host {e.Id} was not registered"],
@@ -54,23 +54,23 @@ internal static class EventRules
             [
                 $"network {e.Network} already had a reserved name",
             ],
-            NetworkNameReserved e => Taken(state, e.Spec),
+            NetworkNameReserved e => FindConflicts(state, e.Spec),
             _ => [],
         };
 
-    private static IEnumerable<string> Taken(RegistryState state, NetworkSpec spec)
+    private static IEnumerable<string> FindConflicts(RegistryState state, NetworkSpec spec)
     {
-        if (state.Named(spec.Name) is { } same)
-            yield return $"the name {spec.Name} was already used by network {same.Short}";
+        if (state.FindByName(spec.Name) is { } existing)
+            yield return $"the name {spec.Name} was already used by network {existing.Short}";
         foreach (var subnet in spec.Subnets)
         {
-            if (state.SubnetAt(subnet.Prefix) is not { Network.Name: var owner })
+            if (state.FindOverlappingSubnet(subnet.Prefix) is not { Network.Name: var owner })
                 continue;
-            yield return $"subnet {subnet.Prefix} was already used by network {owner} ({state.Named(owner)?.Short})";
+            yield return $"subnet {subnet.Prefix} was already used by network {owner} ({state.FindByName(owner)?.Short})";
         }
     }
 
-    private static IEnumerable<string> OfNetwork(string persistenceId, NetworkState state, NetworkEvent @event) =>
+    private static IEnumerable<string> ValidateNetwork(string persistenceId, NetworkState state, NetworkEvent @event) =>
         (@event, state) switch
         {
             (NetworkCreated, { Spec: not null }) => ["the network was already created"],
@@ -78,7 +78,7 @@ internal static class EventRules
                 ? []
                 : [$"the event belongs to another network, {e.Network}"],
             (_, { Exists: false }) => ["the network did not exist at that time"],
-            (BlockClaimed e, _) => OfClaim(state, e),
+            (BlockClaimed e, _) => ValidateClaim(state, e),
             (BlockReleased e, _) => !state.Blocks.TryGetValue(e.Block, out var owner)
                 ? [$"block {e.Block} had no owner"]
             : owner.Epoch == e.Epoch ? []
@@ -89,9 +89,9 @@ internal static class EventRules
                 $"block {e.Block} is assigned to host {e.Owner}, but was still owned by host {other.Host}",
             ],
             (ContestResolved e, _) when !state.Contested.ContainsKey(e.Block) => [$"{e.Block} was not contested"],
-            (BlockFenced e, _) => OfFence(state, e),
-            (LoanOffered e, _) => OfOffer(state, e),
-            (AddressLent e, _) => OfLoan(state, e),
+            (BlockFenced e, _) => ValidateFence(state, e),
+            (LoanOffered e, _) => ValidateOffer(state, e),
+            (AddressLent e, _) => ValidateLoan(state, e),
             (AddressReturned e, _) => state.Loans.TryGetValue(e.Address, out var loan) && loan.Epoch == e.Epoch
                 ? []
                 : [$"{e.Address} was not lent with epoch {e.Epoch}"],
@@ -101,12 +101,12 @@ internal static class EventRules
             _ => [],
         };
 
-    private static IEnumerable<string> OfClaim(NetworkState state, BlockClaimed e)
+    private static IEnumerable<string> ValidateClaim(NetworkState state, BlockClaimed e)
     {
         if (!state.Spec!.Subnets.Any(s => s.Prefix.Contains(e.Block)))
             yield return $"block {e.Block} is outside the network's subnets";
-        if (Used(state, e.Epoch) is { } used)
-            yield return used;
+        if (ValidateEpoch(state, e.Epoch) is { } error)
+            yield return error;
         // A block released in the same write is inherited together with its loans.
         var isInherited = state.CoolingDown.TryGetValue(e.Block, out var cooldown) && cooldown.Since == e.Stamp.At;
         var others = state.Owners.Where(b => b.Key != e.Block ? !isInherited : b.Value.Host != e.Owner);
@@ -117,36 +117,36 @@ internal static class EventRules
         }
     }
 
-    private static IEnumerable<string> OfFence(NetworkState state, BlockFenced e)
+    private static IEnumerable<string> ValidateFence(NetworkState state, BlockFenced e)
     {
         if (!state.Blocks.TryGetValue(e.Block, out var owner) || owner.Host != e.Host)
             yield return $"block {e.Block} was not owned by host {e.Host}";
-        if (Used(state, e.Epoch) is { } used)
-            yield return used;
+        if (ValidateEpoch(state, e.Epoch) is { } error)
+            yield return error;
     }
 
-    private static IEnumerable<string> OfOffer(NetworkState state, LoanOffered e)
+    private static IEnumerable<string> ValidateOffer(NetworkState state, LoanOffered e)
     {
         if (state.Loans.TryGetValue(e.Address, out var loan))
             yield return $"{e.Address} was already lent to host {loan.To} (epoch {loan.Epoch})";
         if (e.From != default && !state.Blocks.Any(b => b.Key.Contains(e.Address) && b.Value.Host == e.From))
             yield return $"{e.Address} was outside the blocks of host {e.From}";
-        if (Used(state, e.Epoch) is { } used)
-            yield return used;
+        if (ValidateEpoch(state, e.Epoch) is { } error)
+            yield return error;
     }
 
-    private static IEnumerable<string> OfLoan(NetworkState state, AddressLent e)
+    private static IEnumerable<string> ValidateLoan(NetworkState state, AddressLent e)
     {
         if (!state.Loans.TryGetValue(e.Address, out var loan) || loan.From != e.From || loan.To != e.To)
             yield return $"{e.Address} was not offered by host {e.From} to host {e.To}";
-        else if (loan.Epoch != e.Epoch && Used(state, e.Epoch) is { } used)
-            yield return used;
+        else if (loan.Epoch != e.Epoch && ValidateEpoch(state, e.Epoch) is { } error)
+            yield return error;
     }
 
-    private static string? Used(NetworkState state, long epoch) =>
+    private static string? ValidateEpoch(NetworkState state, long epoch) =>
         epoch <= state.LastEpoch ? $"epoch {epoch} was already used; the latest was {state.LastEpoch}" : null;
 
-    private static IEnumerable<string> OfHostNetwork(
+    private static IEnumerable<string> ValidateHostNetwork(
         string persistenceId,
         HostNetworkState state,
         HostNetworkEvent @event
@@ -158,18 +158,18 @@ internal static class EventRules
                 ? []
                 : [$"the event belongs to the stream of network {e.Network} on host {e.Stamp.Host}"],
             (_, { IsAttached: false }) => ["the network was not attached at that time"],
-            (BlockReceived e, _) => OfReceipt(state, e),
-            (AddressAllocated e, _) => OfAllocation(state, e),
+            (BlockReceived e, _) => ValidateReceipt(state, e),
+            (AddressAllocated e, _) => ValidateAllocation(state, e),
             (AddressReleased e, _) => state.Holders.TryGetValue(e.Endpoint, out var holder)
             && holder.Addresses.Contains(e.Address)
                 ? []
                 : [$"{e.Address} was not allocated to endpoint {e.Endpoint}"],
-            (BlockSurrendered e, _) => OfSurrender(state, e),
+            (BlockSurrendered e, _) => ValidateSurrender(state, e),
             (BlockLost e, _) => state.Blocks.GetValueOrDefault(e.Block)?.Epoch == e.Epoch
                 ? []
                 : [$"this host did not own block {e.Block} with epoch {e.Epoch}"],
-            (AddressLentOut e, _) => OfLending(state, e),
-            (AddressCameBack e, _) => state.BlockOf(e.Address)?.Value.Lent.GetValueOrDefault(e.Address)?.Epoch
+            (AddressLentOut e, _) => ValidateLending(state, e),
+            (AddressCameBack e, _) => state.FindBlock(e.Address)?.Value.Lent.GetValueOrDefault(e.Address)?.Epoch
             == e.Epoch
                 ? []
                 : [$"{e.Address} was not lent out with epoch {e.Epoch}"],
@@ -180,7 +180,7 @@ internal static class EventRules
             _ => [],
         };
 
-    private static IEnumerable<string> OfReceipt(HostNetworkState state, BlockReceived e)
+    private static IEnumerable<string> ValidateReceipt(HostNetworkState state, BlockReceived e)
     {
         if (!state.Spec!.Subnets.Any(s => s.Prefix.Contains(e.Block)))
             yield return $"block {e.Block} is outside the network's subnets";
@@ -190,9 +190,9 @@ internal static class EventRules
             yield return $"epoch {e.Epoch} of block {e.Block} is not newer than its current epoch {block.Epoch}";
     }
 
-    private static IEnumerable<string> OfLending(HostNetworkState state, AddressLentOut e)
+    private static IEnumerable<string> ValidateLending(HostNetworkState state, AddressLentOut e)
     {
-        if (state.BlockOf(e.Address) is not { } block)
+        if (state.FindBlock(e.Address) is not { } block)
             yield return $"{e.Address} is outside this host's blocks";
         else if (block.Value.Used.TryGetValue(e.Address, out var holder))
             yield return $"{e.Address} was lent to another host while allocated to endpoint {holder}";
@@ -200,25 +200,25 @@ internal static class EventRules
             yield return $"epoch {e.Epoch} of the loan of {e.Address} is not newer than its current epoch {lent.Epoch}";
     }
 
-    private static IEnumerable<string> OfAllocation(HostNetworkState state, AddressAllocated e)
+    private static IEnumerable<string> ValidateAllocation(HostNetworkState state, AddressAllocated e)
     {
-        if (state.BlockOf(e.Address) is not { } block)
+        if (state.FindBlock(e.Address) is not { } block)
             yield return $"{e.Address} is outside this host's blocks";
         else if (block.Value.Used.TryGetValue(e.Address, out var holder))
             yield return $"{e.Address} is allocated twice, to endpoints {holder} and {e.Endpoint}";
         else if (block.Value.Lent.TryGetValue(e.Address, out var lent))
             yield return $"{e.Address} was allocated while lent to host {lent.To}";
         if (
-            state.Spec!.SubnetOf(e.Address) is { } subnet
-            && (!subnet.IsUsable(e.Address) || subnet.ReservedFor(e.Address) is not null)
+            state.Spec!.FindSubnet(e.Address) is { } subnet
+            && (!subnet.IsUsable(e.Address) || subnet.DescribeReservation(e.Address) is not null)
         )
         {
             yield return $"{e.Address} cannot be allocated to an endpoint: it is "
-                + $"{subnet.ReservedFor(e.Address) ?? "the first or last address"} of {subnet.Prefix}";
+                + $"{subnet.DescribeReservation(e.Address) ?? "the first or last address"} of {subnet.Prefix}";
         }
     }
 
-    private static IEnumerable<string> OfSurrender(HostNetworkState state, BlockSurrendered e)
+    private static IEnumerable<string> ValidateSurrender(HostNetworkState state, BlockSurrendered e)
     {
         if (!state.Blocks.TryGetValue(e.Block, out var block))
             return [$"this host did not own block {e.Block}"];
@@ -227,7 +227,11 @@ internal static class EventRules
         return block.Used.IsEmpty ? [] : [$"{block.Used.Count} address(es) in {e.Block} were still allocated"];
     }
 
-    private static IEnumerable<string> OfEndpoint(string persistenceId, EndpointState state, EndpointEvent @event) =>
+    private static IEnumerable<string> ValidateEndpoint(
+        string persistenceId,
+        EndpointState state,
+        EndpointEvent @event
+    ) =>
         (@event, state.Stage) switch
         {
             (EndpointCreated e, EndpointStage.None) => PersistenceIds.Endpoint(e.Endpoint) == persistenceId

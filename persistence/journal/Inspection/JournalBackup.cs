@@ -6,12 +6,12 @@ namespace IpvlanActors.Journal.Inspection;
 public sealed record JournalBackup(string File, long Events, long Bytes)
 {
     /// <exception cref="IOException">The destination exists, or the copy is corrupt.</exception>
-    public static JournalBackup Make(string path, string destination, IProgress<JournalProgress>? progress = null)
+    public static JournalBackup Create(string path, string destination, IProgress<JournalProgress>? progress = null)
     {
         progress?.Report(new("copying"));
         SqliteJournalFile.Backup(path, destination);
         progress?.Report(new("verifying the backup"));
-        return SqliteIntegrity.Problems(destination) is [var problem, ..]
+        return SqliteIntegrity.Check(destination) is [var problem, ..]
             ? throw new IOException(
                 $"backup {destination} is corrupt ({problem}). Check the original with 'ipvland journal verify'."
             )

@@ -15,20 +15,20 @@ public sealed record JournalChanges(string By, IReadOnlyList<JournalChanges.Chan
     );
 
     /// <param name="by">A name, or a part of it: <c>ops</c> finds <c>token ops</c>.</param>
-    public static JournalChanges Of(string path, string by) =>
+    public static JournalChanges Load(string path, string by) =>
         new(
             by,
             [
                 .. JournalReader
                     .Read(path)
-                    .Where(e => e.Asker.Contains(by, StringComparison.OrdinalIgnoreCase))
+                    .Where(e => e.Principal.Contains(by, StringComparison.OrdinalIgnoreCase))
                     .Select(e => new Change(
                         e.Row.PersistenceId,
                         e.Row.SequenceNr,
                         e.At,
                         e.Row.Manifest,
-                        JournalText.Facts(e),
-                        e.Asker
+                        JournalText.Describe(e),
+                        e.Principal
                     )),
             ]
         );

@@ -20,21 +20,21 @@ public sealed record JournalReport(ImmutableArray<JournalChecked> Checks, Immuta
 /// <summary>Verifies a whole journal without modifying it. The daemon may be running.</summary>
 public sealed class JournalCheck
 {
-    private readonly Dictionary<string, Subject> _subjects = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, long> _last = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _broken = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ReplayedEntity> _entities = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, long> _lastSequenceNrs = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _incompleteIds = new(StringComparer.Ordinal);
     private readonly List<string> _unreadable = [];
     private readonly List<string> _gaps = [];
-    private readonly List<string> _misfits = [];
+    private readonly List<string> _violations = [];
     private readonly List<string> _notes = [];
-    private long _events;
+    private long _eventCount;
 
     private JournalCheck(IReadOnlyDictionary<string, long> deletedTo)
     {
         foreach (var (id, to) in deletedTo)
         {
-            _last[id] = to;
-            _broken.Add(id);
+            _lastSequenceNrs[id] = to;
+            _incompleteIds.Add(id);
             _notes.Add($"{id}: state checks were skipped because events up to {to} were deleted");
         }
     }
@@ -45,13 +45,13 @@ public sealed class JournalCheck
         if (!File.Exists(path))
             throw new FileNotFoundException($"Journal {path} not found.", path);
         progress?.Report(new("checking the file"));
-        var integrity = Integrity(path);
+        var integrity = CheckIntegrity(path);
         try
         {
-            var check = new JournalCheck(SqliteIntegrity.DeletedTo(path));
+            var check = new JournalCheck(SqliteIntegrity.GetDeletedSequenceNrs(path));
             foreach (var entry in JournalReader.Read(path, progress))
-                check.Take(entry);
-            return check.Report(integrity);
+                check.CheckEntry(entry);
+            return check.BuildReport(integrity);
         }
         catch (Exception e) when (e is SqliteException or InvalidCastException)
         {
@@ -59,119 +59,129 @@ public sealed class JournalCheck
         }
     }
 
-    private static JournalChecked Integrity(string path)
+    private static JournalChecked CheckIntegrity(string path)
     {
-        const string What = "SQLite integrity_check";
+        const string CheckName = "SQLite integrity_check";
         try
         {
-            return SqliteIntegrity.Problems(path) is { Count: > 0 } problems
-                ? new(What, "damage", [.. problems])
-                : new(What, "ok", []);
+            return SqliteIntegrity.Check(path) is { Count: > 0 } problems
+                ? new(CheckName, "damage", [.. problems])
+                : new(CheckName, "ok", []);
         }
         catch (SqliteException e)
         {
-            return new(What, "could not be run", [e.Message]);
+            return new(CheckName, "could not be run", [e.Message]);
         }
     }
 
-    private void Take(JournalEntry entry)
+    private void CheckEntry(JournalEntry entry)
     {
         var row = entry.Row;
-        _events++;
-        Follow(row);
-        if (entry.Unreadable is { } why)
+        _eventCount++;
+        CheckSequence(row);
+        if (entry.DecodeError is { } reason)
         {
-            _unreadable.Add($"{Place(row)}: {why}");
-            _broken.Add(row.PersistenceId);
+            _unreadable.Add($"{FormatLocation(row)}: {reason}");
+            _incompleteIds.Add(row.PersistenceId);
         }
         else if (entry.Event is null)
         {
-            _notes.Add($"{Place(row)}: not an ipvland event ({row.Manifest}, serializer {row.SerializerId})");
+            _notes.Add($"{FormatLocation(row)}: not an ipvland event ({row.Manifest}, serializer {row.SerializerId})");
         }
         else
         {
-            Fold(row, entry.Event);
+            ValidateAndApply(row, entry.Event);
         }
     }
 
-    private void Follow(JournalRow row)
+    private void CheckSequence(JournalRow row)
     {
-        var last = _last.GetValueOrDefault(row.PersistenceId);
+        var last = _lastSequenceNrs.GetValueOrDefault(row.PersistenceId);
         if (row.SequenceNr != last + 1)
         {
             _gaps.Add(
                 row.SequenceNr > last + 1
-                    ? $"{row.PersistenceId}: {Events(last + 1, row.SequenceNr - 1)} missing"
-                    : $"{Place(row)}: out of order, stored after event {last}"
+                    ? $"{row.PersistenceId}: {FormatRange(last + 1, row.SequenceNr - 1)} missing"
+                    : $"{FormatLocation(row)}: out of order, stored after event {last}"
             );
-            _broken.Add(row.PersistenceId);
+            _incompleteIds.Add(row.PersistenceId);
         }
 
-        _last[row.PersistenceId] = Math.Max(last, row.SequenceNr);
+        _lastSequenceNrs[row.PersistenceId] = Math.Max(last, row.SequenceNr);
     }
 
     /// <summary>
     /// Validates and applies an event. State rules are skipped after a gap or unreadable event, as the state is
     /// unreliable.
     /// </summary>
-    private void Fold(JournalRow row, object @event)
+    private void ValidateAndApply(JournalRow row, object @event)
     {
-        if (!_subjects.TryGetValue(row.PersistenceId, out var subject))
+        if (!_entities.TryGetValue(row.PersistenceId, out var entity))
         {
-            if (Subject.Of(row.PersistenceId) is not { } found)
+            if (ReplayedEntity.Create(row.PersistenceId) is not { } found)
             {
-                _misfits.Add($"{Place(row)} {row.Manifest}: unrecognized persistence ID");
+                _violations.Add($"{FormatLocation(row)} {row.Manifest}: unrecognized persistence ID");
                 return;
             }
 
-            _subjects[row.PersistenceId] = subject = found;
+            _entities[row.PersistenceId] = entity = found;
         }
 
-        if (!_broken.Contains(row.PersistenceId))
+        if (!_incompleteIds.Contains(row.PersistenceId))
         {
-            _misfits.AddRange(
+            _violations.AddRange(
                 EventRules
-                    .Broken(row.PersistenceId, subject.State, @event)
-                    .Select(p => $"{Place(row)} {row.Manifest}: {p}")
+                    .Validate(row.PersistenceId, entity.State, @event)
+                    .Select(p => $"{FormatLocation(row)} {row.Manifest}: {p}")
             );
         }
 
-        if (WrongHost(@event) is { } wrong)
-            _misfits.Add($"{Place(row)} {row.Manifest}: {wrong}");
-        subject.Evolve(@event);
+        if (CheckHost(@event) is { } error)
+            _violations.Add($"{FormatLocation(row)} {row.Manifest}: {error}");
+        entity.Evolve(@event);
     }
 
-    private string? WrongHost(object @event)
+    private string? CheckHost(object @event)
     {
         if (
             @event is not (HostNetworkEvent or EndpointEvent)
-            || _subjects.GetValueOrDefault(PersistenceIds.Host)?.State is not HostState { Id: { } host }
+            || _entities.GetValueOrDefault(PersistenceIds.Host)?.State is not HostState { Id: { } host }
         )
         {
             return null;
         }
 
-        var by = JournalEvents.StampOf(@event).Host;
-        return by == host ? null : $"written by host {by}, but this journal belongs to host {host}";
+        var writer = JournalEvents.GetStamp(@event).Host;
+        return writer == host ? null : $"written by host {writer}, but this journal belongs to host {host}";
     }
 
-    private JournalReport Report(JournalChecked integrity)
+    private JournalReport BuildReport(JournalChecked integrity)
     {
-        var cross = _broken.Count == 0 ? new CrossChecks(_subjects.ToDictionary(s => s.Key, s => s.Value.State)) : null;
-        var partly = cross is null ? $", {_broken.Count} incomplete" : "";
+        var crossChecks =
+            _incompleteIds.Count == 0 ? new CrossChecks(_entities.ToDictionary(s => s.Key, s => s.Value.State)) : null;
+        var incompleteSuffix = crossChecks is null ? $", {_incompleteIds.Count} incomplete" : "";
         return new(
             [
                 integrity,
-                new("every event can be read", $"{_events} events", [.. _unreadable]),
-                new("no gaps in sequence numbers", $"{_last.Count} ids", [.. _gaps]),
-                new("every event may follow those before it", $"{_subjects.Count} ids{partly}", [.. _misfits]),
-                new("journals agree with each other", cross?.Counts ?? "skipped", [.. cross?.Problems() ?? []]),
+                new("every event can be read", $"{_eventCount} events", [.. _unreadable]),
+                new("no gaps in sequence numbers", $"{_lastSequenceNrs.Count} ids", [.. _gaps]),
+                new(
+                    "every event may follow those before it",
+                    $"{_entities.Count} ids{incompleteSuffix}",
+                    [.. _violations]
+                ),
+                new(
+                    "journals agree with each other",
+                    crossChecks?.Counts ?? "skipped",
+                    [.. crossChecks?.FindProblems() ?? []]
+                ),
             ],
-            [.. _notes, .. cross?.Notes() ?? []]
+            [.. _notes, .. crossChecks?.GetNotes() ?? []]
         );
     }
 
-    private static string Events(long from, long to) => from == to ? $"event {from} is" : $"events {from} to {to} are";
+    private static string FormatRange(long from, long to) =>
+        from == to ? $"event {from} is" : $"events {from} to {to} are";
 
-    private static string Place(JournalRow row) => $"{row.PersistenceId} #{row.SequenceNr}";
+    private static string FormatLocation(JournalRow row) => $"{row.PersistenceId} #{row.SequenceNr}";
 }

@@ -14,7 +14,7 @@ public sealed record JournalHistory(string PersistenceId, IReadOnlyList<JournalH
         string AskedBy
     );
 
-    public static JournalHistory Of(string persistenceId, IEnumerable<JournalEntry> entries) =>
+    public static JournalHistory Create(string persistenceId, IEnumerable<JournalEntry> entries) =>
         new(
             persistenceId,
             [
@@ -22,9 +22,9 @@ public sealed record JournalHistory(string PersistenceId, IReadOnlyList<JournalH
                     e.Row.SequenceNr,
                     e.At,
                     e.Row.Manifest,
-                    JournalText.Facts(e),
+                    JournalText.Describe(e),
                     e.Event,
-                    e.Asker
+                    e.Principal
                 )),
             ]
         );

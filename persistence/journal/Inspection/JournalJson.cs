@@ -22,26 +22,26 @@ public static class JournalJson
     {
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        TypeInfoResolver = JournalJsonTypes.Default.WithAddedModifier(OnlyWhatIsStored),
+        TypeInfoResolver = JournalJsonTypes.Default.WithAddedModifier(OmitComputedProperties),
         Converters =
         {
-            new ByName<EndpointStage>(),
-            new ByName<LeaveReason>(),
-            new ByName<Families>(),
-            new ByName<AddressKind>(),
-            new ByName<ConflictKind>(),
-            new ByName<ParentKind>(),
-            new ByName<IpvlanMode>(),
-            new ByName<IpvlanFlag>(),
-            new AsText<Ip>(),
-            new AsText<Prefix>(),
-            new AsText<InterfaceAddress>(),
-            new AsText<LinkName>(),
-            new AsText<VlanId>(),
-            new AsText<HostId>(),
-            new AsText<NetworkId>(),
-            new AsText<EndpointId>(),
-            new InOrder(),
+            new EnumNameConverter<EndpointStage>(),
+            new EnumNameConverter<LeaveReason>(),
+            new EnumNameConverter<Families>(),
+            new EnumNameConverter<AddressKind>(),
+            new EnumNameConverter<ConflictKind>(),
+            new EnumNameConverter<ParentKind>(),
+            new EnumNameConverter<IpvlanMode>(),
+            new EnumNameConverter<IpvlanFlag>(),
+            new ToStringConverter<Ip>(),
+            new ToStringConverter<Prefix>(),
+            new ToStringConverter<InterfaceAddress>(),
+            new ToStringConverter<LinkName>(),
+            new ToStringConverter<VlanId>(),
+            new ToStringConverter<HostId>(),
+            new ToStringConverter<NetworkId>(),
+            new ToStringConverter<EndpointId>(),
+            new SortedHoldersConverter(),
         },
     };
 
@@ -54,10 +54,11 @@ public static class JournalJson
     public static string WriteLine(object value) =>
         PrintableText.Escape(JsonSerializer.Serialize(value, Options.GetTypeInfo(value.GetType())));
 
-    private static void OnlyWhatIsStored(JsonTypeInfo type)
+    private static void OmitComputedProperties(JsonTypeInfo type)
     {
         if (type.Type == typeof(Stamp))
-            type.Properties.Single(p => p.Name == "asker").ShouldSerialize = static (_, asker) => asker is not "";
+            type.Properties.Single(p => p.Name == "asker").ShouldSerialize = static (_, principal) =>
+                principal is not "";
         if (
             type.Kind != JsonTypeInfoKind.Object
             || type.Type.Assembly != typeof(Stamp).Assembly
@@ -80,10 +81,10 @@ public static class JournalJson
         }
     }
 
-    private sealed class ByName<T>() : JsonStringEnumConverter<T>(JsonNamingPolicy.CamelCase)
+    private sealed class EnumNameConverter<T>() : JsonStringEnumConverter<T>(JsonNamingPolicy.CamelCase)
         where T : struct, Enum;
 
-    private sealed class AsText<T> : JsonConverter<T>
+    private sealed class ToStringConverter<T> : JsonConverter<T>
         where T : struct
     {
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
@@ -100,7 +101,7 @@ public static class JournalJson
     /// Sorts the entries, because hash order varies between processes and replay output must be comparable line by
     /// line.
     /// </summary>
-    private sealed class InOrder : JsonConverter<ImmutableDictionary<EndpointId, AddressHolder>>
+    private sealed class SortedHoldersConverter : JsonConverter<ImmutableDictionary<EndpointId, AddressHolder>>
     {
         public override ImmutableDictionary<EndpointId, AddressHolder> Read(
             ref Utf8JsonReader reader,

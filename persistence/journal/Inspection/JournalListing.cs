@@ -17,26 +17,26 @@ public sealed record JournalListing(
 )
 {
     /// <summary>Lists all persistence IDs in sorted order.</summary>
-    public static IReadOnlyList<JournalListing> Of(string path)
+    public static IReadOnlyList<JournalListing> Load(string path)
     {
         var ids = new SortedDictionary<string, JournalListing>(StringComparer.Ordinal);
         foreach (var entry in JournalReader.Read(path))
         {
             var id = entry.Row.PersistenceId;
-            var before = ids.GetValueOrDefault(id) ?? new(id, 0, 0, default, "");
-            ids[id] = before with
+            var previous = ids.GetValueOrDefault(id) ?? new(id, 0, 0, default, "");
+            ids[id] = previous with
             {
-                Events = before.Events + 1,
+                Events = previous.Events + 1,
                 LastSequenceNr = entry.Row.SequenceNr,
                 LastAt = entry.At,
-                Name = NameIn(entry.Event) ?? before.Name,
+                Name = GetEntityName(entry.Event) ?? previous.Name,
             };
         }
 
         return [.. ids.Values];
     }
 
-    private static string? NameIn(object? @event) =>
+    private static string? GetEntityName(object? @event) =>
         @event switch
         {
             EndpointCreated e => e.Name,

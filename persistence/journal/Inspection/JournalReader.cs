@@ -5,18 +5,18 @@ namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>A journal row and its decoded event.</summary>
 /// <param name="Event">The event, or null if the row is unreadable or belongs to another serializer.</param>
-/// <param name="Unreadable">The decoding error, if any.</param>
-public sealed record JournalEntry(JournalRow Row, object? Event, string? Unreadable)
+/// <param name="DecodeError">The decoding error, if any.</param>
+public sealed record JournalEntry(JournalRow Row, object? Event, string? DecodeError)
 {
     /// <summary>The event's timestamp, or the row's write time if the event was not decoded.</summary>
     public DateTimeOffset At =>
         Event is { } e
-            ? JournalEvents.StampOf(e).At
+            ? JournalEvents.GetStamp(e).At
             : new(Math.Clamp(Row.Timestamp, 0, DateTime.MaxValue.Ticks), TimeSpan.Zero);
 
     /// <summary>See <see cref="Stamp.Asker"/>.</summary>
-    public string Asker =>
-        Event is { } e && JournalEvents.StampOf(e).Asker is { Length: > 0 } asker ? asker : Stamp.Unknown;
+    public string Principal =>
+        Event is { } e && JournalEvents.GetStamp(e).Asker is { Length: > 0 } principal ? principal : Stamp.Unknown;
 }
 
 /// <summary>The events of a journal's file in the order in which they were written, without an actor system.</summary>
@@ -24,11 +24,11 @@ public static class JournalReader
 {
     /// <summary>Reads all rows, including unreadable ones.</summary>
     public static IEnumerable<JournalEntry> Read(string path, IProgress<JournalProgress>? progress = null) =>
-        JournalProgress.Tell(SqliteJournalFile.Read(path), path, "reading", progress).Select(Read);
+        JournalProgress.Track(SqliteJournalFile.Read(path), path, "reading", progress).Select(Read);
 
     /// <summary>Reads the rows of one persistence ID, starting at a sequence number.</summary>
     public static IEnumerable<JournalEntry> Read(string path, string persistenceId, long from = 0) =>
-        SqliteJournalFile.ReadOf(path, persistenceId, from).Select(Read);
+        SqliteJournalFile.ReadStream(path, persistenceId, from).Select(Read);
 
     /// <exception cref="UnreadableEventException">The row cannot be decoded. The message identifies it.</exception>
     public static object Decode(JournalRow row)
@@ -57,15 +57,15 @@ public static class JournalReader
         if (ids.Count == 1 || ids.Contains(text))
             return (ids[0], null); // a whole id sorts before longer ones that begin with it
         if (ids.Count > 0)
-            return (null, $"'{text}' is ambiguous: it matches {Several(ids)}. Use a longer prefix.");
-        return Named(path, text) switch
+            return (null, $"'{text}' is ambiguous: it matches {FormatIds(ids)}. Use a longer prefix.");
+        return FindByName(path, text) switch
         {
             [var id] => (id, null),
             [] => (
                 null,
                 $"no persistence ID, network or endpoint matches '{text}'. List them with 'ipvland journal ls'."
             ),
-            var named => (null, $"the name '{text}' is ambiguous: it matches {Several(named)}. Specify an ID."),
+            var matches => (null, $"the name '{text}' is ambiguous: it matches {FormatIds(matches)}. Specify an ID."),
         };
     }
 
@@ -73,18 +73,18 @@ public static class JournalReader
     /// Finds IDs by name. Prefers a network's cluster-wide stream to its host stream, which is the only one present if
     /// the registry runs elsewhere.
     /// </summary>
-    private static List<string> Named(string path, string name)
+    private static List<string> FindByName(string path, string name)
     {
-        var ids = JournalListing.Of(path).Where(l => l.Name == name).Select(l => l.PersistenceId).ToList();
+        var ids = JournalListing.Load(path).Where(l => l.Name == name).Select(l => l.PersistenceId).ToList();
         var networks = ids.FindAll(i => PersistenceIds.IsNetwork(i, out _));
         return networks.Count > 0 ? networks : ids;
     }
 
-    private static string Several(List<string> ids)
+    private static string FormatIds(List<string> ids)
     {
-        const int Shown = 5;
+        const int MaxShown = 5;
         return $"{ids.Count} persistence IDs "
-            + $"({string.Join(", ", ids.Take(Shown))}{(ids.Count > Shown ? ", ..." : "")})";
+            + $"({string.Join(", ", ids.Take(MaxShown))}{(ids.Count > MaxShown ? ", ..." : "")})";
     }
 
     /// <summary>Decodes a row. Errors are returned in the entry instead of thrown.</summary>

@@ -8,19 +8,19 @@ public sealed record JournalReplay(string PersistenceId, long SequenceNr, long L
     /// <param name="to">The last sequence number to apply.</param>
     /// <exception cref="UnreadableEventException">An event in that range cannot be read.</exception>
     /// <exception cref="ArgumentException">The persistence ID is not of a known kind.</exception>
-    public static JournalReplay Of(string path, string persistenceId, long to = long.MaxValue)
+    public static JournalReplay Run(string path, string persistenceId, long to = long.MaxValue)
     {
-        var subject = Subject.Of(persistenceId)
+        var entity = ReplayedEntity.Create(persistenceId)
             ?? throw new ArgumentException($"'{persistenceId}' is not a host, network, endpoint or registry ID.");
-        var (taken, last) = (0L, 0L);
+        var (applied, last) = (0L, 0L);
         foreach (var entry in JournalReader.Read(path, persistenceId))
         {
             last = entry.Row.SequenceNr;
-            if (last <= to && subject.Evolve(JournalReader.Decode(entry.Row)))
-                taken = last;
+            if (last <= to && entity.Evolve(JournalReader.Decode(entry.Row)))
+                applied = last;
         }
 
-        return new(persistenceId, taken, last, subject.State);
+        return new(persistenceId, applied, last, entity.State);
     }
 
     /// <summary>Formats the state as indented JSON.</summary>

@@ -19,15 +19,15 @@ public sealed record JournalRestore(string Journal, string HostId, long Events, 
     )
     {
         if (JournalCheck.Run(backup, progress).Checks.SelectMany(c => c.Problems).FirstOrDefault() is { } problem)
-            throw Unusable(backup, problem);
+            throw UnusableBackupError(backup, problem);
 
         // A node detects a restore by comparing the file's identity with the one recorded at its previous start.
         if (HostJournal.LoadView(backup).Host is not { Id: { } host, Journal.Length: > 0 })
-            throw Unusable(backup, "it contains no host startup record");
+            throw UnusableBackupError(backup, "it contains no host startup record");
         var isUndo = Path.GetFullPath(backup)
             .StartsWith(Path.GetFullPath(path) + ".before-restore-", StringComparison.Ordinal);
-        if (!isUndo && PeerName(path, host) is { } peer)
-            throw Unusable(backup, $"it belongs to {peer}, another host of this cluster");
+        if (!isUndo && FindPeerName(path, host) is { } peer)
+            throw UnusableBackupError(backup, $"it belongs to {peer}, another host of this cluster");
         var events = SqliteJournalFile.PersistenceIds(backup).Sum(i => i.Count);
         progress?.Report(new("restoring"));
         try
@@ -45,7 +45,7 @@ public sealed record JournalRestore(string Journal, string HostId, long Events, 
     }
 
     /// <summary>Returns the host's name if the current journal knows it as another machine, or null.</summary>
-    private static string? PeerName(string path, HostId host)
+    private static string? FindPeerName(string path, HostId host)
     {
         try
         {
@@ -60,7 +60,7 @@ public sealed record JournalRestore(string Journal, string HostId, long Events, 
         }
     }
 
-    private static IOException Unusable(string backup, string problem) =>
+    private static IOException UnusableBackupError(string backup, string problem) =>
         new(
             $"{backup} is not a usable backup ({problem}). Nothing was changed. Specify another file written by "
                 + "'journal backup'."

@@ -12,41 +12,42 @@ namespace IpvlanActors.Journal.Inspection;
 /// <summary>Formats each event as one line of text.</summary>
 public static class JournalText
 {
-    private const int ShortId = 12;
+    private const int ShortIdLength = 12;
 
     /// <summary>Formats the time, sequence number, event name and description.</summary>
-    public static string Line(JournalEntry entry) =>
+    public static string FormatLine(JournalEntry entry) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{Time(entry.At)} {entry.Row.SequenceNr, 6}  {entry.Row.Manifest, -19} {Facts(entry)}{Asked(entry.Asker)}"
+            $"{FormatTime(entry.At)} {entry.Row.SequenceNr, 6}  {entry.Row.Manifest, -19} {Describe(entry)}{FormatPrincipal(entry.Principal)}"
         );
 
     /// <summary>Returns the suffix that names the caller, or an empty string if the node initiated the event.</summary>
-    public static string Asked(string asker) => asker == Stamp.Node ? "" : $" [requested by {asker}]";
+    public static string FormatPrincipal(string principal) =>
+        principal == Stamp.Node ? "" : $" [requested by {principal}]";
 
-    public static string Time(DateTimeOffset time) =>
+    public static string FormatTime(DateTimeOffset time) =>
         time.ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    public static string Facts(JournalEntry entry) =>
+    public static string Describe(JournalEntry entry) =>
         entry switch
         {
-            { Event: { } e } => Facts(e),
-            { Unreadable: { } why } => $"UNREADABLE: {why}",
+            { Event: { } e } => Describe(e),
+            { DecodeError: { } reason } => $"UNREADABLE: {reason}",
             _ => $"{entry.Row.Payload.Length} bytes from unknown serializer {entry.Row.SerializerId}",
         };
 
-    public static string Facts(object @event) =>
+    public static string Describe(object @event) =>
         @event switch
         {
-            RegistryEvent e => Facts(e),
-            NetworkEvent e => Facts(e),
-            HostEvent e => Facts(e),
-            HostNetworkEvent e => Facts(e),
-            EndpointEvent e => Facts(e),
+            RegistryEvent e => Describe(e),
+            NetworkEvent e => Describe(e),
+            HostEvent e => Describe(e),
+            HostNetworkEvent e => Describe(e),
+            EndpointEvent e => Describe(e),
             _ => @event.ToString() ?? "",
         };
 
-    private static string Facts(RegistryEvent @event) =>
+    private static string Describe(RegistryEvent @event) =>
         @event switch
         {
             HostRegistered e =>
@@ -61,8 +62,8 @@ public static class JournalText
             TestimonyAdopted e => $"registry state up to version {e.Version} recovered from host {Short(e.From)}",
             RegistryTrusted e => $"registry recovery complete: all hosts reported; {e.Lost} events were lost",
             NetworkNameReserved e =>
-                $"network {e.Network.Short}, requested on host {Short(e.Stamp.Host)}: {Words(e.Spec)}",
-            TombstoneRecorded e => Describe(e.Tombstone),
+                $"network {e.Network.Short}, requested on host {Short(e.Stamp.Host)}: {Format(e.Spec)}",
+            TombstoneRecorded e => DescribeTombstone(e.Tombstone),
             VersionsSkipped e => $"catalogue version advanced by {e.Count}",
             ConflictsChanged { Conflicts.IsEmpty: true } => "all conflicts are resolved",
             ConflictsChanged e => string.Join(" ", e.Conflicts.Select(c => c.Text)),
@@ -70,13 +71,12 @@ public static class JournalText
             _ => @event.ToString(),
         };
 
-    private static string Facts(NetworkEvent @event) =>
+    private static string Describe(NetworkEvent @event) =>
         @event switch
         {
-            NetworkCreated e => $"network {e.Network.Short}, requested on host {Short(e.Stamp.Host)}: {Words(e.Spec)}",
+            NetworkCreated e => $"network {e.Network.Short}, requested on host {Short(e.Stamp.Host)}: {Format(e.Spec)}",
             BlockClaimed e => $"{e.Block} assigned to host {Short(e.Owner)}, epoch {e.Epoch}",
-            BlockReleased e =>
-                $"{e.Block} released by host {Short(e.Stamp.Host)}, epoch {e.Epoch}",
+            BlockReleased e => $"{e.Block} released by host {Short(e.Stamp.Host)}, epoch {e.Epoch}",
             EpochsSkipped e => $"epochs up to {e.To} skipped because lost events had used them",
             BlockFenced e =>
                 $"{e.Block} forcibly reclaimed from host {Short(e.Host)}, requested on host {Short(e.Stamp.Host)}, "
@@ -94,7 +94,7 @@ public static class JournalText
             _ => @event.ToString(),
         };
 
-    private static string Facts(HostEvent @event) =>
+    private static string Describe(HostEvent @event) =>
         @event switch
         {
             HostBorn e => $"host initialized with ID {e.Id}",
@@ -116,18 +116,18 @@ public static class JournalText
             _ => @event.ToString(),
         };
 
-    private static string Facts(HostNetworkEvent @event) =>
+    private static string Describe(HostNetworkEvent @event) =>
         @event switch
         {
             NetworkAttached e =>
-                $"parent {Words(e.Parent)}, network {e.Network.Short} created {Time(e.Created)}: {Words(e.Spec)}",
-            ParentLinkCreated e => $"parent link {Words(e.Link)} is managed by ipvland",
+                $"parent {Format(e.Parent)}, network {e.Network.Short} created {FormatTime(e.Created)}: {Format(e.Spec)}",
+            ParentLinkCreated e => $"parent link {Format(e.Link)} is managed by ipvland",
             BlockReceived e => $"{e.Block} assigned to this host, epoch {e.Epoch}",
-            AddressAllocated e => $"{e.Address} to {e.EndpointName} ({e.Endpoint.Short}), {Words(e.Kind)}",
+            AddressAllocated e => $"{e.Address} to {e.EndpointName} ({e.Endpoint.Short}), {Format(e.Kind)}",
             AddressReleased e => $"{e.Address} by endpoint {e.Endpoint.Short}",
             BlockSurrendered e => $"{e.Block} released by this host, epoch {e.Epoch}",
             BlockLost e => $"{e.Block} reclaimed from this host, epoch {e.Epoch}",
-            AddressLentOut { Epoch: LentAddress.InUse } e =>
+            AddressLentOut { Epoch: LentAddress.InUseEpoch } e =>
                 $"{e.Address} is still in use, presumably on host {Short(e.To)}, the block's previous owner",
             AddressLentOut e => $"{e.Address} lent to host {Short(e.To)}, epoch {e.Epoch}",
             AddressCameBack e => $"lent address {e.Address} returned to this host, epoch {e.Epoch}",
@@ -137,7 +137,7 @@ public static class JournalText
             _ => @event.ToString(),
         };
 
-    private static string Facts(EndpointEvent @event) =>
+    private static string Describe(EndpointEvent @event) =>
         @event switch
         {
             EndpointCreated e => $"{e.Name} in network {e.Network.Short} with {string.Join(", ", e.Addresses)}"
@@ -167,17 +167,17 @@ public static class JournalText
             _ => @event.ToString(),
         };
 
-    private static string Describe(Tombstone tombstone) =>
+    private static string DescribeTombstone(Tombstone tombstone) =>
         tombstone switch
         {
             RemovedNetwork t => $"network {t.Name} ({t.Network.Short}) was removed",
             ReplacedNetwork t => $"network {t.Network.Short} was replaced by {t.By.Short}",
             RemovedHost t => $"host {Short(t.Host)} was removed {t.Count} time(s)",
-            LiftedRevocation t => $"the revocation of {t.Holder} from {Time(t.RevokedAt)} was lifted",
+            LiftedRevocation t => $"the revocation of {t.Holder} from {FormatTime(t.RevokedAt)} was lifted",
             _ => $"cluster {((MergedCluster)tombstone).Cluster:N} was merged into this one",
         };
 
-    private static string Words(AddressKind kind) =>
+    private static string Format(AddressKind kind) =>
         kind switch
         {
             AddressKind.Explicit => "requested explicitly",
@@ -185,23 +185,23 @@ public static class JournalText
             _ => "lowest free address",
         };
 
-    private static string Words(NetworkSpec spec)
+    private static string Format(NetworkSpec spec)
     {
         var subnets = spec.Subnets.Select(s => $"{s.Prefix}{(s.Gateway is { } gateway ? $" gateway {gateway}" : "")}");
-        var parent = spec.IsIsolated ? "isolated" : $"on {Words(spec.Parents)}";
+        var parent = spec.IsIsolated ? "isolated" : $"on {Format(spec.Parents)}";
         return $"{spec.Name}, {Lower(spec.Mode)} {Lower(spec.Flag)} {parent}, {string.Join(", ", subnets)}".TrimEnd(
             ' ',
             ','
         );
     }
 
-    private static string Words(ParentChoice parents) =>
+    private static string Format(ParentChoice parents) =>
         string.Join(
             ", ",
             parents.ByHost.Select(h => $"{h.Value} at {h.Key}").Prepend(parents.Name).Where(p => p.Length > 0)
         ) + (parents.InContainer ? " (in each container)" : "");
 
-    private static string Words(ParentLink link) =>
+    private static string Format(ParentLink link) =>
         link.Made switch
         {
             ParentKind.Vlan => $"{link.Name} (VLAN {link.Vlan} of {link.Base})",
@@ -213,5 +213,5 @@ public static class JournalText
     private static string Lower<T>(T value)
         where T : struct, Enum => value.ToString().ToLowerInvariant();
 
-    private static string Short(HostId host) => host.ToString()[..ShortId];
+    private static string Short(HostId host) => host.ToString()[..ShortIdLength];
 }

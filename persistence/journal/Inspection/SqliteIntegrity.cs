@@ -6,7 +6,7 @@ namespace IpvlanActors.Journal.Inspection;
 internal static class SqliteIntegrity
 {
     /// <summary>Returns the errors from <c>PRAGMA integrity_check</c>.</summary>
-    public static IReadOnlyList<string> Problems(string path)
+    public static IReadOnlyList<string> Check(string path)
     {
         using var connection = Open(path);
         using var command = connection.CreateCommand();
@@ -19,7 +19,7 @@ internal static class SqliteIntegrity
     }
 
     /// <summary>Returns the highest intentionally deleted sequence number of each persistence ID.</summary>
-    public static IReadOnlyDictionary<string, long> DeletedTo(string path)
+    public static IReadOnlyDictionary<string, long> GetDeletedSequenceNrs(string path)
     {
         using var connection = Open(path);
         using var command = connection.CreateCommand();

@@ -18,8 +18,8 @@ internal static class EndpointsMapping
             Addresses = { e.Addresses.Select(a => a.ToProto()) },
             Ports = e.Ports,
         };
-        if (e.BringsDefault is { } brings)
-            proto.BringsDefault = brings;
+        if (e.BringsDefault is { } hasDefaultRoute)
+            proto.BringsDefault = hasDefaultRoute;
         return proto;
     }
 
@@ -54,14 +54,14 @@ internal static class EndpointsMapping
             Ingress = e.Bandwidth?.Ingress?.ToProto(),
             Egress = e.Bandwidth?.Egress?.ToProto(),
         };
-        if (e.BringsDefault is { } brings)
-            proto.BringsDefault = brings;
+        if (e.BringsDefault is { } hasDefaultRoute)
+            proto.BringsDefault = hasDefaultRoute;
         return proto;
     }
 
     public static EndpointJoined ToDomain(this Schema.EndpointJoined p)
     {
-        var sandbox = Present(p.Sandbox, "sandbox");
+        var sandbox = Require(p.Sandbox, "sandbox");
         return new(
             p.Stamp.ToDomain(),
             new Sandbox(sandbox.Path, sandbox.Inode, sandbox.BootId),
@@ -96,7 +96,7 @@ internal static class EndpointsMapping
 
     public static EndpointHandedOver ToDomain(this Schema.EndpointHandedOver p)
     {
-        var sandbox = Present(p.Sandbox, "sandbox");
+        var sandbox = Require(p.Sandbox, "sandbox");
         return new(
             p.Stamp.ToDomain(),
             new Sandbox(sandbox.Path, sandbox.Inode, sandbox.BootId),
@@ -124,7 +124,7 @@ internal static class EndpointsMapping
 
     private static GivenRoutes ToDomain(this Schema.GivenRoutes p) =>
         new([
-            .. p.All.Select(r => new GivenRoute(r.Destination.ToDomain("destination"), r.Via.ToIpOrNone())
+            .. p.All.Select(r => new GivenRoute(r.Destination.ToDomain("destination"), r.Via.ToIpOrNull())
             {
                 Metric = r.Metric,
                 Mtu = r.Mtu,
@@ -142,7 +142,7 @@ internal static class EndpointsMapping
         new() { Stamp = e.Stamp.ToProto(), Reason = (Schema.LeaveReason)e.Reason };
 
     public static EndpointLeft ToDomain(this Schema.EndpointLeft p) =>
-        new(p.Stamp.ToDomain(), Known<LeaveReason>((int)p.Reason));
+        new(p.Stamp.ToDomain(), ToEnum<LeaveReason>((int)p.Reason));
 
     public static Schema.EndpointRemoved ToProto(this EndpointRemoved e) => new() { Stamp = e.Stamp.ToProto() };
 

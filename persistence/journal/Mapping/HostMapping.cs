@@ -127,7 +127,7 @@ internal static class HostMapping
             p.Address.ToIp(),
             p.Endpoint.ToEndpointId(),
             p.EndpointName,
-            Known<AddressKind>((int)p.Kind)
+            ToEnum<AddressKind>((int)p.Kind)
         );
 
     public static Schema.AddressReleased ToProto(this AddressReleased e) =>

@@ -10,7 +10,7 @@ internal static class RecoveryMapping
         new() { Stamp = e.Stamp.ToProto(), Tombstone = e.Tombstone.ToProto() };
 
     public static TombstoneRecorded ToDomain(this Schema.TombstoneRecorded p) =>
-        new(p.Stamp.ToDomain(), ValuesMapping.Present(p.Tombstone.ToDomain(), "tombstone"));
+        new(p.Stamp.ToDomain(), ValuesMapping.Require(p.Tombstone.ToDomain(), "tombstone"));
 
     public static Schema.VersionsSkipped ToProto(this VersionsSkipped e) =>
         new() { Stamp = e.Stamp.ToProto(), Count = e.Count };
@@ -52,7 +52,7 @@ internal static class RecoveryMapping
     public static BlockContested ToDomain(this Schema.BlockContested p) =>
         new(
             p.Stamp.ToDomain(),
-            ValuesMapping.Present(p.Contest, "contest").Block.ToDomain("block"),
+            ValuesMapping.Require(p.Contest, "contest").Block.ToDomain("block"),
             p.Contest.ToDomain().Value
         );
 
@@ -116,7 +116,7 @@ internal static class RecoveryMapping
         tombstones.All.Select(ToProto).OrderBy(t => t.ToByteString().ToBase64(), StringComparer.Ordinal);
 
     public static Tombstones ToDomain(this IEnumerable<Schema.Tombstone> p) =>
-        Tombstones.Of(p.Select(ToDomain).OfType<Tombstone>());
+        Tombstones.Create(p.Select(ToDomain).OfType<Tombstone>());
 
     public static Schema.Conflict ToProto(this Conflict c) =>
         new()
@@ -131,7 +131,7 @@ internal static class RecoveryMapping
 
     public static Conflict ToDomain(this Schema.Conflict p) =>
         new(
-            ValuesMapping.Known<ConflictKind>(p.Kind),
+            ValuesMapping.ToEnum<ConflictKind>(p.Kind),
             p.Network.ToNetworkId(),
             [.. p.Prefixes.Select(b => b.ToDomain("prefix"))],
             [.. p.Hosts.Select(h => h.ToHostId())],

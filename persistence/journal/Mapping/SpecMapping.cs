@@ -19,31 +19,31 @@ internal static class SpecMapping
             Parents = new()
             {
                 Name = spec.Parents.Name,
-                ByHost = { Pairs(spec.Parents.ByHost) },
+                ByHost = { ToPairs(spec.Parents.ByHost) },
                 InContainer = spec.Parents.InContainer,
             },
             Subnets = { spec.Subnets.Select(ToProto) },
             WantsDefaultSubnet = spec.WantsDefaultSubnet,
             Settings = ToProto(spec.Settings),
-            Options = { Pairs(spec.Options) },
-            Labels = { Pairs(spec.Labels) },
+            Options = { ToPairs(spec.Options) },
+            Labels = { ToPairs(spec.Labels) },
         };
 
     public static NetworkSpec ToDomain(this Schema.NetworkSpec? proto)
     {
-        var spec = Present(proto, "spec");
-        var parents = Present(spec.Parents, "parents");
+        var spec = Require(proto, "spec");
+        var parents = Require(spec.Parents, "parents");
         return new(
             spec.Name,
-            Known<IpvlanMode>((int)spec.Mode),
-            Known<IpvlanFlag>((int)spec.Flag),
+            ToEnum<IpvlanMode>((int)spec.Mode),
+            ToEnum<IpvlanFlag>((int)spec.Flag),
             spec.Internal,
-            new(parents.Name, Dictionary(parents.ByHost)) { InContainer = parents.InContainer },
+            new(parents.Name, ToDictionary(parents.ByHost)) { InContainer = parents.InContainer },
             [.. spec.Subnets.Select(ToDomain)],
             spec.WantsDefaultSubnet,
-            ToDomain(Present(spec.Settings, "settings")),
-            Dictionary(spec.Options),
-            Dictionary(spec.Labels)
+            ToDomain(Require(spec.Settings, "settings")),
+            ToDictionary(spec.Options),
+            ToDictionary(spec.Labels)
         );
     }
 
@@ -58,10 +58,10 @@ internal static class SpecMapping
 
     public static ParentLink ToDomain(this Schema.ParentLink? proto)
     {
-        var link = Present(proto, "parent link");
+        var link = Require(proto, "parent link");
         return new(
             LinkName.Parse(link.Name),
-            Known<ParentKind>((int)link.Made),
+            ToEnum<ParentKind>((int)link.Made),
             link.Base.Length == 0 ? null : LinkName.Parse(link.Base),
             link.Vlan == 0 ? null : ToVlan(link.Vlan)
         );
@@ -90,7 +90,7 @@ internal static class SpecMapping
     private static SubnetSpec ToDomain(Schema.SubnetSpec proto) =>
         new(
             proto.Prefix.ToDomain("prefix"),
-            proto.Gateway.ToIpOrNone(),
+            proto.Gateway.ToIpOrNull(),
             proto.Range?.ToDomain("range"),
             proto.Reserved.ToImmutableSortedDictionary(r => r.Name, r => r.Address.ToIp(), StringComparer.Ordinal),
             proto.IsDefault
@@ -116,9 +116,9 @@ internal static class SpecMapping
             proto.OriginateAlways
         );
 
-    private static IEnumerable<Schema.Pair> Pairs(ImmutableSortedDictionary<string, string> pairs) =>
+    private static IEnumerable<Schema.Pair> ToPairs(ImmutableSortedDictionary<string, string> pairs) =>
         pairs.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => new Schema.Pair { Key = p.Key, Value = p.Value });
 
-    private static ImmutableSortedDictionary<string, string> Dictionary(RepeatedField<Schema.Pair> pairs) =>
+    private static ImmutableSortedDictionary<string, string> ToDictionary(RepeatedField<Schema.Pair> pairs) =>
         pairs.ToImmutableSortedDictionary(p => p.Key, p => p.Value, StringComparer.Ordinal);
 }

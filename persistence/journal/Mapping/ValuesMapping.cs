@@ -22,7 +22,7 @@ internal static class ValuesMapping
 
     public static Stamp ToDomain(this Schema.Stamp? proto)
     {
-        var stamp = Present(proto, "stamp");
+        var stamp = Require(proto, "stamp");
         return new(DateTimeOffset.FromUnixTimeMilliseconds(stamp.UnixMs), stamp.Host.ToHostId())
         {
             Asker = stamp.Asker,
@@ -42,15 +42,15 @@ internal static class ValuesMapping
             ? Ip.FromNetworkBytes(bytes.Span)
             : throw new InvalidDataException($"an address must be 4 or 16 bytes, not {bytes.Length}");
 
-    public static Ip? ToIpOrNone(this ByteString bytes) => bytes.IsEmpty ? null : bytes.ToIp();
+    public static Ip? ToIpOrNull(this ByteString bytes) => bytes.IsEmpty ? null : bytes.ToIp();
 
     public static Schema.Prefix ToProto(this Prefix prefix) =>
         new() { First = prefix.First.ToBytes(), Length = (uint)prefix.Length };
 
-    public static Prefix ToDomain(this Schema.Prefix? proto, string what)
+    public static Prefix ToDomain(this Schema.Prefix? proto, string fieldName)
     {
-        var (first, length) = (Present(proto, what).First.ToIp(), CheckedLength(proto!.First, proto.Length));
-        var prefix = Prefix.Of(first, length);
+        var (first, length) = (Require(proto, fieldName).First.ToIp(), CheckedLength(proto!.First, proto.Length));
+        var prefix = Prefix.Create(first, length);
         return prefix.First == first ? prefix : throw new InvalidDataException($"{first}/{length} has host bits set");
     }
 
@@ -84,7 +84,7 @@ internal static class ValuesMapping
     public static EndpointId ToEndpointId(this ByteString bytes) => EndpointId.From(ToGuid(bytes, "an endpoint ID"));
 
     /// <summary>Converts a number to an enum value, and throws if this version does not define it.</summary>
-    public static TEnum Known<TEnum>(int number)
+    public static TEnum ToEnum<TEnum>(int number)
         where TEnum : struct, Enum
     {
         var value = number is > 0 and <= byte.MaxValue ? (TEnum)Enum.ToObject(typeof(TEnum), (byte)number) : default;
@@ -93,8 +93,8 @@ internal static class ValuesMapping
             : throw new InvalidDataException($"this version does not support {typeof(TEnum).Name} value {number}");
     }
 
-    public static T Present<T>(T? value, string what)
-        where T : class => value ?? throw new InvalidDataException($"required field '{what}' is missing");
+    public static T Require<T>(T? value, string fieldName)
+        where T : class => value ?? throw new InvalidDataException($"required field '{fieldName}' is missing");
 
     private static int CheckedLength(ByteString address, uint length) =>
         length <= address.Length * 8
@@ -103,8 +103,8 @@ internal static class ValuesMapping
 
     private static ByteString HexToBytes(string hex) => ByteString.CopyFrom(Convert.FromHexString(hex));
 
-    private static Guid ToGuid(ByteString bytes, string what) =>
+    private static Guid ToGuid(ByteString bytes, string fieldName) =>
         bytes.Length == IdBytes
             ? new Guid(bytes.Span, bigEndian: true)
-            : throw new InvalidDataException($"{what} must be {IdBytes} bytes, not {bytes.Length}");
+            : throw new InvalidDataException($"{fieldName} must be {IdBytes} bytes, not {bytes.Length}");
 }

@@ -17,23 +17,26 @@ public static class ExportFile
     /// <exception cref="IOException">The file exists, or cannot be written.</exception>
     public static void Write(string path, IReadOnlyCollection<ExportedEvent> events)
     {
-        var full = Path.GetFullPath(path);
-        if (Path.Exists(full))
-            throw new IOException($"export file {full} already exists. Specify a different file.");
-        var unfinished = Path.Combine(Path.GetDirectoryName(full)!, $".{Path.GetFileName(full)}.{Guid.NewGuid():N}");
+        var fullPath = Path.GetFullPath(path);
+        if (Path.Exists(fullPath))
+            throw new IOException($"export file {fullPath} already exists. Specify a different file.");
+        var tempPath = Path.Combine(
+            Path.GetDirectoryName(fullPath)!,
+            $".{Path.GetFileName(fullPath)}.{Guid.NewGuid():N}"
+        );
         try
         {
-            using (var file = new FileStream(unfinished, FileMode.CreateNew))
+            using (var file = new FileStream(tempPath, FileMode.CreateNew))
             {
-                file.Write(Text(events));
+                file.Write(Serialize(events));
                 file.Flush(flushToDisk: true);
             }
 
-            DurableFile.Name(unfinished, full);
+            DurableFile.Rename(tempPath, fullPath);
         }
         finally
         {
-            File.Delete(unfinished);
+            File.Delete(tempPath);
         }
     }
 
@@ -57,10 +60,10 @@ public static class ExportFile
             );
         }
 
-        var events = lines[1..^1].Select(Event).ToList();
+        var events = lines[1..^1].Select(ParseEvent).ToList();
         foreach (var stream in events.GroupBy(e => e.PersistenceId))
         {
-            if (stream.Select((e, at) => e.SequenceNr == at + 1).Contains(false))
+            if (stream.Select((e, index) => e.SequenceNr == index + 1).Contains(false))
             {
                 throw new InvalidDataException(
                     $"{path}: the events of {stream.Key} are not numbered consecutively from 1."
@@ -73,24 +76,24 @@ public static class ExportFile
         return events;
     }
 
-    private static byte[] Text(IEnumerable<ExportedEvent> events)
+    private static byte[] Serialize(IEnumerable<ExportedEvent> events)
     {
-        List<string> lines = [Header(), .. events.Select(Line)];
+        List<string> lines = [Header(), .. events.Select(FormatEvent)];
         lines.Add(Trailer(lines));
         return Encoding.UTF8.GetBytes(string.Join('\n', lines) + "\n");
     }
 
     private static string Header() => $$"""{"format":"{{Format}}","version":{{Version}}}""";
 
-    private static string Line(ExportedEvent e) =>
+    private static string FormatEvent(ExportedEvent e) =>
         $$"""{"id":{{Quote(e.PersistenceId)}},"nr":{{e.SequenceNr}},"event":{{Quote(e.Manifest)}},"payload":"{{Convert.ToBase64String(e.Payload)}}"}""";
 
-    private static string Trailer(IReadOnlyCollection<string> before) =>
-        $$"""{"events":{{before.Count - 1}},"sha256":"{{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', before))))}}"}""";
+    private static string Trailer(IReadOnlyCollection<string> lines) =>
+        $$"""{"events":{{lines.Count - 1}},"sha256":"{{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', lines))))}}"}""";
 
     private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
 
-    private static ExportedEvent Event(string line)
+    private static ExportedEvent ParseEvent(string line)
     {
         using var json = JsonDocument.Parse(line);
         var e = json.RootElement;

@@ -6,11 +6,12 @@ namespace IpvlanActors.Journal.Transfer;
 /// <param name="Payload">The event as serialized by <see cref="JournalEvents"/>.</param>
 public sealed record ExportedEvent(string PersistenceId, long SequenceNr, string Manifest, byte[] Payload)
 {
-    public static ExportedEvent Of(string id, long number, object @event) =>
-        new(id, number, JournalEvents.Manifest(@event), JournalEvents.Write(@event));
+    public static ExportedEvent Create(string id, long sequenceNr, object @event) =>
+        new(id, sequenceNr, JournalEvents.Manifest(@event), JournalEvents.Write(@event));
 
     /// <summary>Returns whether the ID holds cluster-wide state rather than host state.</summary>
-    public static bool IsOfRegistry(string id) => id == PersistenceIds.Registry || PersistenceIds.IsNetwork(id, out _);
+    public static bool IsRegistryStream(string id) =>
+        id == PersistenceIds.Registry || PersistenceIds.IsNetwork(id, out _);
 
     /// <exception cref="UnreadableEventException">The payload cannot be decoded.</exception>
     public object Read()
@@ -28,9 +29,9 @@ public sealed record ExportedEvent(string PersistenceId, long SequenceNr, string
     /// <summary>
     /// Compares two events after reserializing them, because an older version may have written different bytes.
     /// </summary>
-    public bool SaysTheSameAs(ExportedEvent other) =>
+    public bool IsEquivalentTo(ExportedEvent other) =>
         (PersistenceId, SequenceNr) == (other.PersistenceId, other.SequenceNr)
-        && Today(Read()).SequenceEqual(Today(other.Read()));
+        && Reserialize(Read()).SequenceEqual(Reserialize(other.Read()));
 
-    private static byte[] Today(object @event) => JournalEvents.Write(@event);
+    private static byte[] Reserialize(object @event) => JournalEvents.Write(@event);
 }

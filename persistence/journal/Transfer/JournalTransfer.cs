@@ -33,9 +33,11 @@ public static class JournalTransfer
                     .Read(journal, progress)
                     .Where(e =>
                         e.Row.SerializerId == JournalSerializer.Id
-                        && (!onlyRegistry || ExportedEvent.IsOfRegistry(e.Row.PersistenceId))
+                        && (!onlyRegistry || ExportedEvent.IsRegistryStream(e.Row.PersistenceId))
                     )
-                    .Select(e => ExportedEvent.Of(e.Row.PersistenceId, e.Row.SequenceNr, JournalReader.Decode(e.Row))),
+                    .Select(e =>
+                        ExportedEvent.Create(e.Row.PersistenceId, e.Row.SequenceNr, JournalReader.Decode(e.Row))
+                    ),
             ]
         );
 
@@ -48,15 +50,15 @@ public static class JournalTransfer
     )
     {
         progress?.Report(new("reading"));
-        await using var journal = new OpenJournal(persistence);
+        await using var journal = new JournalSession(persistence);
         var registry = await journal.Read(PersistenceIds.Registry);
         var events = registry.ToList();
-        foreach (var network in registry.SelectMany(e => NetworksIn(e.Read())).Distinct())
+        foreach (var network in registry.SelectMany(e => GetNetworkIds(e.Read())).Distinct())
             events.AddRange(await journal.Read(PersistenceIds.Network(network)));
         return Write(destination, events);
 
         // A network that is in conflict with another has a journal but no reserved name.
-        static IEnumerable<NetworkId> NetworksIn(object @event) =>
+        static IEnumerable<NetworkId> GetNetworkIds(object @event) =>
             @event switch
             {
                 NetworkNameReserved e => [e.Network],
@@ -83,30 +85,30 @@ public static class JournalTransfer
             .Select(s => s.ToList())
             .OrderBy(s => s[0].PersistenceId == PersistenceIds.Registry)
             .ToList();
-        await using var journal = new OpenJournal(persistence);
+        await using var journal = new JournalSession(persistence);
         var missing = new List<List<ExportedEvent>>();
         var events = streams.Sum(s => s.Count);
         foreach (var stream in streams)
         {
-            var held = await journal.Read(stream[0].PersistenceId);
-            if (held.Count > stream.Count || !held.Zip(stream).All(p => p.First.SaysTheSameAs(p.Second)))
+            var existing = await journal.Read(stream[0].PersistenceId);
+            if (existing.Count > stream.Count || !existing.Zip(stream).All(p => p.First.IsEquivalentTo(p.Second)))
             {
                 throw new IOException(
-                    $"cannot import {file}: the journal already has {held.Count} events for {stream[0].PersistenceId} "
+                    $"cannot import {file}: the journal already has {existing.Count} events for {stream[0].PersistenceId} "
                         + "that do not match the export. Nothing was changed. Import into a journal that has no events "
                         + "for this ID."
                 );
             }
 
-            if (held.Count < stream.Count)
-                missing.Add(stream[held.Count..]);
+            if (existing.Count < stream.Count)
+                missing.Add(stream[existing.Count..]);
         }
 
-        var (written, all) = (0, missing.Sum(s => s.Count));
+        var (written, total) = (0, missing.Sum(s => s.Count));
         foreach (var stream in missing)
         {
             await journal.Append(stream[0].PersistenceId, stream);
-            progress?.Report(new("writing", written += stream.Count, all));
+            progress?.Report(new("writing", written += stream.Count, total));
         }
 
         return new(file, streams.Count, events, events - missing.Sum(s => s.Count));

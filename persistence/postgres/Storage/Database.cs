@@ -4,65 +4,65 @@ using Npgsql;
 namespace IpvlanActors.Postgres.Storage;
 
 /// <summary>Provides database access and creates the tables on first use.</summary>
-internal sealed class Database(string connectionString, Health health) : IDisposable
+internal sealed class Database(string connectionString, DatabaseHealth health) : IDisposable
 {
-    private readonly NpgsqlDataSource _source = Source(connectionString);
-    private readonly OrderById _order = new();
+    private readonly NpgsqlDataSource _source = CreateDataSource(connectionString);
+    private readonly PerIdQueue _queue = new();
     private volatile bool _hasTables;
 
-    public string Name { get; } = ConnectionDefaults.NameOf(connectionString);
+    public string Name { get; } = ConnectionDefaults.GetDisplayName(connectionString);
 
     public string User { get; } = new NpgsqlConnectionStringBuilder(connectionString).Username ?? Environment.UserName;
 
-    public Health Health => health;
+    public DatabaseHealth Health => health;
 
     /// <summary>Builds a data source with TLS and integrated security, but only the basic type mappings.</summary>
-    public static NpgsqlDataSource Source(string connectionString) =>
-        new NpgsqlSlimDataSourceBuilder(ConnectionDefaults.Of(connectionString).ConnectionString)
+    public static NpgsqlDataSource CreateDataSource(string connectionString) =>
+        new NpgsqlSlimDataSourceBuilder(ConnectionDefaults.Apply(connectionString).ConnectionString)
             .EnableTransportSecurity()
             .EnableIntegratedSecurity()
             .Build();
 
     /// <summary>Runs the work after all earlier operations on the same ID.</summary>
-    public Task<T> Take<T>(string persistenceId, Func<Task<T>> work) => _order.Take(persistenceId, work);
+    public Task<T> Enqueue<T>(string persistenceId, Func<Task<T>> work) => _queue.Enqueue(persistenceId, work);
 
     /// <summary>Executes the statements atomically, after earlier operations on the same ID.</summary>
     public Task<int> Write(
         string persistenceId,
         IEnumerable<NpgsqlBatchCommand> statements,
         CancellationToken cancellationToken
-    ) => _order.Take(persistenceId, async () =>
+    ) => _queue.Enqueue(persistenceId, async () =>
         {
             await using var connection = await Open(cancellationToken);
             return await Execute(connection, statements, cancellationToken);
         });
 
     /// <summary>Returns the first row or the default value, after earlier operations on the same ID.</summary>
-    public Task<T?> First<T>(
+    public Task<T?> ReadFirst<T>(
         string persistenceId,
-        Func<NpgsqlBatchCommand> question,
-        Func<NpgsqlDataReader, T> row,
+        Func<NpgsqlBatchCommand> query,
+        Func<NpgsqlDataReader, T> mapRow,
         CancellationToken cancellationToken
     ) =>
-        _order.Take(persistenceId, () =>
-            Patience.Ask(
-                () => Read(question(), row, cancellationToken).FirstOrDefaultAsync(cancellationToken).AsTask(),
+        _queue.Enqueue(persistenceId, () =>
+            DatabaseRetry.Run(
+                () => Read(query(), mapRow, cancellationToken).FirstOrDefaultAsync(cancellationToken).AsTask(),
                 cancellationToken
             )
         );
 
     /// <summary>Streams the rows of a query.</summary>
     public async IAsyncEnumerable<T> Read<T>(
-        NpgsqlBatchCommand question,
-        Func<NpgsqlDataReader, T> row,
+        NpgsqlBatchCommand query,
+        Func<NpgsqlDataReader, T> mapRow,
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
         await using var connection = await Open(cancellationToken);
-        await using var batch = new NpgsqlBatch(connection) { BatchCommands = { question } };
-        await using var rows = await Told(() => batch.ExecuteReaderAsync(cancellationToken));
+        await using var batch = new NpgsqlBatch(connection) { BatchCommands = { query } };
+        await using var rows = await TrackHealth(() => batch.ExecuteReaderAsync(cancellationToken));
         while (await rows.ReadAsync(cancellationToken))
-            yield return row(rows);
+            yield return mapRow(rows);
     }
 
     /// <summary>Executes the statements in one transaction and one round trip.</summary>
@@ -75,16 +75,19 @@ internal sealed class Database(string connectionString, Health health) : IDispos
         await using var batch = new NpgsqlBatch(connection);
         foreach (var statement in statements)
             batch.BatchCommands.Add(statement);
-        return await Told(() => batch.ExecuteNonQueryAsync(cancellationToken));
+        return await TrackHealth(() => batch.ExecuteNonQueryAsync(cancellationToken));
     }
 
     public async Task<NpgsqlConnection> Open(CancellationToken cancellationToken)
     {
-        var connection = await Told(() => _source.OpenConnectionAsync(cancellationToken).AsTask(), isProof: false);
+        var connection = await TrackHealth(
+            () => _source.OpenConnectionAsync(cancellationToken).AsTask(),
+            provesAvailability: false
+        );
         try
         {
             if (!_hasTables)
-                await Make(Schema.Exists, Schema.Create, connection, cancellationToken);
+                await EnsureCreated(Schema.Exists, Schema.Create, connection, cancellationToken);
             _hasTables = true;
             return connection;
         }
@@ -95,46 +98,46 @@ internal sealed class Database(string connectionString, Health health) : IDispos
         }
     }
 
-    public static Task MakeTermTable(NpgsqlConnection connection, CancellationToken cancellationToken) =>
-        Make(TermTable.Exists, TermTable.CreateOnce, connection, cancellationToken);
+    public static Task EnsureTermTable(NpgsqlConnection connection, CancellationToken cancellationToken) =>
+        EnsureCreated(TermTable.Exists, TermTable.CreateWithLock, connection, cancellationToken);
 
     public void Dispose() => _source.Dispose();
 
     /// <summary>Checks for the tables first, so that no CREATE privilege is needed if they exist.</summary>
-    private static async Task Make(
+    private static async Task EnsureCreated(
         string exists,
         string create,
         NpgsqlConnection connection,
         CancellationToken cancellationToken
     )
     {
-        await using var look = new NpgsqlCommand(exists, connection);
-        if (await look.ExecuteScalarAsync(cancellationToken) is true)
+        await using var existsCommand = new NpgsqlCommand(exists, connection);
+        if (await existsCommand.ExecuteScalarAsync(cancellationToken) is true)
             return;
-        await using var make = new NpgsqlCommand(create, connection);
-        await make.ExecuteNonQueryAsync(cancellationToken);
+        await using var createCommand = new NpgsqlCommand(create, connection);
+        await createCommand.ExecuteNonQueryAsync(cancellationToken);
     }
 
     /// <summary>
     /// Runs an operation and updates the health status. An outage clears the pool, whose connections are dead if the
     /// server stopped.
     /// </summary>
-    /// <param name="isProof">
+    /// <param name="provesAvailability">
     /// Whether success proves availability. Opening a pooled connection does not contact the server.
     /// </param>
-    private async Task<T> Told<T>(Func<Task<T>> work, bool isProof = true)
+    private async Task<T> TrackHealth<T>(Func<Task<T>> work, bool provesAvailability = true)
     {
         try
         {
-            var answer = await work();
-            if (isProof)
-                health.Answers();
-            return answer;
+            var result = await work();
+            if (provesAvailability)
+                health.ReportAvailable();
+            return result;
         }
-        catch (Exception e) when (Faults.IsAway(e))
+        catch (Exception e) when (PostgresErrors.IsTransient(e))
         {
             _source.Clear();
-            health.Fails(e);
+            health.ReportUnavailable(e);
             throw;
         }
     }

@@ -73,7 +73,8 @@ internal static class Schema
         SELECT ordering, $3, sequence_number, persistence_id FROM journal WHERE persistence_id = $1 AND sequence_number = $2
         """;
 
-    public const string Highest = "SELECT COALESCE(MAX(sequence_number), 0) FROM journal WHERE persistence_id = $1";
+    public const string HighestSequenceNr =
+        "SELECT COALESCE(MAX(sequence_number), 0) FROM journal WHERE persistence_id = $1";
 
     public const string Replay = """
         SELECT sequence_number, created, identifier, manifest, message FROM journal
@@ -99,13 +100,13 @@ internal static class Schema
             snapshot = excluded.snapshot, manifest = excluded.manifest, serializer_id = excluded.serializer_id
         """;
 
-    private const string SnapshotChoice =
+    private const string SnapshotFilter =
         " FROM snapshot WHERE persistence_id = $1 AND sequence_number BETWEEN $2 AND $3 AND created BETWEEN $4 AND $5";
 
     public const string LoadSnapshot =
         "SELECT sequence_number, created, serializer_id, manifest, snapshot"
-        + SnapshotChoice
+        + SnapshotFilter
         + " ORDER BY sequence_number DESC LIMIT 1";
 
-    public const string DeleteSnapshots = "DELETE" + SnapshotChoice;
+    public const string DeleteSnapshots = "DELETE" + SnapshotFilter;
 }

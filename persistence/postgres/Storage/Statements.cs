@@ -9,7 +9,7 @@ internal static class Statements
 {
     /// <summary>Builds one append transaction, starting with the term check if there is a term.</summary>
     /// <param name="writer">The ID of the journal instance that writes.</param>
-    public static IEnumerable<NpgsqlBatchCommand> Append(Term? term, string writer, IEnumerable<Append> appends)
+    public static IEnumerable<NpgsqlBatchCommand> Append(Term? term, string writer, IEnumerable<PendingAppend> appends)
     {
         if (term is not null)
             yield return Statement(TermTable.Append, Text(term.Writer), Number(term.Writes));
@@ -17,27 +17,28 @@ internal static class Statements
         {
             for (var n = 0; n < append.Rows.Count; n++)
             {
-                foreach (var statement in Insert(append.Rows[n], writer, n == 0 ? append.After : 0))
+                foreach (var statement in Insert(append.Rows[n], writer, n == 0 ? append.Predecessor : 0))
                     yield return statement;
             }
         }
     }
 
-    public static NpgsqlBatchCommand Begin(string writer, string host) =>
+    public static NpgsqlBatchCommand BeginTerm(string writer, string host) =>
         Statement(TermTable.Begin, Text(writer), Text(host));
 
-    public static NpgsqlBatchCommand Holder() => new(TermTable.Holder);
+    public static NpgsqlBatchCommand SelectTerm() => new(TermTable.SelectCurrent);
 
-    public static Term Term(NpgsqlDataReader row) =>
+    public static Term ReadTerm(NpgsqlDataReader row) =>
         new(row.GetInt64(0), row.GetString(1), row.GetString(2), row.GetDateTime(3), row.GetInt64(4));
 
-    public static NpgsqlBatchCommand Highest(string persistenceId) => Statement(Schema.Highest, Text(persistenceId));
+    public static NpgsqlBatchCommand HighestSequenceNr(string persistenceId) =>
+        Statement(Schema.HighestSequenceNr, Text(persistenceId));
 
     public static NpgsqlBatchCommand Replay(EventRange range) =>
         Statement(Schema.Replay, Text(range.PersistenceId), Number(range.From), Number(range.To), Number(range.Max));
 
     public static EventRow Event(string persistenceId, NpgsqlDataReader row) =>
-        new(persistenceId, row.GetInt64(0), row.GetInt64(1), Payload(row), Tags: null);
+        new(persistenceId, row.GetInt64(0), row.GetInt64(1), ReadPayload(row), Tags: null);
 
     public static NpgsqlBatchCommand DeleteEvents(string persistenceId, long toSequenceNr) =>
         Statement(Schema.DeleteEvents, Text(persistenceId), Number(toSequenceNr));
@@ -55,15 +56,15 @@ internal static class Statements
 
     public static NpgsqlBatchCommand Load(SnapshotRange range) => Snapshots(Schema.LoadSnapshot, range);
 
-    public static SnapshotRow Snapshot(string persistenceId, NpgsqlDataReader row) =>
-        new(persistenceId, row.GetInt64(0), row.GetInt64(1), Payload(row));
+    public static SnapshotRow ReadSnapshot(string persistenceId, NpgsqlDataReader row) =>
+        new(persistenceId, row.GetInt64(0), row.GetInt64(1), ReadPayload(row));
 
     public static NpgsqlBatchCommand Delete(SnapshotRange range) => Snapshots(Schema.DeleteSnapshots, range);
 
-    private static IEnumerable<NpgsqlBatchCommand> Insert(EventRow row, string writer, long after)
+    private static IEnumerable<NpgsqlBatchCommand> Insert(EventRow row, string writer, long predecessor)
     {
-        yield return after > 0
-            ? Statement(Schema.InsertNextEvent, [.. Event(row, writer), Number(after)])
+        yield return predecessor > 0
+            ? Statement(Schema.InsertNextEvent, [.. Event(row, writer), Number(predecessor)])
             : Statement(Schema.InsertEvent, Event(row, writer));
         foreach (var tag in row.Tags ?? [])
             yield return Statement(Schema.InsertTag, Text(row.PersistenceId), Number(row.SequenceNr), Text(tag));
@@ -90,7 +91,7 @@ internal static class Statements
             Number(range.ToAt)
         );
 
-    private static SerializedPayload Payload(NpgsqlDataReader row) =>
+    private static SerializedPayload ReadPayload(NpgsqlDataReader row) =>
         new(row.GetInt32(2), row.GetString(3), row.GetFieldValue<byte[]>(4));
 
     private static NpgsqlBatchCommand Statement(string sql, params ReadOnlySpan<NpgsqlParameter> values)

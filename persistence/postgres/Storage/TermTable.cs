@@ -9,7 +9,7 @@ namespace IpvlanActors.Postgres.Storage;
 internal static class TermTable
 {
     /// <summary>The name of the constraint that rejects an append.</summary>
-    public const string IsOwn = "journal_term_is_own";
+    public const string OwnerConstraint = "journal_term_is_own";
 
     public const string Exists = "SELECT to_regclass('journal_term') IS NOT NULL";
 
@@ -19,11 +19,11 @@ internal static class TermTable
         + "BIGINT NOT NULL, "
         + "writer TEXT NOT NULL, host TEXT NOT NULL, since TIMESTAMPTZ NOT NULL DEFAULT now(), writes BIGINT NOT NULL, "
         + "CONSTRAINT "
-        + IsOwn
+        + OwnerConstraint
         + " CHECK (writes >= 0))";
 
     /// <summary>Creates the table under an advisory lock. See <see cref="Schema.Create"/>.</summary>
-    public const string CreateOnce = "SELECT pg_advisory_xact_lock(7206149358); " + Create;
+    public const string CreateWithLock = "SELECT pg_advisory_xact_lock(7206149358); " + Create;
 
     /// <summary>
     /// Starts a term. It waits for any append in progress, so later reads see all writes of earlier terms.
@@ -41,7 +41,7 @@ internal static class TermTable
     public const string Append =
         "UPDATE journal_term SET writes = CASE WHEN writer = $1 AND writes = $2 THEN writes + 1 ELSE -1 END";
 
-    public const string Holder = "SELECT term, writer, host, since, writes FROM journal_term";
+    public const string SelectCurrent = "SELECT term, writer, host, since, writes FROM journal_term";
 }
 
 /// <summary>The row of <see cref="TermTable"/>.</summary>

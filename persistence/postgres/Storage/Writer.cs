@@ -13,33 +13,33 @@ namespace IpvlanActors.Postgres.Storage;
 /// <param name="host">This host's name, which is reported to the writer that it supersedes.</param>
 internal sealed class Writer(Database database, string host, PostgresMonitor monitor) : IDisposable
 {
-    private const int MostTogether = 500;
+    private const int MaxBatchSize = 500;
 
     private readonly string _id = Guid.NewGuid().ToString("N");
-    private readonly ConcurrentQueue<Append> _waiting = [];
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly ConcurrentQueue<PendingAppend> _pending = [];
+    private readonly SemaphoreSlim _writeLock = new(1);
 
     /// <summary>The current term, or null when writing without one, as earlier versions do.</summary>
     private Term? _term;
 
-    private bool _hasBegun;
+    private bool _termStarted;
 
     /// <summary>Why writes are blocked for the rest of this term, or null.</summary>
-    private string? _ended;
+    private string? _termEndReason;
 
     /// <returns>How many rows are stored.</returns>
-    public async Task<int> Write(Append append)
+    public async Task<int> Write(PendingAppend append)
     {
-        _waiting.Enqueue(append);
-        await _turn.WaitAsync();
+        _pending.Enqueue(append);
+        await _writeLock.WaitAsync();
         try
         {
             while (!append.IsDone) // the previous lock holder may have committed it already
-                await StoreTogether(Next());
+                await StoreBatch(DequeueBatch());
         }
         finally
         {
-            _turn.Release();
+            _writeLock.Release();
         }
 
         if (append.Failure is { } failure)
@@ -50,115 +50,120 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     /// <summary>
     /// Starts a term, retrying briefly during an outage. Later reads see all writes of earlier terms.
     /// </summary>
-    public async Task Begin(CancellationToken cancellationToken)
+    public async Task BeginTerm(CancellationToken cancellationToken)
     {
-        await _turn.WaitAsync(cancellationToken);
+        await _writeLock.WaitAsync(cancellationToken);
         try
         {
-            (_hasBegun, _ended) = (true, $"failed to start a new registry term in {database.Name}");
-            _term = await Patience.Ask(() => TakeNextTerm(cancellationToken), cancellationToken);
-            _ended = null;
+            (_termStarted, _termEndReason) = (true, $"failed to start a new registry term in {database.Name}");
+            _term = await DatabaseRetry.Run(() => AcquireNextTerm(cancellationToken), cancellationToken);
+            _termEndReason = null;
         }
         finally
         {
-            _turn.Release();
+            _writeLock.Release();
         }
     }
 
     /// <summary>
     /// Checks that the database is available and the term is current. Called periodically, because writes may be rare.
     /// </summary>
-    public async Task Look()
+    public async Task CheckHealth()
     {
-        if (!_hasBegun || (_ended is not null && !database.Health.IsAway) || !await _turn.WaitAsync(TimeSpan.Zero))
+        if (
+            !_termStarted
+            || (_termEndReason is not null && !database.Health.IsUnavailable)
+            || !await _writeLock.WaitAsync(TimeSpan.Zero)
+        )
             return;
         try
         {
-            if (_term is null || _ended is not null)
-                await database.Read(Statements.Highest(""), row => row.GetInt64(0)).FirstAsync();
+            if (_term is null || _termEndReason is not null)
+                await database.Read(Statements.HighestSequenceNr(""), row => row.GetInt64(0)).FirstAsync();
             else
-                await IsStored(isOpen: false);
+                await IsStored(outcomeUnknown: false);
         }
-        catch (Exception e) when (e is TermEndedException || Faults.IsAway(e))
+        catch (Exception e) when (e is TermEndedException || PostgresErrors.IsTransient(e))
         {
             // The error is already recorded, and the next write reports it.
         }
         finally
         {
-            _turn.Release();
+            _writeLock.Release();
         }
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _writeLock.Dispose();
 
-    private List<Append> Next()
+    private List<PendingAppend> DequeueBatch()
     {
-        var next = new List<Append>();
-        while (next.Count < MostTogether && _waiting.TryDequeue(out var append))
-            next.Add(append);
-        return next;
+        var batch = new List<PendingAppend>();
+        while (batch.Count < MaxBatchSize && _pending.TryDequeue(out var append))
+            batch.Add(append);
+        return batch;
     }
 
     /// <summary>
     /// Stores the appends in one transaction. If one is rejected, all roll back and are retried individually.
     /// </summary>
-    private async Task StoreTogether(List<Append> appends)
+    private async Task StoreBatch(List<PendingAppend> appends)
     {
         try
         {
             await Store(appends);
             appends.ForEach(a => a.Finish());
         }
-        catch (PostgresException e) when (appends.Count > 1 && !Faults.IsAway(e))
+        catch (PostgresException e) when (appends.Count > 1 && !PostgresErrors.IsTransient(e))
         {
             foreach (var append in appends)
-                await StoreTogether([append]);
+                await StoreBatch([append]);
         }
         catch (Exception e)
         {
-            database.Health.Refuses();
-            Faults.Mark(e);
+            database.Health.ReportWriteFailure();
+            PostgresErrors.MarkNotStored(e);
             appends.ForEach(a => a.Finish(e));
         }
     }
 
-    private async Task Store(List<Append> appends)
+    private async Task Store(List<PendingAppend> appends)
     {
-        var (asked, isOpen, isDisputed) = (Stopwatch.GetTimestamp(), false, false);
+        var (started, outcomeUnknown, termCheckFailed) = (Stopwatch.GetTimestamp(), false, false);
         while (true)
         {
-            if (_ended is not null)
-                throw new TermEndedException(_ended);
+            if (_termEndReason is not null)
+                throw new TermEndedException(_termEndReason);
             var isSent = false;
             try
             {
-                if (isDisputed && await IsStored(isOpen))
+                if (termCheckFailed && await IsStored(outcomeUnknown))
                     return;
                 await using var connection = await database.Open(CancellationToken.None);
                 isSent = true;
                 await database.Execute(connection, Statements.Append(_term, _id, appends));
-                Count();
+                RecordCommit();
                 return;
             }
-            catch (PostgresException e) when (_term is not null && !isDisputed && Faults.IsOfTerm(e))
+            catch (PostgresException e)
+                when (_term is not null && !termCheckFailed && PostgresErrors.IsTermViolation(e))
             {
-                isDisputed = true;
+                termCheckFailed = true;
             }
-            catch (PostgresException e) when (appends.Count == 1 && Faults.IsOfPredecessor(e))
+            catch (PostgresException e) when (appends.Count == 1 && PostgresErrors.IsMissingPredecessor(e))
             {
-                throw Lost($"event {appends[0].After} of {appends[0].Rows[0].PersistenceId} is missing");
+                throw OnCommitsLost($"event {appends[0].Predecessor} of {appends[0].Rows[0].PersistenceId} is missing");
             }
-            catch (Exception e) when (Faults.IsAway(e))
+            catch (Exception e) when (PostgresErrors.IsTransient(e))
             {
-                isOpen |= isSent && Faults.LeavesOpen(e);
-                if (Stopwatch.GetElapsedTime(asked) > Patience.Limit || (isOpen && _term is null))
-                    throw GiveUp(isOpen, e);
-                await Task.Delay(Patience.Pause);
+                outcomeUnknown |= isSent && PostgresErrors.IsOutcomeUnknown(e);
+                if (Stopwatch.GetElapsedTime(started) > DatabaseRetry.MaxDuration || (outcomeUnknown && _term is null))
+                    throw CreateFinalError(outcomeUnknown, e);
+                await Task.Delay(DatabaseRetry.Delay);
             }
         }
     }
 
-    private void Count()
+    private void RecordCommit()
     {
         if (_term is not null)
             monitor.Term = _term = _term with { Writes = _term.Writes + 1 };
@@ -168,99 +173,99 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     /// Returns the final error. An unknown outcome ends the term, so the transaction cannot commit once the next
     /// begins.
     /// </summary>
-    /// <param name="isOpen">Whether the transaction's outcome is unknown.</param>
-    private Exception GiveUp(bool isOpen, Exception cause)
+    /// <param name="outcomeUnknown">Whether the transaction's outcome is unknown.</param>
+    private Exception CreateFinalError(bool outcomeUnknown, Exception cause)
     {
-        if (!isOpen)
-            return new IOException(database.Health.Words, cause);
+        if (!outcomeUnknown)
+            return new IOException(database.Health.Description, cause);
         if (_term is not null)
-            _ended = $"{database.Health.Words}; the outcome of the last write is unknown";
-        return new TimeoutException(database.Health.Words, cause);
+            _termEndReason = $"{database.Health.Description}; the outcome of the last write is unknown";
+        return new TimeoutException(database.Health.Description, cause);
     }
 
-    /// <param name="isOpen">Whether the transaction was sent without a reply.</param>
+    /// <param name="outcomeUnknown">Whether the transaction was sent without a reply.</param>
     /// <returns>True if the transaction committed and only its reply was lost.</returns>
     /// <exception cref="TermEndedException">Another writer took over, or commits were lost.</exception>
-    private async Task<bool> IsStored(bool isOpen)
+    private async Task<bool> IsStored(bool outcomeUnknown)
     {
-        var (own, now) = (_term!, await Holder(CancellationToken.None));
-        if (now?.Writer == own.Writer && now.Writes == own.Writes)
+        var (expected, current) = (_term!, await ReadCurrentTerm(CancellationToken.None));
+        if (current?.Writer == expected.Writer && current.Writes == expected.Writes)
             return false;
-        if (isOpen && now?.Writer == own.Writer && now.Writes == own.Writes + 1)
+        if (outcomeUnknown && current?.Writer == expected.Writer && current.Writes == expected.Writes + 1)
         {
-            Count();
+            RecordCommit();
             return true;
         }
 
-        if (now?.Number > own.Number)
+        if (current?.Number > expected.Number)
         {
-            _ended = string.Create(
+            _termEndReason = string.Create(
                 CultureInfo.InvariantCulture,
-                $"host {now.Host} took over the registry in {database.Name} at {now.Since:yyyy-MM-dd HH:mm:ss} UTC "
-                    + $"(term {now.Number}), so {host} (term {own.Number}) has stopped writing"
+                $"host {current.Host} took over the registry in {database.Name} at {current.Since:yyyy-MM-dd HH:mm:ss} UTC "
+                    + $"(term {current.Number}), so {host} (term {expected.Number}) has stopped writing"
             );
-            throw new TermEndedException(_ended);
+            throw new TermEndedException(_termEndReason);
         }
 
-        throw Lost(Missing(own, now));
+        throw OnCommitsLost(DescribeLoss(expected, current));
     }
 
-    private static string Missing(Term own, Term? now) =>
-        now?.Writer == own.Writer
-            ? $"found {now.Writes} of the {own.Writes} transactions committed in term {own.Number}"
-            : $"registry term {own.Number}, written by host {own.Host}, is missing";
+    private static string DescribeLoss(Term expected, Term? current) =>
+        current?.Writer == expected.Writer
+            ? $"found {current.Writes} of the {expected.Writes} transactions committed in term {expected.Number}"
+            : $"registry term {expected.Number}, written by host {expected.Host}, is missing";
 
-    private TermEndedException Lost(string what)
+    private TermEndedException OnCommitsLost(string details)
     {
-        var why =
-            $"{database.Name} has lost commits ({what}): it was restored from a backup or failed over to a lagging "
+        var reason =
+            $"{database.Name} has lost commits ({details}): it was restored from a backup or failed over to a lagging "
             + "replica";
-        if (_hasBegun)
+        if (_termStarted)
         {
-            database.Health.LostCommits(what);
+            database.Health.ReportLostCommits(details);
             monitor.Term = null; // do not report the loss again in the next term
-            _ended = why;
+            _termEndReason = reason;
         }
 
-        return new(why);
+        return new(reason);
     }
 
     /// <returns>The new term, or null if the user lacks privileges for the term table.</returns>
-    private async Task<Term?> TakeNextTerm(CancellationToken cancellationToken)
+    private async Task<Term?> AcquireNextTerm(CancellationToken cancellationToken)
     {
         try
         {
             await using var connection = await database.Open(cancellationToken);
-            await Database.MakeTermTable(connection, cancellationToken);
-            var now = await Holder(cancellationToken);
+            await Database.EnsureTermTable(connection, cancellationToken);
+            var current = await ReadCurrentTerm(cancellationToken);
             if (
-                monitor.Term is { } own
-                && !(now?.Number > own.Number)
-                && !(now?.Writer == own.Writer && now.Writes >= own.Writes)
+                monitor.Term is { } expected
+                && !(current?.Number > expected.Number)
+                && !(current?.Writer == expected.Writer && current.Writes >= expected.Writes)
             )
             {
-                database.Health.LostCommits(Missing(own, now));
+                database.Health.ReportLostCommits(DescribeLoss(expected, current));
             }
 
             var writer = Guid.NewGuid().ToString("N");
             var number = await database
-                .Read(Statements.Begin(writer, host), row => row.GetInt64(0), cancellationToken)
+                .Read(Statements.BeginTerm(writer, host), row => row.GetInt64(0), cancellationToken)
                 .FirstAsync(cancellationToken);
             return monitor.Term = new(number, writer, host, TimeProvider.System.GetUtcNow().UtcDateTime, Writes: 0);
         }
-        catch (PostgresException e) when (Faults.IsOfRights(e))
+        catch (PostgresException e) when (PostgresErrors.IsPermissionDenied(e))
         {
-            database.Health.LacksTerms(database.User, e.MessageText);
+            database.Health.ReportTermTableDenied(database.User, e.MessageText);
             return null;
         }
     }
 
-    private async Task<Term?> Holder(CancellationToken cancellationToken)
+    private async Task<Term?> ReadCurrentTerm(CancellationToken cancellationToken)
     {
         try
         {
             return await database
-                .Read(Statements.Holder(), Statements.Term, cancellationToken)
+                .Read(Statements.SelectTerm(), Statements.ReadTerm, cancellationToken)
                 .FirstOrDefaultAsync(cancellationToken);
         }
         catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.UndefinedTable)

@@ -12,18 +12,18 @@ internal static class Connection
     {
         // SQLite's busy_timeout handles lock waits, so minimize Microsoft.Data.Sqlite's own retry loop, which polls
         // every 150 ms for DefaultTimeout seconds.
-        var text = new SqliteConnectionStringBuilder
+        var connectionString = new SqliteConnectionStringBuilder
         {
             DataSource = path,
             Mode = mode,
             Pooling = false,
             DefaultTimeout = 1,
         }.ToString();
-        var connection = new SqliteConnection(text);
+        var connection = new SqliteConnection(connectionString);
         try
         {
             connection.Open();
-            connection.Execute($"PRAGMA busy_timeout = {Number((long)busyTimeout.TotalMilliseconds)}");
+            connection.Execute($"PRAGMA busy_timeout = {FormatNumber((long)busyTimeout.TotalMilliseconds)}");
             return connection;
         }
         catch
@@ -37,7 +37,7 @@ internal static class Connection
     public static bool Checkpoint(this SqliteConnection connection) =>
         connection.Scalar("PRAGMA wal_checkpoint(TRUNCATE)") is 0L;
 
-    public static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
+    public static string FormatNumber(long number) => number.ToString(CultureInfo.InvariantCulture);
 
     [SuppressMessage(
         "Security",
@@ -82,7 +82,7 @@ internal static class Connection
         return command;
     }
 
-    public static SqliteCommand With(this SqliteCommand command, params ReadOnlySpan<object?> values)
+    public static SqliteCommand Bind(this SqliteCommand command, params ReadOnlySpan<object?> values)
     {
         for (var i = 0; i < values.Length; i++)
             command.Parameters[i].Value = values[i] ?? DBNull.Value;

@@ -4,7 +4,7 @@ namespace IpvlanActors.Sqlite.Storage;
 internal sealed class DatabaseFile
 {
     private readonly Writer _writer;
-    private readonly Readers _readers;
+    private readonly ReaderPool _readers;
     private readonly Thread _thread;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -15,9 +15,9 @@ internal sealed class DatabaseFile
         Settings = settings;
         _writer = new(path, settings);
         _readers = new(path, settings);
-        var before = predecessor?._thread;
+        var previousThread = predecessor?._thread;
         // A background thread is safe: exiting without closing loses only unacknowledged writes.
-        _thread = new(() => Run(before))
+        _thread = new(() => Run(previousThread))
         {
             IsBackground = true,
             Name = $"sqlite-write-{System.IO.Path.GetFileName(path)}",
@@ -61,16 +61,16 @@ internal sealed class DatabaseFile
     /// <summary>
     /// Reads after the ID's pending writes, so that a restarted actor cannot reuse a sequence number being written.
     /// </summary>
-    public async Task<T> ReadAfterWritesOf<T>(string persistenceId, Func<ReadConnection, T> read)
+    public async Task<T> ReadAfterPendingWrites<T>(string persistenceId, Func<ReadConnection, T> read)
     {
-        if (_writer.PendingOf(persistenceId) is { } pending)
+        if (_writer.GetPendingWrite(persistenceId) is { } pending)
             await pending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return await Read(read);
     }
 
-    private void Run(Thread? before)
+    private void Run(Thread? previousThread)
     {
-        before?.Join();
+        previousThread?.Join();
         _writer.Run(beforeClosing: _readers.Close);
         _closed.SetResult();
     }

@@ -14,7 +14,7 @@ internal sealed class LockFile : IDisposable
 
     private LockFile(FileStream stream) => _stream = stream;
 
-    public static LockFile Take(string database)
+    public static LockFile Acquire(string database)
     {
         var path = database + ".lock";
         try

@@ -9,8 +9,8 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
     private SqliteCommand? _highest;
     private SqliteCommand? _replay;
     private SqliteCommand? _loadSnapshot;
-    private SqliteCommand? _after;
-    private SqliteCommand? _of;
+    private SqliteCommand? _readAfter;
+    private SqliteCommand? _readStream;
     private SqliteCommand? _maxOrdering;
 
     public static (string Name, SqliteType Type)[] SnapshotParameters { get; } =
@@ -27,11 +27,11 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
 
     public long HighestSequenceNr(string persistenceId)
     {
-        _highest ??= connection.Prepare(Schema.Highest, ("$id", SqliteType.Text));
-        return (long)_highest.With(persistenceId).ExecuteScalar()!;
+        _highest ??= connection.Prepare(Schema.HighestSequenceNr, ("$id", SqliteType.Text));
+        return (long)_highest.Bind(persistenceId).ExecuteScalar()!;
     }
 
-    public void Replay(EventRange range, Action<EventRow> each, CancellationToken abandoned)
+    public void Replay(EventRange range, Action<EventRow> onRow, CancellationToken cancellationToken)
     {
         _replay ??= connection.Prepare(
             Schema.Replay,
@@ -40,38 +40,42 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
             ("$to", SqliteType.Integer),
             ("$max", SqliteType.Integer)
         );
-        using var rows = _replay.With(range.PersistenceId, range.From, range.To, range.Max).ExecuteReader();
+        using var rows = _replay.Bind(range.PersistenceId, range.From, range.To, range.Max).ExecuteReader();
         while (rows.Read())
         {
-            abandoned.ThrowIfCancellationRequested();
-            each(new(range.PersistenceId, rows.GetInt64(0), rows.GetInt64(1), Payload(rows), Tags: null));
+            cancellationToken.ThrowIfCancellationRequested();
+            onRow(new(range.PersistenceId, rows.GetInt64(0), rows.GetInt64(1), ReadPayload(rows), Tags: null));
         }
     }
 
     /// <summary>Reads the events of all IDs in write order.</summary>
-    public List<JournalRow> After(long ordering, int max)
+    public List<JournalRow> ReadAfter(long ordering, int max)
     {
-        _after ??= connection.Prepare(Schema.ReadAfter, ("$after", SqliteType.Integer), ("$max", SqliteType.Integer));
-        return Journal(_after.With(ordering, max));
+        _readAfter ??= connection.Prepare(
+            Schema.ReadAfter,
+            ("$after", SqliteType.Integer),
+            ("$max", SqliteType.Integer)
+        );
+        return ReadRows(_readAfter.Bind(ordering, max));
     }
 
-    public List<JournalRow> Of(string persistenceId, long fromSequenceNr, int max)
+    public List<JournalRow> ReadStream(string persistenceId, long fromSequenceNr, int max)
     {
-        _of ??= connection.Prepare(
-            Schema.ReadOf,
+        _readStream ??= connection.Prepare(
+            Schema.ReadStream,
             ("$id", SqliteType.Text),
             ("$from", SqliteType.Integer),
             ("$max", SqliteType.Integer)
         );
-        return Journal(_of.With(persistenceId, fromSequenceNr, max));
+        return ReadRows(_readStream.Bind(persistenceId, fromSequenceNr, max));
     }
 
-    public List<string> Ids(string beginning)
+    public List<string> ListIds(string prefix)
     {
         using var command = connection.Prepare(Schema.Ids, ("$beginning", SqliteType.Text));
-        using var rows = command.With(beginning).ExecuteReader();
+        using var rows = command.Bind(prefix).ExecuteReader();
         var ids = new List<string>();
-        while (rows.Read() && rows.GetString(0).StartsWith(beginning, StringComparison.Ordinal))
+        while (rows.Read() && rows.GetString(0).StartsWith(prefix, StringComparison.Ordinal))
             ids.Add(rows.GetString(0));
         return ids;
     }
@@ -86,21 +90,21 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
     {
         _loadSnapshot ??= connection.Prepare(Schema.LoadSnapshot, SnapshotParameters);
         using var rows = _loadSnapshot
-            .With(range.PersistenceId, range.FromNr, range.ToNr, range.FromAt, range.ToAt)
+            .Bind(range.PersistenceId, range.FromNr, range.ToNr, range.FromAt, range.ToAt)
             .ExecuteReader();
-        return rows.Read() ? new(range.PersistenceId, rows.GetInt64(0), rows.GetInt64(1), Payload(rows)) : null;
+        return rows.Read() ? new(range.PersistenceId, rows.GetInt64(0), rows.GetInt64(1), ReadPayload(rows)) : null;
     }
 
     public void Dispose() => connection.Dispose();
 
     /// <summary>Reads the rows of a query with the columns of <see cref="Schema.ReadAfter"/>.</summary>
-    public static List<JournalRow> Journal(SqliteCommand command)
+    public static List<JournalRow> ReadRows(SqliteCommand command)
     {
         using var rows = command.ExecuteReader();
-        var all = new List<JournalRow>();
+        var result = new List<JournalRow>();
         while (rows.Read())
         {
-            all.Add(
+            result.Add(
                 new(
                     rows.GetInt64(0),
                     rows.GetString(1),
@@ -113,13 +117,13 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
             );
         }
 
-        return all;
+        return result;
     }
 
     /// <summary>
     /// Reads the payload from columns 2 to 4. Old Akka.Persistence.Sqlite rows may lack a serializer ID.
     /// </summary>
-    private static SerializedPayload Payload(SqliteDataReader rows) =>
+    private static SerializedPayload ReadPayload(SqliteDataReader rows) =>
         new(
             rows.IsDBNull(4)
                 ? throw new InvalidDataException(

@@ -45,14 +45,14 @@ internal static class Schema
         """;
 
     /// <summary>Selects the ID's highest sequence number, including deleted events.</summary>
-    public const string Highest = """
+    public const string HighestSequenceNr = """
         SELECT MAX(
             IFNULL((SELECT MAX(sequence_nr) FROM event_journal WHERE persistence_id = $id), 0),
             IFNULL((SELECT MAX(sequence_nr) FROM journal_metadata WHERE persistence_id = $id), 0))
         """;
 
     /// <summary>Records the highest sequence number about to be deleted, in one row per ID.</summary>
-    public const string RememberDeleted = """
+    public const string RecordDeleted = """
         INSERT OR IGNORE INTO journal_metadata (persistence_id, sequence_nr)
             SELECT persistence_id, MAX(sequence_nr) FROM event_journal
             WHERE persistence_id = $id AND sequence_nr <= $to GROUP BY persistence_id;
@@ -72,16 +72,16 @@ internal static class Schema
         ORDER BY sequence_nr LIMIT $max
         """;
 
-    private const string WholeRow =
+    private const string SelectRow =
         "SELECT ordering, persistence_id, sequence_nr, timestamp, manifest, serializer_id, payload FROM event_journal";
 
     /// <summary>Selects the events of all IDs in write order.</summary>
     public const string ReadAfter =
-        WholeRow + " WHERE ordering > $after AND is_deleted = 0 ORDER BY ordering LIMIT $max";
+        SelectRow + " WHERE ordering > $after AND is_deleted = 0 ORDER BY ordering LIMIT $max";
 
     /// <summary>Selects the events of one ID.</summary>
-    public const string ReadOf =
-        WholeRow
+    public const string ReadStream =
+        SelectRow
         + " WHERE persistence_id = $id AND sequence_nr >= $from AND is_deleted = 0 ORDER BY sequence_nr LIMIT $max";
 
     /// <summary>
@@ -105,15 +105,15 @@ internal static class Schema
             manifest = excluded.manifest, payload = excluded.payload, serializer_id = excluded.serializer_id
         """;
 
-    private const string SnapshotChoice = """
+    private const string SnapshotFilter = """
          FROM snapshot WHERE persistence_id = $id
             AND sequence_nr BETWEEN $fromNr AND $toNr AND created_at BETWEEN $fromAt AND $toAt
         """;
 
     public const string LoadSnapshot =
         "SELECT sequence_nr, created_at, manifest, payload, serializer_id"
-        + SnapshotChoice
+        + SnapshotFilter
         + " ORDER BY sequence_nr DESC LIMIT 1";
 
-    public const string DeleteSnapshots = "DELETE" + SnapshotChoice;
+    public const string DeleteSnapshots = "DELETE" + SnapshotFilter;
 }

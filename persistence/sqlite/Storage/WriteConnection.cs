@@ -9,11 +9,11 @@ namespace IpvlanActors.Sqlite.Storage;
 internal sealed class WriteConnection : IDisposable
 {
     /// <summary>The size to which the WAL is truncated after a burst of writes has enlarged it.</summary>
-    private const long LogSizeKept = 32 * 1024 * 1024;
+    private const long WalSizeLimit = 32 * 1024 * 1024;
 
     private readonly SqliteConnection _connection;
     private readonly Lazy<SqliteCommand> _insertEvent;
-    private readonly Lazy<SqliteCommand> _rememberDeleted;
+    private readonly Lazy<SqliteCommand> _recordDeleted;
     private readonly Lazy<SqliteCommand> _deleteEvents;
     private readonly Lazy<SqliteCommand> _saveSnapshot;
     private readonly Lazy<SqliteCommand> _deleteSnapshots;
@@ -39,8 +39,8 @@ internal sealed class WriteConnection : IDisposable
                 ),
             isThreadSafe: false
         );
-        _rememberDeleted = new(
-            () => Prepare(Schema.RememberDeleted, ("$id", SqliteType.Text), ("$to", SqliteType.Integer)),
+        _recordDeleted = new(
+            () => Prepare(Schema.RecordDeleted, ("$id", SqliteType.Text), ("$to", SqliteType.Integer)),
             false
         );
         _deleteEvents = new(
@@ -82,13 +82,13 @@ internal sealed class WriteConnection : IDisposable
 
             connection.Execute(
                 $"""
-                PRAGMA synchronous = {Connection.Number((long)settings.Synchronous)};
-                PRAGMA wal_autocheckpoint = {Connection.Number(settings.WalAutocheckpoint)};
-                PRAGMA journal_size_limit = {Connection.Number(LogSizeKept)};
+                PRAGMA synchronous = {Connection.FormatNumber((long)settings.Synchronous)};
+                PRAGMA wal_autocheckpoint = {Connection.FormatNumber(settings.WalAutocheckpoint)};
+                PRAGMA journal_size_limit = {Connection.FormatNumber(WalSizeLimit)};
                 """
             );
             connection.Execute($"BEGIN IMMEDIATE; {Schema.Create} COMMIT"); // atomic, even if the process is killed
-            LogRoom.Take(path, settings.WalAutocheckpoint);
+            WalPreallocator.Preallocate(path, settings.WalAutocheckpoint);
             return new(connection);
         }
         catch
@@ -113,7 +113,7 @@ internal sealed class WriteConnection : IDisposable
     /// <summary>
     /// Runs statements in a savepoint, so that a failure rolls back only these and not the whole transaction.
     /// </summary>
-    private void Together(Action<WriteConnection> statements)
+    private void RunInSavepoint(Action<WriteConnection> statements)
     {
         _connection.Execute("SAVEPOINT together");
         try
@@ -135,35 +135,35 @@ internal sealed class WriteConnection : IDisposable
         if (rows.Count == 1)
             Insert(rows[0]);
         else
-            Together(c => rows.ForEach(r => c.Insert(r)));
+            RunInSavepoint(c => rows.ForEach(r => c.Insert(r)));
     }
 
     private void Insert(EventRow row) =>
         _insertEvent
-            .Value.With(
+            .Value.Bind(
                 row.PersistenceId,
                 row.SequenceNr,
                 row.Payload.Manifest,
                 row.Timestamp,
                 row.Payload.Bytes,
-                Tags(row.Tags),
+                FormatTags(row.Tags),
                 row.Payload.SerializerId
             )
             .ExecuteNonQuery();
 
-    private static string? Tags(IImmutableSet<string>? tags) =>
+    private static string? FormatTags(IImmutableSet<string>? tags) =>
         tags is { Count: > 0 } ? $";{string.Join(';', tags)};" : null;
 
     public void DeleteEvents(string persistenceId, long toSequenceNr) =>
-        Together(_ =>
+        RunInSavepoint(_ =>
         {
-            _rememberDeleted.Value.With(persistenceId, toSequenceNr).ExecuteNonQuery();
-            _deleteEvents.Value.With(persistenceId, toSequenceNr).ExecuteNonQuery();
+            _recordDeleted.Value.Bind(persistenceId, toSequenceNr).ExecuteNonQuery();
+            _deleteEvents.Value.Bind(persistenceId, toSequenceNr).ExecuteNonQuery();
         });
 
     public void Save(SnapshotRow row) =>
         _saveSnapshot
-            .Value.With(
+            .Value.Bind(
                 row.PersistenceId,
                 row.SequenceNr,
                 row.CreatedAt,
@@ -175,7 +175,7 @@ internal sealed class WriteConnection : IDisposable
 
     public void Delete(SnapshotRange range) =>
         _deleteSnapshots
-            .Value.With(range.PersistenceId, range.FromNr, range.ToNr, range.FromAt, range.ToAt)
+            .Value.Bind(range.PersistenceId, range.FromNr, range.ToNr, range.FromAt, range.ToAt)
             .ExecuteNonQuery();
 
     /// <summary>Writes more pages than a typical command does, to a table of its own.</summary>

@@ -1,7 +1,7 @@
 namespace IpvlanActors.Sqlite.Storage;
 
 /// <summary>
-/// An atomic unit of work for the writer. <see cref="Done"/> completes when it is durable or has failed.
+/// An atomic unit of work for the writer. <see cref="Completion"/> completes when it is durable or has failed.
 /// </summary>
 /// <param name="persistenceId">The ID whose reads must wait for this job, or null.</param>
 /// <param name="rows">The number of rows. A job with none only waits for earlier jobs.</param>
@@ -13,10 +13,10 @@ internal sealed class WriteJob(
     int rows,
     long bytes,
     Action<WriteConnection> run,
-    CancellationToken abandoned
+    CancellationToken cancellationToken
 )
 {
-    private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public string? PersistenceId { get; } = persistenceId;
 
@@ -24,7 +24,7 @@ internal sealed class WriteJob(
 
     public long Bytes { get; } = bytes;
 
-    public Task Done => _done.Task;
+    public Task Completion => _completion.Task;
 
     /// <summary>This job's own error, held until its group completes.</summary>
     public Exception? Failure { get; set; }
@@ -32,17 +32,17 @@ internal sealed class WriteJob(
     public void Run(WriteConnection connection)
     {
         // The caller has already timed out and stopped, so do not store a write that it considers failed.
-        abandoned.ThrowIfCancellationRequested();
+        cancellationToken.ThrowIfCancellationRequested();
         run(connection);
     }
 
-    public void Settle(Exception? failure)
+    public void Complete(Exception? failure)
     {
         if (failure is OperationCanceledException)
-            _done.TrySetCanceled(abandoned);
+            _completion.TrySetCanceled(cancellationToken);
         else if (failure is not null)
-            _done.TrySetException(failure);
+            _completion.TrySetException(failure);
         else
-            _done.TrySetResult();
+            _completion.TrySetResult();
     }
 }

@@ -13,8 +13,8 @@ internal sealed class Writer(string path, SqliteSettings settings)
     private const long MaxGroupBytes = 8 * 1024 * 1024;
 
     private readonly object _gate = new();
-    private readonly Queue<WriteJob> _waiting = new();
-    private readonly Dictionary<string, WriteJob> _lastOf = new(StringComparer.Ordinal);
+    private readonly Queue<WriteJob> _pending = new();
+    private readonly Dictionary<string, WriteJob> _lastJobById = new(StringComparer.Ordinal);
     private readonly List<WriteJob> _group = [];
     private WriteConnection? _connection;
     private LockFile? _lock;
@@ -42,13 +42,13 @@ internal sealed class Writer(string path, SqliteSettings settings)
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_closing, this);
-            _waiting.Enqueue(job);
+            _pending.Enqueue(job);
             if (job.PersistenceId is not null)
-                _lastOf[job.PersistenceId] = job;
+                _lastJobById[job.PersistenceId] = job;
             Monitor.Pulse(_gate);
         }
 
-        return job.Done;
+        return job.Completion;
     }
 
     /// <summary>
@@ -65,21 +65,21 @@ internal sealed class Writer(string path, SqliteSettings settings)
     }
 
     /// <summary>Returns the ID's last pending write from any actor system, or null.</summary>
-    public Task? PendingOf(string persistenceId)
+    public Task? GetPendingWrite(string persistenceId)
     {
         lock (_gate)
-            return _lastOf.TryGetValue(persistenceId, out var job) ? job.Done : null;
+            return _lastJobById.TryGetValue(persistenceId, out var job) ? job.Completion : null;
     }
 
     /// <summary>Processes jobs until the writer is closed and the queue is empty, then releases the file.</summary>
     public void Run(Action beforeClosing)
     {
-        OpenAhead();
-        while (TakeGroup())
+        OpenEagerly();
+        while (DequeueGroup())
             CommitGroup();
         beforeClosing();
         Checkpoint();
-        Drop();
+        CloseConnection();
         _lock?.Dispose();
     }
 
@@ -95,33 +95,33 @@ internal sealed class Writer(string path, SqliteSettings settings)
     /// <summary>
     /// Opens the file while the actor system starts. On failure, the first request retries and receives the error.
     /// </summary>
-    private void OpenAhead()
+    private void OpenEagerly()
     {
         try
         {
-            _ = Opened();
+            _ = EnsureOpen();
         }
         catch (Exception)
         {
-            Drop();
+            CloseConnection();
         }
     }
 
-    private bool TakeGroup()
+    private bool DequeueGroup()
     {
         lock (_gate)
         {
-            while (_waiting.Count == 0 && !_closing)
+            while (_pending.Count == 0 && !_closing)
                 Monitor.Wait(_gate);
 
             var rows = 0;
             var bytes = 0L;
             while (
-                _waiting.TryPeek(out var next)
+                _pending.TryPeek(out var next)
                 && (_group.Count == 0 || (rows + next.Rows <= settings.MaxGroup && bytes + next.Bytes <= MaxGroupBytes))
             )
             {
-                _group.Add(_waiting.Dequeue());
+                _group.Add(_pending.Dequeue());
                 rows += next.Rows;
                 bytes += next.Bytes;
             }
@@ -134,7 +134,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
     {
         try
         {
-            Transaction(_group);
+            RunTransaction(_group);
         }
         catch (Exception e)
         {
@@ -142,33 +142,33 @@ internal sealed class Writer(string path, SqliteSettings settings)
             if (_group.Count == 1)
                 _group[0].Failure = e;
             else
-                CommitSingly();
+                CommitIndividually();
         }
 
-        Settle();
+        CompleteGroup();
     }
 
     /// <summary>
     /// Retries each job of a failed group in its own transaction, so that each gets its own result. A file-level error
     /// fails the remaining jobs without further attempts.
     /// </summary>
-    private void CommitSingly()
+    private void CommitIndividually()
     {
-        Exception? unreachable = null;
+        Exception? fileError = null;
         foreach (var job in _group)
         {
-            job.Failure = unreachable ?? CommitAlone(job);
-            if (job.Failure is { } failure && Faults.IsOfFile(failure))
-                unreachable = failure;
+            job.Failure = fileError ?? CommitJob(job);
+            if (job.Failure is { } failure && SqliteErrors.IsFileError(failure))
+                fileError = failure;
         }
     }
 
-    private Exception? CommitAlone(WriteJob job)
+    private Exception? CommitJob(WriteJob job)
     {
         try
         {
             job.Failure = null;
-            Transaction([job]);
+            RunTransaction([job]);
             return job.Failure;
         }
         catch (Exception e)
@@ -178,47 +178,47 @@ internal sealed class Writer(string path, SqliteSettings settings)
         }
     }
 
-    private void Transaction(List<WriteJob> jobs)
+    private void RunTransaction(List<WriteJob> jobs)
     {
-        var connection = Opened();
+        var connection = EnsureOpen();
         if (jobs.TrueForAll(j => j.Rows == 0))
             return;
 
         connection.Begin();
         foreach (var job in jobs)
-            Attempt(connection, job);
+            RunJob(connection, job);
         connection.Commit();
         Interlocked.Increment(ref _commits);
     }
 
-    private static void Attempt(WriteConnection connection, WriteJob job)
+    private static void RunJob(WriteConnection connection, WriteJob job)
     {
         try
         {
             job.Run(connection);
         }
-        catch (Exception e) when (Faults.IsOfStatement(e))
+        catch (Exception e) when (SqliteErrors.IsStatementError(e))
         {
             job.Failure = e;
         }
     }
 
-    private WriteConnection Opened()
+    private WriteConnection EnsureOpen()
     {
         if (_connection is not null)
             return _connection;
 
-        _lock ??= TakeLock();
+        _lock ??= AcquireLock();
         _connection = WriteConnection.Open(path, settings);
         _hasOpened = true;
         return _connection;
     }
 
-    private LockFile TakeLock()
+    private LockFile AcquireLock()
     {
         if (Path.GetDirectoryName(path) is { Length: > 0 } folder)
             Directory.CreateDirectory(folder);
-        return LockFile.Take(path);
+        return LockFile.Acquire(path);
     }
 
     private void RollBack(Exception cause)
@@ -226,12 +226,12 @@ internal sealed class Writer(string path, SqliteSettings settings)
         try
         {
             _connection?.RollBack();
-            if (Faults.IsOfFile(cause))
-                Drop();
+            if (SqliteErrors.IsFileError(cause))
+                CloseConnection();
         }
         catch (Exception)
         {
-            Drop();
+            CloseConnection();
         }
     }
 
@@ -248,7 +248,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
         }
     }
 
-    private void Drop()
+    private void CloseConnection()
     {
         try
         {
@@ -262,7 +262,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
         _connection = null;
     }
 
-    private void Settle()
+    private void CompleteGroup()
     {
         lock (_gate)
         {
@@ -270,11 +270,11 @@ internal sealed class Writer(string path, SqliteSettings settings)
             {
                 if (
                     job.PersistenceId is not null
-                    && _lastOf.TryGetValue(job.PersistenceId, out var last)
+                    && _lastJobById.TryGetValue(job.PersistenceId, out var last)
                     && last == job
                 )
                 {
-                    _lastOf.Remove(job.PersistenceId);
+                    _lastJobById.Remove(job.PersistenceId);
                 }
             }
         }
@@ -283,13 +283,13 @@ internal sealed class Writer(string path, SqliteSettings settings)
         {
             if (job.Failure is { } failure)
             {
-                Faults.Mark(failure);
-                if (!Faults.IsOfStatement(failure))
+                SqliteErrors.MarkNotStored(failure);
+                if (!SqliteErrors.IsStatementError(failure))
                     _writeFailure = failure.Message;
             }
 
             _ = job.Failure is null ? Interlocked.Add(ref _rows, job.Rows) : Interlocked.Increment(ref _failures);
-            job.Settle(job.Failure);
+            job.Complete(job.Failure);
         }
 
         _group.Clear();

@@ -42,7 +42,7 @@ public sealed class BandwidthTests : IDisposable
     {
         var (web, db) = (Plug('b', "10.1.0.2/16", mode, Both), Plug('c', "10.1.0.3/16", mode, null));
         var machine = _host.AddSandbox("machine");
-        _host.Ip($"link set peer0 netns {KernelText.NameOf(machine)}");
+        _host.Ip($"link set peer0 netns {KernelText.GetNamespaceName(machine)}");
         _host.Ip("link set peer0 up", machine);
         _host.Ip("addr add 10.0.0.2/24 dev peer0", machine);
         _host.Ip($"route add 10.1.0.0/16 dev peer0 {(mode == IpvlanMode.L2 ? "" : "via 10.0.0.1")}", machine);
@@ -64,7 +64,7 @@ public sealed class BandwidthTests : IDisposable
         var limits = new Bandwidth(new(100 * Mega, 10 * Mega), new(40_000 * Mega, 4000 * Mega));
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16") with { Bandwidth = limits };
         _host.Do(new PlugSlave(slave));
-        Assert.True(limits.IsKeptBy(Seen(web)), $"{Seen(web)}");
+        Assert.True(limits.IsEnforcedBy(Seen(web)), $"{Seen(web)}");
         Assert.Contains("rate 40Gbit", Tc("qdisc show dev eth0 root", web), StringComparison.Ordinal);
         Assert.Contains("rate 100Mbit", Tc("filter show dev eth0 ingress", web), StringComparison.Ordinal);
 
@@ -80,9 +80,9 @@ public sealed class BandwidthTests : IDisposable
         )
         {
             Tc(harm, web);
-            Assert.False(limits.IsKeptBy(Seen(web)), harm);
+            Assert.False(limits.IsEnforcedBy(Seen(web)), harm);
             _host.Do(new RepairSlave(slave));
-            Assert.True(limits.IsKeptBy(Seen(web)), harm);
+            Assert.True(limits.IsEnforcedBy(Seen(web)), harm);
         }
 
         Assert.Contains("pref 9 ", Tc("filter show dev eth0 ingress", web), StringComparison.Ordinal);
@@ -92,7 +92,7 @@ public sealed class BandwidthTests : IDisposable
 
         Tc("qdisc del dev eth0 ingress", web);
         _host.Do(new RepairSlave(slave));
-        Assert.True(limits.IsKeptBy(Seen(web)));
+        Assert.True(limits.IsEnforcedBy(Seen(web)));
 
         _host.Do(new UnplugSlave(slave.Network, slave.Endpoint, web));
         Assert.Equal("", Tc("qdisc show", web).Replace("qdisc noqueue 0: dev lo root refcnt 2", "").Trim());
@@ -176,7 +176,7 @@ public sealed class BandwidthTests : IDisposable
     private static string Tc(string arguments, Sandbox sandbox)
     {
         using var process = Process.Start(
-            new ProcessStartInfo("tc", $"-n {KernelText.NameOf(sandbox)} {arguments}")
+            new ProcessStartInfo("tc", $"-n {KernelText.GetNamespaceName(sandbox)} {arguments}")
             {
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,

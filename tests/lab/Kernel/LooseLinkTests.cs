@@ -35,7 +35,7 @@ public sealed class LooseLinkTests : IDisposable
         );
 
         var sandbox = _host.AddSandbox("c1");
-        _host.Ip($"link set {slave.Name} netns {KernelText.NameOf(sandbox)}");
+        _host.Ip($"link set {slave.Name} netns {KernelText.GetNamespaceName(sandbox)}");
         _host.Ip($"link set {slave.Name} name eth0", sandbox);
         Assert.Equal(slave.Alias, Assert.Single(_host.Kernel.Observe([sandbox]).Sandboxes[0].Slaves).Link.Alias);
         Assert.Equal(FaultClass.NotFound, _host.Apply(new DeleteLink(slave.Name, slave.Alias))!.Class);

@@ -26,9 +26,9 @@ public sealed class NamespaceTests : IDisposable
     [KernelFact]
     public void Path_that_is_not_a_network_namespace_is_rejected()
     {
-        Assert.Equal(FaultClass.NotFound, _host.Kernel.Identify("/run/netns/no-such").Fault!.Class);
-        Assert.Equal(FaultClass.Invalid, _host.Kernel.Identify("/etc/hostname").Fault!.Class);
-        Assert.Equal(FaultClass.Invalid, _host.Kernel.Identify("/proc/self/ns/mnt").Fault!.Class);
+        Assert.Equal(FaultClass.NotFound, _host.Kernel.ResolveSandbox("/run/netns/no-such").Fault!.Class);
+        Assert.Equal(FaultClass.Invalid, _host.Kernel.ResolveSandbox("/etc/hostname").Fault!.Class);
+        Assert.Equal(FaultClass.Invalid, _host.Kernel.ResolveSandbox("/proc/self/ns/mnt").Fault!.Class);
     }
 
     [KernelFact]
@@ -96,7 +96,7 @@ public sealed class NamespaceTests : IDisposable
     public void Namespace_can_be_addressed_by_a_proc_path()
     {
         var web = _host.AddSandbox("web");
-        using var process = Process.Start("ip", ["netns", "exec", KernelText.NameOf(web), "sleep", "60"]);
+        using var process = Process.Start("ip", ["netns", "exec", KernelText.GetNamespaceName(web), "sleep", "60"]);
         try
         {
             var path = string.Create(CultureInfo.InvariantCulture, $"/proc/{process.Id}/ns/net");

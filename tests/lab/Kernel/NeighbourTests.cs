@@ -22,7 +22,7 @@ public sealed class NeighbourTests : IDisposable
             var shown = _host.Ip($"neigh show {address}");
             Assert.Matches("PROBE|FAILED", shown);
             // No host has this address, so the probe fails.
-            Assert.Contains(Look(address), new[] { NeighbourState.Asked, NeighbourState.Failed });
+            Assert.Contains(Look(address), new[] { NeighbourState.Probing, NeighbourState.Failed });
             Assert.True(SpinWait.SpinUntil(() => Look(address) == NeighbourState.Failed, TimeSpan.FromSeconds(60)));
         }
     }
@@ -31,16 +31,16 @@ public sealed class NeighbourTests : IDisposable
     public void Querying_a_permanent_or_unknown_neighbour_changes_nothing()
     {
         _host.Ip($"neigh add 10.0.0.2 lladdr {Mac} dev eth0 nud permanent");
-        Assert.Equal(NeighbourState.Fixed, Look("10.0.0.2"));
-        Assert.Equal(NeighbourState.Unproven, Look("10.0.0.3"));
+        Assert.Equal(NeighbourState.Permanent, Look("10.0.0.2"));
+        Assert.Equal(NeighbourState.Unconfirmed, Look("10.0.0.3"));
         Assert.Equal(
-            NeighbourState.Unproven,
-            Assert.Single(_host.Kernel.Neighbours([new(Ip.Parse("10.0.0.2"), LinkName.Parse("nope"))]))
+            NeighbourState.Unconfirmed,
+            Assert.Single(_host.Kernel.CheckNeighbours([new(Ip.Parse("10.0.0.2"), LinkName.Parse("nope"))]))
         );
         Assert.Contains("PERMANENT", _host.Ip("neigh show 10.0.0.2"), StringComparison.Ordinal);
         Assert.Empty(_host.Ip("neigh show 10.0.0.3"));
     }
 
     private NeighbourState Look(string address) =>
-        Assert.Single(_host.Kernel.Neighbours([new(Ip.Parse(address), KernelHost.Eth0)]));
+        Assert.Single(_host.Kernel.CheckNeighbours([new(Ip.Parse(address), KernelHost.Eth0)]));
 }

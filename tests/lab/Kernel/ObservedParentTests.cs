@@ -21,10 +21,10 @@ public sealed class ObservedParentTests : IDisposable
         _host.Ip("link add br7 type bridge");
         _host.Ip("link set eth0 master br7");
         _host.Ip("link property add dev eth0 altname enp0s31f6 altname a-rather-long-name-of-a-link");
-        var eth0 = Observed.LinkCalled("a-rather-long-name-of-a-link")!;
+        var eth0 = Observed.FindLinkByAnyName("a-rather-long-name-of-a-link")!;
         Assert.Equal(KernelHost.Eth0, eth0.Name);
         Assert.Equal("enp0s31f6 a-rather-long-name-of-a-link", eth0.AltNames);
-        Assert.Equal("br7", Observed.MasterOf(eth0)!.Name.ToString());
+        Assert.Equal("br7", Observed.FindMaster(eth0)!.Name.ToString());
     }
 
     [KernelFact]

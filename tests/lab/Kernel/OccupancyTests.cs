@@ -27,7 +27,7 @@ public sealed class OccupancyTests
         await using var underlay = await Underlay.Make(("h1", ["10.0.0.1/24"]));
         using var kernel = KernelHost.In(underlay.Hosts[0].Path, () => new LinuxKernel());
         (await underlay.Hosts[0].Run("ip", "link", "set", "eth0", "down")).Must();
-        Assert.Throws<IOException>(() => kernel.WhoHas(KernelHost.Eth0, IpvlanMode.L2, [Ip.Parse("10.1.0.2")]));
+        Assert.Throws<IOException>(() => kernel.ProbeAddresses(KernelHost.Eth0, IpvlanMode.L2, [Ip.Parse("10.1.0.2")]));
     }
 
     private static async Task Answer(IpvlanMode mode, bool isUnnumbered = false)
@@ -39,7 +39,7 @@ public sealed class OccupancyTests
         await using var container = (await Netns.Make("c1"))[0];
         using var one = KernelHost.In(underlay.Hosts[0].Path, () => new LinuxKernel());
         using var two = KernelHost.In(underlay.Hosts[1].Path, () => new LinuxKernel());
-        var sandbox = two.Identify(container.Path).Sandbox!;
+        var sandbox = two.ResolveSandbox(container.Path).Sandbox!;
         var slave = KernelHost.Slave('b', sandbox, "10.1.0.2/16", "2001:db8::2/64") with { Mode = mode };
         if (mode == IpvlanMode.L2)
             slave = slave with { Routes = [] };
@@ -52,7 +52,7 @@ public sealed class OccupancyTests
             await Eventually.Holds(
                 () =>
                 {
-                    var answered = Assert.Single(one.WhoHas(KernelHost.Eth0, mode, [.. addresses]));
+                    var answered = Assert.Single(one.ProbeAddresses(KernelHost.Eth0, mode, [.. addresses]));
                     var mac = two.Observe([]).Link(KernelHost.Eth0)!.Mac;
                     Assert.Equal((addresses[1], mac), (answered.Key, answered.Value));
                     return Task.CompletedTask;

@@ -17,7 +17,9 @@ public sealed class RepairTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64") with { Mtu = 1400 };
-        _host.Ip($"link add link eth0 name {slave.TemporaryName} netns {KernelText.NameOf(web)} type ipvlan mode l3");
+        _host.Ip(
+            $"link add link eth0 name {slave.TemporaryName} netns {KernelText.GetNamespaceName(web)} type ipvlan mode l3"
+        );
         Assert.True(
             Ownership.IsTemporaryName(Assert.Single(_host.Kernel.Observe([web]).Sandboxes[0].Slaves).Link.Name.Value)
         );
@@ -31,11 +33,14 @@ public sealed class RepairTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64") with { Mode = IpvlanMode.L2 };
-        _host.Ip($"link add link eth0 name {slave.TemporaryName} netns {KernelText.NameOf(web)} type ipvlan mode l2");
+        _host.Ip(
+            $"link add link eth0 name {slave.TemporaryName} netns {KernelText.GetNamespaceName(web)} type ipvlan mode l2"
+        );
         _host.Do(new RepairSlave(slave));
         Assert.Equal("1", Setting("ipv4/conf/eth0/arp_notify"));
         Assert.Equal("1", Setting("ipv6/conf/eth0/ndisc_notify"));
-        string Setting(string name) => _host.Ip($"netns exec {KernelText.NameOf(web)} cat /proc/sys/net/{name}").Trim();
+        string Setting(string name) =>
+            _host.Ip($"netns exec {KernelText.GetNamespaceName(web)} cat /proc/sys/net/{name}").Trim();
     }
 
     [KernelFact(Needs.Ipvlan)]

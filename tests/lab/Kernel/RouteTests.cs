@@ -76,15 +76,15 @@ public sealed class RouteTests : IDisposable
         ];
         _host.Do([.. ours.Select(r => new AddRoute(r))]);
         _host.Ip("route add 10.2.0.0/26 via 10.0.0.9 proto bird metric 9999");
-        Assert.Empty(_host.Kernel.Overruled([.. ours]));
+        Assert.Empty(_host.Kernel.FindShadowedRoutes([.. ours]));
 
         _host.Ip("route add 10.2.0.0/26 via 10.0.0.9 proto bird metric 32");
         _host.Ip("-6 route add 2001:db8:2::/64 via 2001:db8::9 proto bird metric 32");
         _host.Ip("route add 10.1.0.0/26 via 10.0.0.9 proto 186 metric 20");
         _host.Ip("-6 route add 2001:db8:1::/64 via 2001:db8::9 proto 186 metric 20");
-        var overruled = _host.Kernel.Overruled([.. ours]);
-        Assert.Equal(ours, overruled.Select(o => o.Ours));
-        Assert.Equal(["BIRD", "BIRD", "FRR", "FRR"], overruled.Select(o => o.Maker));
+        var overruled = _host.Kernel.FindShadowedRoutes([.. ours]);
+        Assert.Equal(ours, overruled.Select(o => o.OwnRoute));
+        Assert.Equal(["BIRD", "BIRD", "FRR", "FRR"], overruled.Select(o => o.SourceName));
         Assert.Equal(
             "a route by BIRD leads elsewhere: 10.2.0.0/26 via 10.0.0.9 dev eth0 proto 12 metric 32",
             overruled[0].ToString()

@@ -78,7 +78,7 @@ public sealed class SlaveTests : IDisposable
         Assert.Equal("vif", _host.Link("eth0", web).GetProperty("link").GetString());
         Assert.Equal(host, _host.LinksOf());
         var seen = Assert.Single(_host.Kernel.Observe([web]).Sandboxes);
-        Assert.Equal(["vif"], seen.Others.Select(l => l.Name.Value));
+        Assert.Equal(["vif"], seen.UnmanagedLinks.Select(l => l.Name.Value));
         Assert.Equal((slave.Parent, slave.Alias), (seen.DefaultLink, Assert.Single(seen.Slaves).Link.Alias));
 
         // A host link with the same name must not be used as the parent.
@@ -170,7 +170,7 @@ public sealed class SlaveTests : IDisposable
     {
         const string Old = "02:00:00:00:00:99";
         var (web, lan) = (_host.AddSandbox("web"), _host.AddSandbox("lan"));
-        _host.Ip($"link set peer0 netns {KernelText.NameOf(lan)}");
+        _host.Ip($"link set peer0 netns {KernelText.GetNamespaceName(lan)}");
         _host.Ip("link set peer0 up", lan);
         _host.Ip("addr add 10.1.0.9/16 dev peer0", lan);
         _host.Ip("addr add 2001:db8:1::9/64 dev peer0 nodad", lan);

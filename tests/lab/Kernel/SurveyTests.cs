@@ -32,7 +32,7 @@ public sealed class SurveyTests : IDisposable
         );
         _other.Do(new PlugSlave(KernelHost.Slave('d', others, "10.1.0.4/16")));
 
-        var found = _host.Kernel.Survey(ImmutableHashSet<ulong>.Empty);
+        var found = _host.Kernel.ScanNamespaces(ImmutableHashSet<ulong>.Empty);
 
         Assert.Equal(
             [web, db],
@@ -41,7 +41,7 @@ public sealed class SurveyTests : IDisposable
         var slave = Assert.Single(found.Single(s => s.Sandbox == web).Slaves);
         Assert.Equal(InterfaceAddress.Parse("10.1.0.2/16"), Assert.Single(slave.Addresses));
         Assert.Equal(_host.Kernel.Observe([]).Link(KernelHost.Eth0)!.Index, slave.Link.ParentIndex);
-        Assert.Equal(db, Assert.Single(_host.Kernel.Survey(new HashSet<ulong> { web.Inode })).Sandbox);
+        Assert.Equal(db, Assert.Single(_host.Kernel.ScanNamespaces(new HashSet<ulong> { web.Inode })).Sandbox);
     }
 
     [KernelFact(Needs.Ipvlan)]
@@ -49,7 +49,7 @@ public sealed class SurveyTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         _host.Do(new PlugSlave(KernelHost.Slave('b', web, "10.1.0.2/16")));
-        using var process = Process.Start("ip", ["netns", "exec", KernelText.NameOf(web), "sleep", "60"]);
+        using var process = Process.Start("ip", ["netns", "exec", KernelText.GetNamespaceName(web), "sleep", "60"]);
         try
         {
             var path = FormattableString.Invariant($"/proc/{process.Id}/ns/net");
@@ -60,7 +60,7 @@ public sealed class SurveyTests : IDisposable
                 {
                     Path = path,
                 },
-                Assert.Single(_host.Kernel.Survey(ImmutableHashSet<ulong>.Empty)).Sandbox
+                Assert.Single(_host.Kernel.ScanNamespaces(ImmutableHashSet<ulong>.Empty)).Sandbox
             );
         }
         finally

@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Lab.Kernel;
 [Collection("kernel")]
 public sealed class TunnelTests : IDisposable
 {
-    private static readonly TunnelEnd Self = new(Ip.Parse("10.0.0.1"), 4055);
+    private static readonly TunnelEndpoint Self = new(Ip.Parse("10.0.0.1"), 4055);
     private static readonly Prefix Subnet4 = Prefix.Parse("10.61.0.0/16");
     private static readonly Prefix Subnet6 = Prefix.Parse("fd61::/48");
     private readonly KernelHost _host = new();
@@ -39,8 +39,8 @@ public sealed class TunnelTests : IDisposable
     [KernelFact(Needs.Tunnels)]
     public void Tunnels_support_an_IPv6_underlay()
     {
-        var self = new TunnelEnd(Ip.Parse("2001:db8::1"), 4055);
-        var tunnels = HostTunnels.Of(self, Routes("2001:db8:7::1"), [(Subnet4, KernelHost.Eth0)])!;
+        var self = new TunnelEndpoint(Ip.Parse("2001:db8::1"), 4055);
+        var tunnels = HostTunnels.Create(self, Routes("2001:db8:7::1"), [(Subnet4, KernelHost.Eth0)])!;
         _host.Do([new SetTunnels(tunnels), .. Routes("2001:db8:7::1").Select(r => new AddRoute(r))]);
         Assert.Equal(tunnels, _host.Kernel.Observe([]).Tunnels);
         Assert.All(_host.Kernel.Observe([]).Routes, r => Assert.Equal(Ip.Parse("2001:db8:7::1"), r.Tunnel));
@@ -84,7 +84,7 @@ public sealed class TunnelTests : IDisposable
         Assert.NotEqual(right, left);
         _host.Do(new SetTunnels(right));
         Assert.Equal(right, _host.Kernel.Observe([]).Tunnels);
-        Assert.Contains(_host.Kernel.Observe([]).Addresses, a => a.Address.Address == Self.Inside);
+        Assert.Contains(_host.Kernel.Observe([]).Addresses, a => a.Address.Address == Self.InnerAddress);
         _host.Do(new SetTunnels(null));
         Assert.Null(_host.Kernel.Observe([]).Tunnels);
     }
@@ -106,16 +106,16 @@ public sealed class TunnelTests : IDisposable
 
     private static IEnumerable<Route> Routes(string host) =>
         [
-            Route.ByTunnel(Prefix.Parse("10.61.3.0/24"), Ip.Parse(host), KernelHost.Eth0),
-            Route.ByTunnel(Prefix.Parse("fd61:0:0:3::/64"), Ip.Parse(host), KernelHost.Eth0),
+            Route.ViaTunnel(Prefix.Parse("10.61.3.0/24"), Ip.Parse(host), KernelHost.Eth0),
+            Route.ViaTunnel(Prefix.Parse("fd61:0:0:3::/64"), Ip.Parse(host), KernelHost.Eth0),
         ];
 
     private static HostTunnels Tunnels(params string[] hosts) =>
-        HostTunnels.Of(
+        HostTunnels.Create(
             Self,
             hosts.SelectMany(Routes),
             [(Subnet4, KernelHost.Eth0), (Subnet6, KernelHost.Eth0)],
-            areHostsInside: true
+            hasInnerAddresses: true
         )!;
 
     /// <summary>Links, next hops, queueing disciplines and filters, as iproute2 shows them.</summary>

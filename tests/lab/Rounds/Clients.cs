@@ -54,7 +54,7 @@ internal sealed class Clients(LabMachine machine, IReadOnlyList<(string Name, st
         await machine.AddContainer(name);
         var request = new JoinEndpointRequest(network, $"/run/netns/{name}", name, address);
         var answer = await machine.Ask(HttpMethod.Post, "v1/endpoints", request);
-        if (answer is Answered { Body: var body })
+        if (answer is NodeCallSuccess { Body: var body })
         {
             var endpoint = JsonSerializer.Deserialize(body, ContractJson.Default.EndpointDetail)!;
             _tenants[name] = new(name, network, endpoint.Addresses[0].Split('/')[0], boot);
@@ -65,7 +65,7 @@ internal sealed class Clients(LabMachine machine, IReadOnlyList<(string Name, st
         await machine.RemoveContainer(name);
         return answer switch
         {
-            Declined refusal => string.Join("; ", refusal.Reasons.Select(r => r.Text)),
+            NodeCallError refusal => string.Join("; ", refusal.Reasons.Select(r => r.Text)),
             _ => answer.ToString(),
         };
     }
@@ -74,7 +74,7 @@ internal sealed class Clients(LabMachine machine, IReadOnlyList<(string Name, st
     public async Task Leave(Tenant tenant)
     {
         _tenants.TryRemove(tenant.Name, out _);
-        if (await machine.Ask(HttpMethod.Delete, $"v1/endpoints/{tenant.Name}") is Answered)
+        if (await machine.Ask(HttpMethod.Delete, $"v1/endpoints/{tenant.Name}") is NodeCallSuccess)
             Leaves++;
         await machine.RemoveContainer(tenant.Name);
     }

@@ -106,7 +106,7 @@ internal sealed class Inspection(
         var options = new Dictionary<string, string> { ["parent"] = "eth0", ["ipvlan_mode"] = "l3" };
         var request = new CreateNetworkRequest(name, [$"10.{100 + (round % 100)}.0.0/24"], Options: options);
         var answer = await machine.Ask(HttpMethod.Post, "v1/networks", request);
-        return answer is Answered || await Knows(machine, name) ? null : Why(answer);
+        return answer is NodeCallSuccess || await Knows(machine, name) ? null : Why(answer);
     }
 
     private static async Task<string?> Serves(Clients clients, string network)
@@ -125,13 +125,13 @@ internal sealed class Inspection(
         }
 
         var answer = await machine.Ask(HttpMethod.Delete, $"v1/networks/{network}");
-        return answer is Answered || !await Knows(machine, network)
+        return answer is NodeCallSuccess || !await Knows(machine, network)
             ? null
             : $"{network} cannot be removed: {Why(answer)}";
     }
 
     private static async Task<bool> Knows(LabMachine machine, string network) =>
-        await machine.Ask(HttpMethod.Get, $"v1/networks/{network}") is not Declined;
+        await machine.Ask(HttpMethod.Get, $"v1/networks/{network}") is not NodeCallError;
 
     /// <summary>Checks both the kernel and the daemon for lost networks and endpoints.</summary>
     private async Task<string?> Missing()
@@ -189,11 +189,11 @@ internal sealed class Inspection(
     private static double Load() =>
         double.Parse(File.ReadAllText("/proc/loadavg").Split(' ')[0], CultureInfo.InvariantCulture);
 
-    private static string Why(Answer answer) =>
+    private static string Why(NodeCallResult answer) =>
         answer switch
         {
-            Declined refusal => string.Join("; ", refusal.Reasons.Select(r => r.Text)),
-            NotReached none => none.Text,
+            NodeCallError refusal => string.Join("; ", refusal.Reasons.Select(r => r.Text)),
+            NodeCallUnreachable none => none.Text,
             _ => "",
         };
 }

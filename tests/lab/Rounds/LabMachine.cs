@@ -94,7 +94,7 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
     }
 
     /// <summary>Sends a request on a new connection, because the daemon may have restarted.</summary>
-    public async Task<Answer> Ask(HttpMethod method, string path, object? body = null, double seconds = 8)
+    public async Task<NodeCallResult> Ask(HttpMethod method, string path, object? body = null, double seconds = 8)
     {
         using var client = new NodeClient(Daemon.Socket, TimeSpan.FromSeconds(seconds));
         return await client.Send(method, path, body is null ? null : Json(body), CancellationToken.None);

@@ -66,7 +66,7 @@ public sealed class Ctl(DaemonProcess daemon)
         using var node = new NodeClient(daemon.Socket, Machine.Patience(10));
         return await node.Send(HttpMethod.Get, path, body: null, CancellationToken.None) switch
         {
-            Answered answer => JsonSerializer.Deserialize(
+            NodeCallSuccess answer => JsonSerializer.Deserialize(
                 answer.Body,
                 (JsonTypeInfo<T>)ContractJson.Default.GetTypeInfo(typeof(T))!
             )!,

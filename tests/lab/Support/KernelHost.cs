@@ -55,20 +55,20 @@ internal sealed class KernelHost : IDisposable
 
     public Sandbox Identify(string path)
     {
-        var (sandbox, fault) = Kernel.Identify(path);
+        var (sandbox, fault) = Kernel.ResolveSandbox(path);
         Assert.Null(fault?.Text);
         return sandbox!;
     }
 
     public void RemoveSandbox(Sandbox sandbox)
     {
-        Run($"netns del {KernelText.NameOf(sandbox)}");
-        _namespaces.Remove(KernelText.NameOf(sandbox));
+        Run($"netns del {KernelText.GetNamespaceName(sandbox)}");
+        _namespaces.Remove(KernelText.GetNamespaceName(sandbox));
     }
 
     /// <summary>Runs <c>ip</c> in this host or in a sandbox and returns its output.</summary>
     public string Ip(string arguments, Sandbox? sandbox = null) =>
-        Run($"-n {(sandbox is null ? _name : KernelText.NameOf(sandbox))} {arguments}");
+        Run($"-n {(sandbox is null ? _name : KernelText.GetNamespaceName(sandbox))} {arguments}");
 
     /// <summary>Runs <c>tc</c> in this host.</summary>
     public string Tc(string arguments)

@@ -35,7 +35,7 @@ public static class Requires
 {
     private static readonly Lazy<bool> CanTunnel = new(TryTunnel);
 
-    private static readonly Lazy<KernelAbilities> Abilities = new(KernelProbe.Run);
+    private static readonly Lazy<KernelFeatures> Abilities = new(KernelProbe.Run);
 
     /// <summary>Returns the reason to skip a test with these requirements, or null if it can run.</summary>
     public static string? Missing(Needs needs)

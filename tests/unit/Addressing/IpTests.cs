@@ -123,7 +123,7 @@ public class IpTests
                     var mask = count == 128 ? UInt128.MaxValue : (UInt128.One << count) - 1;
                     Assert.Equal(
                         (number | mask, number & ~mask),
-                        (Number(ip.WithBits(count)), Number(ip.WithoutBits(count)))
+                        (Number(ip.SetLowBits(count)), Number(ip.ClearLowBits(count)))
                     );
                 }
             );

@@ -13,7 +13,9 @@ public class PrefixMapTests
         Gen.Int[26, 32],
         Gen.Bool,
         (n, length, v6) =>
-            v6 ? Prefix.Of(Ip.Parse($"2001:db8::{n:x}"), length + 96) : Prefix.Of(Ip.Parse($"10.0.0.{n}"), length)
+            v6
+                ? Prefix.Create(Ip.Parse($"2001:db8::{n:x}"), length + 96)
+                : Prefix.Create(Ip.Parse($"10.0.0.{n}"), length)
     );
 
     private static readonly Gen<(Prefix Key, int? Value)> AnyChange = Gen.Select(AnyPrefix, Gen.Int[0, 3])
@@ -43,10 +45,10 @@ public class PrefixMapTests
                         .OrderByDescending(e => e.Key.Length)
                         .Cast<KeyValuePair<Prefix, int>?>()
                         .FirstOrDefault();
-                    Assert.Equal(around, map.Around(prefix));
+                    Assert.Equal(around, map.FindLongestMatch(prefix));
                     Assert.Equal(
                         plain.Where(e => prefix.Contains(e.Key) && e.Key != prefix).OrderBy(e => e.Key),
-                        map.Inside(prefix)
+                        map.GetContained(prefix)
                     );
                 }
             );
@@ -58,12 +60,12 @@ public class PrefixMapTests
                 (numbers, first) =>
                 {
                     // The last of these prefixes is at the very end of the address space.
-                    static Prefix Nth(int n) => P("255.255.255.0/24").Nth(30, (ulong)n);
+                    static Prefix Nth(int n) => P("255.255.255.0/24").GetSubnet(30, (ulong)n);
                     var map = numbers.Distinct().ToPrefixMap(Nth, n => n).Add(P("10.0.0.0/30"), 0);
                     var last = first;
                     while (numbers.Contains(first) && numbers.Contains(last + 1))
                         last++;
-                    Assert.Equal(Nth(last), map.EndOfRow(Nth(first)));
+                    Assert.Equal(Nth(last), map.FindEndOfRun(Nth(first)));
                 }
             );
 
@@ -87,7 +89,7 @@ public class PrefixMapTests
     [Fact]
     public void ChangedSince_avoids_a_full_scan_for_closely_related_maps()
     {
-        var large = Enumerable.Range(0, 100_000).ToPrefixMap(n => P("10.0.0.0/8").Nth(30, (ulong)n), n => n);
+        var large = Enumerable.Range(0, 100_000).ToPrefixMap(n => P("10.0.0.0/8").GetSubnet(30, (ulong)n), n => n);
         var next = large.SetItem(P("10.0.0.4/30"), -1).Remove(P("10.0.0.8/30"));
         var before = GC.GetAllocatedBytesForCurrentThread();
         Assert.Equal([P("10.0.0.4/30"), P("10.0.0.8/30")], next.ChangedSince(large));

@@ -90,26 +90,26 @@ public class PrefixTests
     [Fact]
     public void CountOf_and_Nth_count_and_index_subprefixes()
     {
-        Assert.Equal(1024UL, Prefix.Parse("10.1.0.0/16").CountOf(26));
-        Assert.Equal(1UL, Prefix.Parse("10.1.0.0/16").CountOf(16));
-        Assert.Equal(1UL << 58, Prefix.Parse("2001:db8::/64").CountOf(122));
-        Assert.Equal(1UL << 63, Prefix.Parse("2001:db8::/64").CountOf(127));
-        Assert.Equal(ulong.MaxValue, Prefix.Parse("2001:db8::/64").CountOf(128));
-        Assert.Equal(ulong.MaxValue, Prefix.Parse("::/0").CountOf(128));
-        Assert.Equal("10.1.0.64/26", Prefix.Parse("10.1.0.0/16").Nth(26, 1).ToString());
-        Assert.Equal("10.1.255.192/26", Prefix.Parse("10.1.0.0/16").Nth(26, 1023).ToString());
-        Assert.Equal("255.255.255.255/32", Prefix.Parse("0.0.0.0/0").Nth(32, uint.MaxValue).ToString());
-        Assert.Equal("0.0.0.0/0", Prefix.Parse("0.0.0.0/0").Nth(0, 0).ToString());
-        Assert.Equal("::/0", Prefix.Parse("::/0").Nth(0, 0).ToString());
-        Assert.Equal("2001:db8::40/122", Prefix.Parse("2001:db8::/64").Nth(122, 1).ToString());
+        Assert.Equal(1024UL, Prefix.Parse("10.1.0.0/16").CountSubnets(26));
+        Assert.Equal(1UL, Prefix.Parse("10.1.0.0/16").CountSubnets(16));
+        Assert.Equal(1UL << 58, Prefix.Parse("2001:db8::/64").CountSubnets(122));
+        Assert.Equal(1UL << 63, Prefix.Parse("2001:db8::/64").CountSubnets(127));
+        Assert.Equal(ulong.MaxValue, Prefix.Parse("2001:db8::/64").CountSubnets(128));
+        Assert.Equal(ulong.MaxValue, Prefix.Parse("::/0").CountSubnets(128));
+        Assert.Equal("10.1.0.64/26", Prefix.Parse("10.1.0.0/16").GetSubnet(26, 1).ToString());
+        Assert.Equal("10.1.255.192/26", Prefix.Parse("10.1.0.0/16").GetSubnet(26, 1023).ToString());
+        Assert.Equal("255.255.255.255/32", Prefix.Parse("0.0.0.0/0").GetSubnet(32, uint.MaxValue).ToString());
+        Assert.Equal("0.0.0.0/0", Prefix.Parse("0.0.0.0/0").GetSubnet(0, 0).ToString());
+        Assert.Equal("::/0", Prefix.Parse("::/0").GetSubnet(0, 0).ToString());
+        Assert.Equal("2001:db8::40/122", Prefix.Parse("2001:db8::/64").GetSubnet(122, 1).ToString());
     }
 
     [Fact]
     public void Prefix_length_out_of_range_for_the_family_throws()
     {
-        Assert.Throws<ArgumentOutOfRangeException>(() => Prefix.Of(Ip.Parse("10.0.0.0"), 33));
-        Assert.Throws<ArgumentOutOfRangeException>(() => Prefix.Of(Ip.Parse("::"), 129));
-        Assert.Throws<ArgumentOutOfRangeException>(() => Prefix.Of(Ip.Parse("10.0.0.0"), -1));
+        Assert.Throws<ArgumentOutOfRangeException>(() => Prefix.Create(Ip.Parse("10.0.0.0"), 33));
+        Assert.Throws<ArgumentOutOfRangeException>(() => Prefix.Create(Ip.Parse("::"), 129));
+        Assert.Throws<ArgumentOutOfRangeException>(() => Prefix.Create(Ip.Parse("10.0.0.0"), -1));
     }
 
     [Fact]
@@ -137,7 +137,7 @@ public class PrefixTests
             .Sample(
                 (prefix, ip) =>
                     Assert.Equal(
-                        ip.Family == prefix.Family && Prefix.Of(ip, prefix.Length) == prefix,
+                        ip.Family == prefix.Family && Prefix.Create(ip, prefix.Length) == prefix,
                         prefix.Contains(ip)
                     )
             );
@@ -154,8 +154,8 @@ public class PrefixTests
                 {
                     var (wide, narrow) = (Math.Min(a, b) % (ip.BitWidth + 1), Math.Max(a, b) % (ip.BitWidth + 1));
                     (wide, narrow) = (Math.Min(wide, narrow), Math.Max(wide, narrow));
-                    Assert.True(Prefix.Of(ip, wide).Contains(Prefix.Of(ip, narrow)));
-                    Assert.Equal(wide == narrow, Prefix.Of(ip, narrow).Contains(Prefix.Of(ip, wide)));
+                    Assert.True(Prefix.Create(ip, wide).Contains(Prefix.Create(ip, narrow)));
+                    Assert.Equal(wide == narrow, Prefix.Create(ip, narrow).Contains(Prefix.Create(ip, wide)));
                 }
             );
 
@@ -166,12 +166,12 @@ public class PrefixTests
                 (prefix, bits, any) =>
                 {
                     var length = Math.Min(prefix.Length + bits, prefix.First.BitWidth);
-                    var n = any % prefix.CountOf(length);
-                    var part = prefix.Nth(length, n);
+                    var n = any % prefix.CountSubnets(length);
+                    var part = prefix.GetSubnet(length, n);
                     Assert.True(prefix.Contains(part));
-                    Assert.Equal(part, Prefix.Of(part.Last, length));
-                    if (n + 1 < prefix.CountOf(length))
-                        Assert.Equal(part.Last.Offset(1), prefix.Nth(length, n + 1).First);
+                    Assert.Equal(part, Prefix.Create(part.Last, length));
+                    if (n + 1 < prefix.CountSubnets(length))
+                        Assert.Equal(part.Last.Offset(1), prefix.GetSubnet(length, n + 1).First);
                     else
                         Assert.Equal(prefix.Last, part.Last);
                 }

@@ -39,7 +39,7 @@ public class SortedMapTests
                             Assert.Equal(right, found);
                             Assert.Equal(
                                 plain.Keys.Where(k => k.Number >= number).Take(1),
-                                map.FirstFrom(key) is { } next ? [next.Key] : []
+                                map.FindCeiling(key) is { } next ? [next.Key] : []
                             );
                         }
 
@@ -55,9 +55,9 @@ public class SortedMapTests
         const int Many = 5_000;
         var map = Enumerable.Range(0, Many).ToSortedMap(n => new Key(n), n => n);
         var next = map.SetItem(new(77), -1).Remove(new(4_000)).Add(new(Many), 1);
-        var before = SortedMap.Visited;
+        var before = SortedMap.VisitedCount;
         Assert.Equal([77, 4_000, Many], next.ChangedSince(map).Select(k => k.Number));
-        Assert.InRange(SortedMap.Visited - before, 3, 300);
+        Assert.InRange(SortedMap.VisitedCount - before, 3, 300);
         Assert.Same(map, map.Remove(new(-1)));
     }
 

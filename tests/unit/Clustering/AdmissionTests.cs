@@ -95,7 +95,9 @@ public sealed class AdmissionTests : TestKit
     }
 
     private void Ask() =>
-        _mesh.Tell(new ToRegistry(new RemoveNetworkRequest(_node.Now(), NetworkId.Parse(new('a', 32))), TestActor));
+        _mesh.Tell(
+            new RegistryRequestEnvelope(new RemoveNetworkRequest(_node.Now(), NetworkId.Parse(new('a', 32))), TestActor)
+        );
 
     /// <summary>Waits until the actor has processed all earlier messages.</summary>
     private void HasHeard()

@@ -63,7 +63,7 @@ internal sealed class BareCluster : IAsyncDisposable
             TimeSpan.Zero,
             static _ => { }
         );
-        var monitor = RegistryJournal.Monitor(_node.ReadModels);
+        var monitor = RegistryJournal.CreateMonitor(_node.ReadModels);
         _setup = () => (setup?.Invoke() ?? ActorSystemSetup.Empty).And(monitor);
         _system = ActorSystem.Create("host", Quiet);
         Func<ActorSystemSetup> counted = Setup;

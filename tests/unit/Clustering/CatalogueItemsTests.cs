@@ -16,7 +16,7 @@ public class CatalogueItemsTests
     public void Catalogue_round_trips_through_feed_items() =>
         Assert.Equal(
             ClusterSamples.FullCatalogue,
-            Apply(Catalogue.Empty, 42, CatalogueItems.Changes(Catalogue.Empty, ClusterSamples.FullCatalogue))
+            Apply(Catalogue.Empty, 42, CatalogueItems.Diff(Catalogue.Empty, ClusterSamples.FullCatalogue))
         );
 
     [Fact]
@@ -33,10 +33,10 @@ public class CatalogueItemsTests
             .Sample(
                 (from, to) =>
                 {
-                    var changes = CatalogueItems.Changes(from, to);
+                    var changes = CatalogueItems.Diff(from, to);
                     var next = Apply(from, to.Version, changes);
                     Assert.Equal(to, next);
-                    Assert.Empty(CatalogueItems.Changes(to, next));
+                    Assert.Empty(CatalogueItems.Diff(to, next));
                 },
                 iter: 2_000
             );
@@ -52,7 +52,7 @@ public class CatalogueItemsTests
             Blocks = entry.Blocks.SetItem(Prefix.Parse("10.1.9.0/26"), new(ClusterSamples.Host, 9)),
         };
         var after = before with { Version = 43, Networks = before.Networks.SetItem(ClusterSamples.Network, claimed) };
-        var change = Assert.Single(CatalogueItems.Changes(before, after));
+        var change = Assert.Single(CatalogueItems.Diff(before, after));
         Assert.InRange(change.Bytes, 1, 45);
         var next = Apply(before, 43, [change]);
         Assert.Same(before.Networks[ClusterSamples.OtherNetwork], next.Networks[ClusterSamples.OtherNetwork]);
@@ -62,7 +62,7 @@ public class CatalogueItemsTests
     [Fact]
     public void Malformed_items_throw_instead_of_producing_a_partial_catalogue()
     {
-        var changes = CatalogueItems.Changes(Catalogue.Empty, ClusterSamples.FullCatalogue);
+        var changes = CatalogueItems.Diff(Catalogue.Empty, ClusterSamples.FullCatalogue);
         foreach (var broken in changes)
         {
             FeedChange[] altered =
@@ -70,7 +70,7 @@ public class CatalogueItemsTests
                 .. changes.Where(c => c != broken),
                 broken with
                 {
-                    Value = Octets.Of([0x0A, 0xFF, 0x01]),
+                    Value = Octets.CopyFrom([0x0A, 0xFF, 0x01]),
                 },
             ];
             Assert.Throws<SerializationException>(() =>
@@ -85,7 +85,11 @@ public class CatalogueItemsTests
         });
         Assert.Equal(
             ClusterSamples.FullCatalogue,
-            Apply(Catalogue.Empty, 42, changes.Add(new(Octets.Of("x what a newer version says"u8), Octets.Of([1]))))
+            Apply(
+                Catalogue.Empty,
+                42,
+                changes.Add(new(Octets.CopyFrom("x what a newer version says"u8), Octets.CopyFrom([1])))
+            )
         );
     }
 
@@ -108,7 +112,7 @@ public class CatalogueItemsTests
                         Internal = n.Value.Item1,
                     },
                     ClusterSamples.Time,
-                    n.Value.Item2.ToPrefixMap(b => Subnet.Nth(26, (ulong)b.Key), b => b.Value)
+                    n.Value.Item2.ToPrefixMap(b => Subnet.GetSubnet(26, (ulong)b.Key), b => b.Value)
                 )
             )
         );

@@ -84,21 +84,21 @@ internal static partial class ClusterSamples
     );
 
     public static readonly FeedChange FullPut = new(
-        Octets.Of(Convert.FromHexString("c0c1c2c3c4c5c6c7c8c9cacbcccdcecf0a0100401a")),
-        Octets.Of(Convert.FromHexString("08021204c0a8010a"))
+        Octets.CopyFrom(Convert.FromHexString("c0c1c2c3c4c5c6c7c8c9cacbcccdcecf0a0100401a")),
+        Octets.CopyFrom(Convert.FromHexString("08021204c0a8010a"))
     );
     public static readonly FeedDigest FullDigest = new(new(7, 300), 2, FeedContent.Empty.With([FullPut]).Hash);
 
     public static readonly MembershipReport FullReport = new(Host, OtherHost.Value, 2, 300)
     {
-        Known = [Host, OtherHost],
-        Reached = 3,
+        KnownHosts = [Host, OtherHost],
+        ReachableCount = 3,
         Registry = OtherHost,
-        Eldest = "akka.tcp://ipvland@10.0.0.1:4053",
+        OldestMember = "akka.tcp://ipvland@10.0.0.1:4053",
         Promise = OtherHost,
-        IsBare = true,
+        IsPristine = true,
         InstanceId = -5,
-        CountsYou = true,
+        RecipientIsMember = true,
     };
 
     public static readonly object[] All =
@@ -177,17 +177,17 @@ internal static partial class ClusterSamples
                 )
             )
         ),
-        new FeedTold(
+        new FeedUpdate(
             new(
                 FeedId.Routes(Host),
                 FullDigest,
                 299,
                 1,
                 3,
-                [FullPut, new(Octets.Of([1, 2, 3]), null), new(Octets.Of([]), null)]
+                [FullPut, new(Octets.CopyFrom([1, 2, 3]), null), new(Octets.CopyFrom([]), null)]
             )
         ),
-        new FeedTold(FeedPart.Announcement(FeedId.Catalogue, FeedDigest.None)),
+        new FeedUpdate(FeedPart.Announcement(FeedId.Catalogue, FeedDigest.None)),
         new FeedRequest(FeedId.Routes(Host), new(7, 299), null),
         new FeedRequest(FeedId.Catalogue, FeedMark.None, null),
         new GossipedDigest(FullDigest),
@@ -222,7 +222,7 @@ internal static partial class ClusterSamples
             {
                 Cluster = Host.Value,
                 RecordsRemovals = true,
-                Tombstones = Tombstones.Of([
+                Tombstones = Tombstones.Create([
                     new RemovedNetwork(Network, "web", At.At),
                     new ReplacedNetwork(Network, NetworkId.From(Host.Value)),
                     new RemovedHost(Host, 2),

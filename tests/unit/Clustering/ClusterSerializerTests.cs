@@ -23,7 +23,7 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
         Gen.Byte.Array[16].Select(b => Ip.FromNetworkBytes(b))
     );
     private static readonly Gen<Prefix> AnyPrefix = Gen.Select(AnyAddress, Gen.Int[0, 128])
-        .Select((ip, length) => Prefix.Of(ip, Math.Min(length, ip.BitWidth)));
+        .Select((ip, length) => Prefix.Create(ip, Math.Min(length, ip.BitWidth)));
     private static readonly Gen<long> AnyCount = Gen.Long[0, long.MaxValue];
 
     public static TheoryData<int> Samples => [.. Enumerable.Range(0, ClusterSamples.All.Length)];

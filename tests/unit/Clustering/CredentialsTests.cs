@@ -19,7 +19,7 @@ public sealed class CredentialsTests : IDisposable
         Assert.Equal(0, Make("h1", "h2").Code);
         var before = Everything();
         var one = HostCredentials.Load(Files("h1"));
-        Assert.Null(one.Judge(HostCredentials.Load(Files("h2")).Certificate));
+        Assert.Null(one.Validate(HostCredentials.Load(Files("h2")).Certificate));
         Assert.All(["ca.key", "h1.key"], key =>
             Assert.Equal(
                 UnixFileMode.UserRead | UnixFileMode.UserWrite,
@@ -31,7 +31,7 @@ public sealed class CredentialsTests : IDisposable
         Assert.Equal(before, Everything());
 
         Assert.Equal(0, Make("h3").Code);
-        Assert.Null(one.Judge(HostCredentials.Load(Files("h3")).Certificate));
+        Assert.Null(one.Validate(HostCredentials.Load(Files("h3")).Certificate));
         Assert.Equal(0, Make("h1", "--renew").Code);
         Assert.NotEqual(one.Certificate.SerialNumber, HostCredentials.Load(Files("h1")).Certificate.SerialNumber);
     }
@@ -78,10 +78,10 @@ public sealed class CredentialsTests : IDisposable
     public void Certificate_without_a_role_is_accepted_as_a_host_unless_roles_are_required()
     {
         var old = new TestAuthority("our CA").Host("old");
-        Assert.Null(old.Judge(old.Certificate));
+        Assert.Null(old.Validate(old.Certificate));
         Assert.Contains(
             "old has no role, and ipvland.security.tls.require-role is set",
-            (old with { RequiresRole = true }).Judge(old.Certificate),
+            (old with { RequiresRole = true }).Validate(old.Certificate),
             StringComparison.Ordinal
         );
     }
@@ -128,25 +128,27 @@ public sealed class CredentialsTests : IDisposable
     {
         var (ours, theirs) = (new TestAuthority("our CA"), new TestAuthority("their CA"));
         var judge = ours.Host("judge");
-        Assert.Null(judge.Judge(ours.Host("h2").Certificate));
-        Assert.Equal("there is none.", judge.Judge(null));
+        Assert.Null(judge.Validate(ours.Host("h2").Certificate));
+        Assert.Equal("there is none.", judge.Validate(null));
         Assert.Equal(
             "h2 is signed by their CA, and this host's ca has our CA: all hosts need certificates of one CA, so see "
                 + "which of the two is the cluster's.",
-            judge.Judge(theirs.Host("h2").Certificate)
+            judge.Validate(theirs.Host("h2").Certificate)
         );
         Assert.StartsWith(
             "h2, or its CA, counts from ",
-            judge.Judge(ours.Expired("h2").Certificate),
+            judge.Validate(ours.Expired("h2").Certificate),
             StringComparison.Ordinal
         );
         Assert.EndsWith(
             ": renew it, or set this host's clock.",
-            judge.Judge(ours.NotYet("h2").Certificate),
+            judge.Validate(ours.NotYet("h2").Certificate),
             StringComparison.Ordinal
         );
         Assert.Null(
-            (judge with { Authorities = [theirs.Certificate, ours.Certificate] }).Judge(theirs.Host("h2").Certificate)
+            (judge with { Authorities = [theirs.Certificate, ours.Certificate] }).Validate(
+                theirs.Host("h2").Certificate
+            )
         );
     }
 

@@ -67,10 +67,10 @@ public sealed class FeedsActorTests : TestKit
     /// </summary>
     private FeedId FirstLookedAt(params HostId[] hosts)
     {
-        var item = new FeedChange(Octets.Of([1]), Octets.Of([1]));
+        var item = new FeedChange(Octets.CopyFrom([1]), Octets.CopyFrom([1]));
         var lie = Feed.Start(FeedMark.None, [item]).Digest; // invalid: a feed is empty until its first write
         foreach (var host in hosts)
-            _feeds.Tell(new FeedTold(FeedPart.Announcement(FeedId.Routes(host), lie)), TestActor);
+            _feeds.Tell(new FeedUpdate(FeedPart.Announcement(FeedId.Routes(host), lie)), TestActor);
 
         var first = FishForMessage<FeedRefused>(static _ => true).Feed;
         ReceiveWhile<object>(static m => m, TimeSpan.FromMilliseconds(200));

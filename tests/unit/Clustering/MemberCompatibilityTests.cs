@@ -10,21 +10,21 @@ namespace IpvlanActors.Tests.Unit.Clustering;
 /// <summary>Verifies that incompatible hosts do not form a cluster.</summary>
 public sealed class MemberCompatibilityTests
 {
-    private static readonly string Sqlite = MemberRoles.Speaks(MemberRoles.SqliteRegistry);
-    private static readonly string Postgres = MemberRoles.Speaks(MemberRoles.PostgresRegistry);
+    private static readonly string Sqlite = MemberRoles.ProtocolRole(MemberRoles.SqliteRegistry);
+    private static readonly string Postgres = MemberRoles.ProtocolRole(MemberRoles.PostgresRegistry);
 
     [Fact]
     public void Member_with_the_same_protocol_as_older_members_is_compatible()
     {
-        Assert.Null(MemberCompatibility.Why(MemberFacts("me", Sqlite), []));
+        Assert.Null(MemberCompatibility.FindMismatch(MemberFacts("me", Sqlite), []));
         Assert.Null(
-            MemberCompatibility.Why(
+            MemberCompatibility.FindMismatch(
                 MemberFacts("me", Sqlite),
                 [MemberFacts("one", Sqlite, MemberRoles.Registry), MemberFacts("two", Sqlite)]
             )
         );
         Assert.Null(
-            MemberCompatibility.Why(
+            MemberCompatibility.FindMismatch(
                 MemberFacts("me", Postgres, MemberRoles.Registry),
                 [MemberFacts("one", Postgres, MemberRoles.Registry)]
             )
@@ -37,7 +37,7 @@ public sealed class MemberCompatibilityTests
     [InlineData("some-role-of-before-there-were-such-words")]
     public void Protocol_mismatch_is_rejected_and_names_both_protocols(string theirs)
     {
-        var why = MemberCompatibility.Why(
+        var why = MemberCompatibility.FindMismatch(
             MemberFacts("me", Sqlite),
             [MemberFacts("one", Sqlite), MemberFacts("10.0.0.9:4053", theirs)]
         );
@@ -52,13 +52,16 @@ public sealed class MemberCompatibilityTests
     [Fact]
     public void Service_member_is_always_compatible() =>
         Assert.Null(
-            MemberCompatibility.Why(MemberFacts("me", Sqlite), [MemberFacts("10.0.0.9:4053", MemberRoles.Service)])
+            MemberCompatibility.FindMismatch(
+                MemberFacts("me", Sqlite),
+                [MemberFacts("10.0.0.9:4053", MemberRoles.Service)]
+            )
         );
 
     [Fact]
     public void Second_SQLite_registry_is_rejected()
     {
-        var why = MemberCompatibility.Why(
+        var why = MemberCompatibility.FindMismatch(
             MemberFacts("me", Sqlite, MemberRoles.Registry),
             [MemberFacts("10.0.0.9:4053", Sqlite, MemberRoles.Registry)]
         );
@@ -74,14 +77,14 @@ public sealed class MemberCompatibilityTests
         await using var newcomer = new BareCluster(ports[1], ports[0], Akka.Configuration.Config.Empty, [Postgres]);
 
         await Eventually.True(
-            () => newcomer.Cluster.Trouble?.Contains("make them equal", StringComparison.Ordinal) == true,
+            () => newcomer.Cluster.Problem?.Contains("make them equal", StringComparison.Ordinal) == true,
             "the newcomer says what does not fit",
             seconds: 60
         );
         await Eventually.True(
             () =>
                 newcomer.Starts >= 2
-                && newcomer.Cluster.Trouble?.Contains("make them equal", StringComparison.Ordinal) == true,
+                && newcomer.Cluster.Problem?.Contains("make them equal", StringComparison.Ordinal) == true,
             "it tries again, with the same end",
             seconds: 60
         );
@@ -105,7 +108,7 @@ public sealed class MemberCompatibilityTests
         await Eventually.True(
             () =>
                 host.Starts >= 2
-                && host.Cluster.Trouble?.Contains("takes connections, but nobody", StringComparison.Ordinal) == true,
+                && host.Cluster.Problem?.Contains("takes connections, but nobody", StringComparison.Ordinal) == true,
             "it tries again",
             seconds: 60
         );
@@ -119,12 +122,17 @@ public sealed class MemberCompatibilityTests
     public void Registry_candidate_with_a_different_database_is_rejected()
     {
         var elder = MemberFacts("10.0.0.9:4053", Postgres, MemberRoles.Registry, "store-7.1");
-        var why = MemberCompatibility.Why(MemberFacts("me", Postgres, MemberRoles.Registry, "store-7.2"), [elder]);
+        var why = MemberCompatibility.FindMismatch(
+            MemberFacts("me", Postgres, MemberRoles.Registry, "store-7.2"),
+            [elder]
+        );
         Assert.Contains("database 7.2 here and to 7.1 on 10.0.0.9:4053", why, StringComparison.Ordinal);
-        Assert.Null(MemberCompatibility.Why(MemberFacts("me", Postgres, MemberRoles.Registry, "store-7.1"), [elder]));
+        Assert.Null(
+            MemberCompatibility.FindMismatch(MemberFacts("me", Postgres, MemberRoles.Registry, "store-7.1"), [elder])
+        );
         // The database identity is not known yet.
-        Assert.Null(MemberCompatibility.Why(MemberFacts("me", Postgres, MemberRoles.Registry), [elder]));
-        Assert.Null(MemberCompatibility.Why(MemberFacts("me", Postgres), [elder]));
+        Assert.Null(MemberCompatibility.FindMismatch(MemberFacts("me", Postgres, MemberRoles.Registry), [elder]));
+        Assert.Null(MemberCompatibility.FindMismatch(MemberFacts("me", Postgres), [elder]));
     }
 
     /// <summary>
@@ -157,7 +165,7 @@ public sealed class MemberCompatibilityTests
 
         await Eventually.True(
             () =>
-                newcomer.Cluster.Trouble?.Contains("database wrong here and to right", StringComparison.Ordinal)
+                newcomer.Cluster.Problem?.Contains("database wrong here and to right", StringComparison.Ordinal)
                 == true,
             "the newcomer says what does not fit",
             seconds: 60
@@ -169,5 +177,5 @@ public sealed class MemberCompatibilityTests
         );
     }
 
-    private static MemberFacts MemberFacts(string address, params string[] roles) => new(address, [.. roles]);
+    private static MemberCapabilities MemberFacts(string address, params string[] roles) => new(address, [.. roles]);
 }

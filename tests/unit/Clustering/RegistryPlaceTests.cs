@@ -12,7 +12,7 @@ public class RegistryPlaceTests
     public async Task Registry_is_reported_on_the_oldest_eligible_member_regardless_of_address()
     {
         var ports = FreePort.Take(2);
-        string[] roles = [MemberRoles.Speaks(MemberRoles.PostgresRegistry), MemberRoles.Registry];
+        string[] roles = [MemberRoles.ProtocolRole(MemberRoles.PostgresRegistry), MemberRoles.Registry];
         await using var elder = new BareCluster(ports[1], ports[1], Akka.Configuration.Config.Empty, roles);
         await Eventually.True(() => elder.IsUpWith(1), "the elder is a cluster", seconds: 60);
         await using var newcomer = new BareCluster(ports[0], ports[1], Akka.Configuration.Config.Empty, roles);

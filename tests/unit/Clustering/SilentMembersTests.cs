@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Unit.Clustering;
 
 public sealed class SilentMembersTests
 {
-    private static readonly string[] Roles = [MemberRoles.Speaks(MemberRoles.SqliteRegistry)];
+    private static readonly string[] Roles = [MemberRoles.ProtocolRole(MemberRoles.SqliteRegistry)];
     private static readonly Config Breakable = ConfigurationFactory.ParseString(
         """
         akka.remote.dot-netty.tcp.applied-adapters = ["trttl"]

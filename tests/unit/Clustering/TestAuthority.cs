@@ -9,7 +9,8 @@ internal sealed class TestAuthority(string name)
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.UtcNow;
 
-    public X509Certificate2 Certificate { get; } = CertificateMaker.Authority(name, Now.AddYears(-3), Now.AddYears(3));
+    public X509Certificate2 Certificate { get; } =
+        CertificateFactory.CreateAuthority(name, Now.AddYears(-3), Now.AddYears(3));
 
     /// <summary>Issues a certificate without a role, as earlier versions did.</summary>
     public HostCredentials Host(string host = "h") => Signed(host, Now.AddHours(-1), Now.AddDays(1));
@@ -22,5 +23,5 @@ internal sealed class TestAuthority(string name)
     public HostCredentials NotYet(string host = "h") => Signed(host, Now.AddDays(1), Now.AddDays(2));
 
     private HostCredentials Signed(string name, DateTimeOffset from, DateTimeOffset to, Uri? role = null) =>
-        new(CertificateMaker.Signed(Certificate, name, role, from, to), [Certificate]);
+        new(CertificateFactory.Issue(Certificate, name, role, from, to), [Certificate]);
 }

@@ -111,14 +111,14 @@ public sealed class TlsTests : IAsyncLifetime
         );
 
         await Eventually.True(
-            () => two.Cluster.Trouble?.Contains("it has expired: renew it.", StringComparison.Ordinal) == true,
+            () => two.Cluster.Problem?.Contains("it has expired: renew it.", StringComparison.Ordinal) == true,
             "it says why it is in no cluster",
             seconds: 60
         );
         Volatile.Write(ref renewed, true);
 
         await Up(one, two);
-        Assert.Null(two.Cluster.Trouble);
+        Assert.Null(two.Cluster.Problem);
     }
 
     private TlsHost Host(int port, int seed, Func<HostCredentials> credentials)
@@ -220,7 +220,7 @@ public sealed class TlsTests : IAsyncLifetime
                     return false;
                 }
             );
-            PeerCertificates.Of(real)!.Serve(counting);
+            PeerCertificates.Find(real)!.Register(counting);
             return ActorSystemSetup.Create(counting);
         }
     }

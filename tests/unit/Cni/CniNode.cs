@@ -6,8 +6,8 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Builder;
+using CniEnvironment = cni::IpvlanActors.Cni.CniEnvironment;
 using Plugin = cni::IpvlanActors.Cni.Plugin;
-using Surroundings = cni::IpvlanActors.Cni.Surroundings;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
@@ -45,10 +45,10 @@ internal sealed class CniNode : IAsyncDisposable
     {
         Node = await Host.Start();
         var settings = DaemonSettings.Read(HoconFiles.Load(null, new Dictionary<string, string>()), _folder, Socket);
-        var removals = new IpvlanActors.Daemon.Cni.LateRemovals(Socket, Node.Behind.Commands);
-        await removals.CarryOut();
+        var removals = new IpvlanActors.Daemon.Cni.DeferredCniRemovals(Socket, Node.Behind.Commands);
+        await removals.Apply();
         _api = await ApiServer.Start(new(Node.Behind, settings, Stopwatch.GetTimestamp(), DateTimeOffset.UtcNow));
-        await removals.CarryOut();
+        await removals.Apply();
     }
 
     /// <summary>Simulates kill -9: unjournaled state is lost, while containers and kernel state remain.</summary>
@@ -129,7 +129,7 @@ internal sealed class CniNode : IAsyncDisposable
             () =>
             {
                 using var output = new MemoryStream();
-                var around = new Surroundings(
+                var around = new CniEnvironment(
                     new MemoryStream(Encoding.UTF8.GetBytes(input)),
                     output,
                     variables.GetValueOrDefault

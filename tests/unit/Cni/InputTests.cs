@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 using IpvlanActors.Tests.Unit.Ctl;
 using Microsoft.AspNetCore.Http;
 using Xunit;
+using CniEnvironment = cni::IpvlanActors.Cni.CniEnvironment;
 using Plugin = cni::IpvlanActors.Cni.Plugin;
-using Surroundings = cni::IpvlanActors.Cni.Surroundings;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
@@ -17,7 +17,7 @@ public class InputTests
     {
         using var output = new MemoryStream();
         using var endless = new Endless(100_000_000);
-        var code = Plugin.Run(new Surroundings(endless, output, name => name switch
+        var code = Plugin.Run(new CniEnvironment(endless, output, name => name switch
                 {
                     "CNI_COMMAND" => "ADD",
                     "CNI_CONTAINERID" => "c1",

@@ -117,11 +117,11 @@ public sealed class NodeJsonTests
         var told = JsonSerializer.SerializeToUtf8Bytes(Endpoint, Contract.ContractJson.Default.EndpointDetail);
         // Every member of the sample needs a non-default value, or its omission would go undetected.
         Assert.DoesNotMatch(""":(null|false|0|""|\[\])[,}]""", System.Text.Encoding.UTF8.GetString(told));
-        Same(JsonSerializer.SerializeToElement(NodeJson.Endpoint(told), JsonSerializerOptions.Web), told);
+        Same(JsonSerializer.SerializeToElement(NodeJson.ReadEndpoint(told), JsonSerializerOptions.Web), told);
         var problem = new Contract.Problem("title", 400, [new("code", "text"), new("another", "more")]);
         Assert.Equal(
             [new("code", "text"), new("another", "more")],
-            NodeJson.Reasons(JsonSerializer.SerializeToUtf8Bytes(problem, Contract.ContractJson.Default.Problem))
+            NodeJson.ReadReasons(JsonSerializer.SerializeToUtf8Bytes(problem, Contract.ContractJson.Default.Problem))
         );
     }
 
@@ -134,8 +134,8 @@ public sealed class NodeJsonTests
     [InlineData("""{"reasons":[{"code":7}]}""")]
     public void Malformed_response_throws_JsonException(string body)
     {
-        Assert.ThrowsAny<JsonException>(() => NodeJson.Endpoint(System.Text.Encoding.UTF8.GetBytes(body)));
-        Assert.ThrowsAny<JsonException>(() => NodeJson.Reasons(System.Text.Encoding.UTF8.GetBytes(body)));
+        Assert.ThrowsAny<JsonException>(() => NodeJson.ReadEndpoint(System.Text.Encoding.UTF8.GetBytes(body)));
+        Assert.ThrowsAny<JsonException>(() => NodeJson.ReadReasons(System.Text.Encoding.UTF8.GetBytes(body)));
     }
 
     private static void Same(JsonElement expected, byte[] actual)

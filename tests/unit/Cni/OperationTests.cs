@@ -20,7 +20,7 @@ public sealed class OperationTests : IAsyncLifetime
         _cni.Host.Container("c1");
         await _cni.Added(_cni.Conf(), "c1");
         await _cni.Delete(_cni.Conf(), "c1");
-        var done = JournalChanges.Of(_cni.Host.Journal, "CNI, container c1").Events.Select(e => e.Name).ToList();
+        var done = JournalChanges.Load(_cni.Host.Journal, "CNI, container c1").Events.Select(e => e.Name).ToList();
         Assert.All(["NetworkCreated", "AddressAllocated", "EndpointJoined", "EndpointRemoved"], e =>
             Assert.Contains(e, done)
         );

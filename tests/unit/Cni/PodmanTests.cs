@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Checkup;
 using IpvlanActors.Daemon.Http.Contract;
 using Xunit;
+using CniEnvironment = cni::IpvlanActors.Cni.CniEnvironment;
 using NetavarkPlugin = cni::IpvlanActors.Cni.Netavark.NetavarkPlugin;
-using Surroundings = cni::IpvlanActors.Cni.Surroundings;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 
@@ -191,7 +191,7 @@ public sealed class PodmanTests : IAsyncLifetime
         var endpoint = Assert.Single(_cni.Node.View.Endpoints).Value;
         Assert.Equal(
             routes,
-            IpvlanActors.Runtime.Watching.Showing.RoutesOf(endpoint, _cni.Node.Context.ReadModels).Length
+            IpvlanActors.Runtime.Watching.StateItems.GetRoutes(endpoint, _cni.Node.Context.ReadModels).Length
         );
 
         Assert.Contains(
@@ -238,7 +238,7 @@ public sealed class PodmanTests : IAsyncLifetime
     }
 
     private IEnumerable<DoctorFinding> Findings() =>
-        PodmanChecks.Of(new MachineFiles(_cni.Plugins), _cni.Node.View, Environment.MachineName);
+        PodmanChecks.Check(new MachineFiles(_cni.Plugins), _cni.Node.View, Environment.MachineName);
 
     private static string Error(CniRan ran)
     {
@@ -287,14 +287,14 @@ public sealed class PodmanTests : IAsyncLifetime
             () =>
             {
                 using var output = new MemoryStream();
-                var around = new Surroundings(
+                var around = new CniEnvironment(
                     new MemoryStream(Encoding.UTF8.GetBytes(input.ToJsonString())),
                     output,
                     name => name == "IPVLAND_SOCKET" ? _cni.Socket : null
                 )
                 {
                     Warnings = warnings,
-                    UidMap = uidMap,
+                    UidMapPath = uidMap,
                 };
                 var code = NetavarkPlugin.Run(around, words);
                 return new CniRan(code, Encoding.UTF8.GetString(output.ToArray()));

@@ -38,7 +38,7 @@ public class BgpTests
     [Fact]
     public void BIRD_uses_the_parent_address_as_next_hop_and_skips_networks_without_one()
     {
-        var text = BirdText.ForHost(Plan);
+        var text = BirdConfigGenerator.ForHost(Plan);
         Assert.Contains("router id 192.0.2.1;", text);
         Assert.Contains("neighbor 192.0.2.254 as 65000;", text);
         Assert.Contains("if net ~ [ 10.2.0.0/16+ ] then bgp_next_hop = 198.51.100.1;", text);
@@ -50,7 +50,7 @@ public class BgpTests
     [Fact]
     public void FRR_uses_the_parent_address_as_next_hop_and_skips_networks_without_one()
     {
-        var text = FrrText.ForHost(Plan).Split('\n');
+        var text = FrrConfigGenerator.ForHost(Plan).Split('\n');
         Assert.Contains("ip prefix-list IPVLAND4-1 permit 10.3.0.0/16 le 32", text);
         Assert.Contains("route-map IPVLAND-OUT4 deny 1", text);
         Assert.Contains("ip prefix-list IPVLAND4-2 permit 10.2.0.0/16 le 32", text);
@@ -60,9 +60,15 @@ public class BgpTests
     [Fact]
     public void Router_configuration_accepts_L3_subnets_from_all_hosts_on_the_segment()
     {
-        Assert.Contains("neighbor range 192.0.2.0/24 as 65001;", BirdText.ForRouter(Plan));
-        Assert.Contains("import where net ~ [ 10.1.0.0/16+, 10.2.0.0/16+, 10.3.0.0/16+ ];", BirdText.ForRouter(Plan));
-        Assert.Contains(" bgp listen range 192.0.2.0/24 peer-group IPVLAND4", FrrText.ForRouter(Plan).Split('\n'));
+        Assert.Contains("neighbor range 192.0.2.0/24 as 65001;", BirdConfigGenerator.ForRouter(Plan));
+        Assert.Contains(
+            "import where net ~ [ 10.1.0.0/16+, 10.2.0.0/16+, 10.3.0.0/16+ ];",
+            BirdConfigGenerator.ForRouter(Plan)
+        );
+        Assert.Contains(
+            " bgp listen range 192.0.2.0/24 peer-group IPVLAND4",
+            FrrConfigGenerator.ForRouter(Plan).Split('\n')
+        );
     }
 
     [Fact]
@@ -77,10 +83,10 @@ public class BgpTests
             ["show route export ipvland_1"] =
                 "Table ipvland4:\n10.1.0.0/26  unreachable [ipvland_blocks4 12:00:00.000] * (10)\n",
         };
-        var daemons = new BgpDaemons(
+        var daemons = new BgpDaemonClient(
             (program, words) => Task.FromResult(program == "birdc" ? bird[string.Join(' ', words)] : null)
         );
-        var peer = Assert.Single(await daemons.Peers());
+        var peer = Assert.Single(await daemons.GetPeers());
         Assert.Equal(("192.0.2.254", "BIRD", "Established"), (peer.Router, peer.Daemon, peer.State));
         Assert.Equal(["10.1.0.0/26"], peer.Announced);
     }
@@ -88,8 +94,8 @@ public class BgpTests
     [Fact]
     public async Task Daemon_without_a_BGP_instance_has_no_peers()
     {
-        var daemons = new BgpDaemons(static (_, _) => Task.FromResult<string?>("% BGP instance not found\n"));
-        Assert.Empty(await daemons.Peers());
+        var daemons = new BgpDaemonClient(static (_, _) => Task.FromResult<string?>("% BGP instance not found\n"));
+        Assert.Empty(await daemons.GetPeers());
     }
 
     [Theory]

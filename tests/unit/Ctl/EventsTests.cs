@@ -77,7 +77,7 @@ public class EventsTests
         var ran = await Tool.Run(["events", "-f"], node.Socket, around =>
             around with
             {
-                ComeBack = TimeSpan.FromMilliseconds(1),
+                ReconnectDelay = TimeSpan.FromMilliseconds(1),
             }
         );
 

@@ -155,7 +155,7 @@ public class ExitCodeTests
         var ran = await Tool.Run(["status"], node.Socket, around =>
             around with
             {
-                Patience = TimeSpan.FromMilliseconds(300),
+                RequestTimeout = TimeSpan.FromMilliseconds(300),
             }
         );
 

@@ -9,9 +9,9 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 
 public class HelpTests
 {
-    private static readonly Verb Root = CommandLine.Build(new Surroundings(TextWriter.Null, TextWriter.Null));
+    private static readonly Verb Root = CommandLine.Build(new CliEnvironment(TextWriter.Null, TextWriter.Null));
 
-    public static TheoryData<string> Commands => [.. Tree(Root).Select(v => Usage.Path(v))];
+    public static TheoryData<string> Commands => [.. Tree(Root).Select(v => Usage.GetCommandPath(v))];
 
     public static TheoryData<string> Examples =>
         [.. Tree(Root).SelectMany(v => v.Examples).Where(e => !e.Contains('(', StringComparison.Ordinal)).Distinct()];
@@ -33,10 +33,10 @@ public class HelpTests
     [MemberData(nameof(Examples))]
     public void Every_example_parses_without_errors(string example)
     {
-        var (words, errors) = Spelling.Out([.. Tool.Words(example).Skip(1)], Root);
+        var (words, errors) = ArgumentNormalizer.Normalize([.. Tool.Words(example).Skip(1)], Root);
 
         Assert.Empty(errors);
-        Assert.Empty(Usage.Errors(Root.Parse(words)));
+        Assert.Empty(Usage.GetErrors(Root.Parse(words)));
     }
 
     /// <summary>Takes the option list from the error for an unknown option.</summary>

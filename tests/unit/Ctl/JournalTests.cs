@@ -30,7 +30,7 @@ public sealed class JournalTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(_home, "ipvland"), "");
         (string Program, string Words) became = default;
 
-        var ran = await Tool.Run(Tool.Words(line), "/nowhere", around => around with { Home = _home, Exec = (
+        var ran = await Tool.Run(Tool.Words(line), "/nowhere", around => around with { BinaryDirectory = _home, Exec = (
                     program,
                     words
                 ) =>
@@ -55,7 +55,13 @@ public sealed class JournalTests : IDisposable
         node.On("GET /v1/status", status, c => c.NodeStatus);
         var actual = "";
 
-        await Tool.Run(Tool.Words($"--socket {node.Socket} {line}"), null, a => a with { Home = _home, Exec = Exec });
+        await Tool.Run(Tool.Words($"--socket {node.Socket} {line}"), null, a =>
+            a with
+            {
+                BinaryDirectory = _home,
+                Exec = Exec,
+            }
+        );
 
         Assert.Equal(expected, actual);
 
@@ -79,7 +85,7 @@ public sealed class JournalTests : IDisposable
     [Fact]
     public async Task Missing_daemon_binary_error_lists_the_locations_searched()
     {
-        var ran = await Tool.Run(["journal", "ls"], null, around => around with { Home = _home });
+        var ran = await Tool.Run(["journal", "ls"], null, around => around with { BinaryDirectory = _home });
 
         Assert.Equal((1, ""), (ran.Code, ran.Out));
         Assert.StartsWith($"ipvlanctl: ipvland is neither in {_home} nor in PATH", ran.Error, StringComparison.Ordinal);
@@ -87,7 +93,10 @@ public sealed class JournalTests : IDisposable
 
     [Fact]
     public async Task Doctor_exits_as_unreachable_without_a_node_or_daemon_binary() =>
-        Assert.Equal(3, (await Tool.Run(["doctor"], "/nowhere", around => around with { Home = _home })).Code);
+        Assert.Equal(
+            3,
+            (await Tool.Run(["doctor"], "/nowhere", around => around with { BinaryDirectory = _home })).Code
+        );
 
     [Fact]
     public async Task Non_executable_daemon_binary_is_reported()
@@ -97,7 +106,7 @@ public sealed class JournalTests : IDisposable
         var ran = await Tool.Run(["journal", "ls"], null, around =>
             around with
             {
-                Home = _home,
+                BinaryDirectory = _home,
                 Exec = DaemonProgram.Exec,
             }
         );

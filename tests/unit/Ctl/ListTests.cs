@@ -231,8 +231,8 @@ public sealed class ListTests : IAsyncLifetime
             around with
             {
                 Terminal = () => (80, 24),
-                Again = TimeSpan.FromMilliseconds(1),
-                Interrupted = then =>
+                WatchInterval = TimeSpan.FromMilliseconds(1),
+                RegisterInterruptHandler = then =>
                 {
                     stop = then;
                     return new MemoryStream();
@@ -248,7 +248,7 @@ public sealed class ListTests : IAsyncLifetime
     }
 
     private Task<Ran> At(int width, string line, bool noColour) =>
-        Tool.Run(Tool.Words(line), _node.Socket, around => around with { Terminal = () => (width, 24), Variable =
+        Tool.Run(Tool.Words(line), _node.Socket, around => around with { Terminal = () => (width, 24), GetVariable =
                     name =>
                         name == "IPVLAND_SOCKET" ? _node.Socket
                         : name == "NO_COLOR" && noColour ? "1"

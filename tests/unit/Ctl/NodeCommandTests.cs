@@ -133,7 +133,7 @@ public class NodeCommandTests
             around with
             {
                 ErrorTerminal = () => atTerminal ? (30, 24) : null,
-                Frame = TimeSpan.FromMilliseconds(1),
+                ProgressInterval = TimeSpan.FromMilliseconds(1),
             }
         );
 

@@ -15,13 +15,13 @@ internal static class Tool
     /// <param name="socket">The value of IPVLAND_SOCKET.</param>
     public static Task<Ran> Run(string line, string? socket = null) => Run(Words(line), socket, around => around);
 
-    public static async Task<Ran> Run(string[] words, string? socket, Func<Surroundings, Surroundings> change)
+    public static async Task<Ran> Run(string[] words, string? socket, Func<CliEnvironment, CliEnvironment> change)
     {
         using var output = new StringWriter();
         using var error = new StringWriter();
-        var around = new Surroundings(output, error)
+        var around = new CliEnvironment(output, error)
         {
-            Variable = name => name == "IPVLAND_SOCKET" ? socket : null,
+            GetVariable = name => name == "IPVLAND_SOCKET" ? socket : null,
             Exec = (_, _) => throw new InvalidOperationException("Not in this test."),
         };
         var code = await CommandLine.Invoke(words, change(around));

@@ -84,7 +84,7 @@ public sealed class ConfigurationTests : IDisposable
     public void CLI_and_CNI_plugin_use_the_default_socket_of_the_daemon()
     {
         var socket = HoconFiles.Reference.GetString("ipvland.api.socket");
-        Assert.Equal(ctl::IpvlanActors.Ctl.Line.Globals.DefaultSocket, socket);
+        Assert.Equal(ctl::IpvlanActors.Ctl.Line.GlobalOptions.DefaultSocket, socket);
         Assert.Equal(cni::IpvlanActors.Cni.Configuration.DefaultSocket, socket);
     }
 
@@ -124,7 +124,7 @@ public sealed class ConfigurationTests : IDisposable
     {
         File.WriteAllText(_file, text);
         var settings = Read([]);
-        Assert.Equal(("h1", false, 5), (settings.HostName, settings.Docker.IsWanted, settings.Port));
+        Assert.Equal(("h1", false, 5), (settings.HostName, settings.Docker.IsEnabled, settings.Port));
     }
 
     [Theory]
@@ -149,7 +149,10 @@ public sealed class ConfigurationTests : IDisposable
             }
             """
         );
-        var problems = ConfigCheck.Problems(_file, new Dictionary<string, string> { ["IPVLAND_WEB_PORT"] = "http" });
+        var problems = ConfigCheck.FindProblems(
+            _file,
+            new Dictionary<string, string> { ["IPVLAND_WEB_PORT"] = "http" }
+        );
         Assert.Equal(
             [
                 $"{_file}:2: ipvland.cluster.port = 70000 is not a number from 0 to 65535.",

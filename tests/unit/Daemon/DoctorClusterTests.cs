@@ -18,10 +18,10 @@ public sealed class DoctorClusterTests : DoctorScene
     public void Duplicate_host_ID_is_an_error()
     {
         var models = Cluster();
-        var copy = new ClusterMember(HostB, "10.0.0.9:4053", "Up", true, false, false, Elder: "10.0.0.2:4053");
+        var copy = new ClusterMember(HostB, "10.0.0.9:4053", "Up", true, false, false, OlderDuplicate: "10.0.0.2:4053");
         models.Cluster.Current = models.Cluster.Current with { Members = models.Cluster.Current.Members.Add(copy) };
         Has(
-            Doctor.Node(models).Where(f => f.Text.Contains("copy", StringComparison.Ordinal)),
+            Doctor.CheckNode(models).Where(f => f.Text.Contains("copy", StringComparison.Ordinal)),
             "node",
             "error",
             "10.0.0.9:4053",
@@ -35,7 +35,7 @@ public sealed class DoctorClusterTests : DoctorScene
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var closed = FreePort.Next();
-        var findings = await ClusterChecks.Seeds([listener.LocalEndpoint.ToString()!, $"127.0.0.1:{closed}"]);
+        var findings = await ClusterChecks.CheckSeeds([listener.LocalEndpoint.ToString()!, $"127.0.0.1:{closed}"]);
         Has(findings, "seeds", "warning", $"127.0.0.1:{closed}", "firewall");
         Assert.Single(findings, f => f.Level == Finding.Ok);
     }
@@ -44,19 +44,19 @@ public sealed class DoctorClusterTests : DoctorScene
     public void Remote_seeds_with_a_loopback_bind_address_are_an_error()
     {
         Has(
-            ClusterChecks.Listeners(Settings() with { Seeds = ["10.0.0.2:4053"] }, DateTime.Now),
+            ClusterChecks.CheckListeners(Settings() with { Seeds = ["10.0.0.2:4053"] }, DateTime.Now),
             "bind",
             "error",
             "127.0.0.1",
             "ipvland.cluster.bind"
         );
-        Assert.Empty(ClusterChecks.Listeners(Settings() with { Seeds = ["127.0.0.1:4053"] }, DateTime.Now));
+        Assert.Empty(ClusterChecks.CheckListeners(Settings() with { Seeds = ["127.0.0.1:4053"] }, DateTime.Now));
     }
 
     [Fact]
     public void Unauthenticated_remoting_is_a_warning() =>
         Has(
-            ClusterChecks.Listeners(Settings() with { Bind = IPAddress.Parse("10.0.0.1") }, DateTime.Now),
+            ClusterChecks.CheckListeners(Settings() with { Bind = IPAddress.Parse("10.0.0.1") }, DateTime.Now),
             "tls",
             "warning",
             "anyone",
@@ -68,12 +68,12 @@ public sealed class DoctorClusterTests : DoctorScene
     {
         var settings = Settings() with { Tls = Certificates() };
         var now = DateTime.Now;
-        Assert.Equal(Finding.Ok, Assert.Single(ClusterChecks.Listeners(settings, now)).Level);
-        Has(ClusterChecks.Listeners(settings, now.AddDays(80)), "tls", "warning", "--renew");
+        Assert.Equal(Finding.Ok, Assert.Single(ClusterChecks.CheckListeners(settings, now)).Level);
+        Has(ClusterChecks.CheckListeners(settings, now.AddDays(80)), "tls", "warning", "--renew");
         File.SetUnixFileMode(settings.Tls!.Key, UnixFileMode.UserRead | UnixFileMode.OtherRead);
-        Has(ClusterChecks.Listeners(settings, now), "tls", "warning", "chmod 600");
+        Has(ClusterChecks.CheckListeners(settings, now), "tls", "warning", "chmod 600");
         File.Delete(settings.Tls.Key);
-        Has(ClusterChecks.Listeners(settings, now), "tls", "error", "renew the files");
+        Has(ClusterChecks.CheckListeners(settings, now), "tls", "error", "renew the files");
     }
 
     [Fact]
@@ -91,15 +91,15 @@ public sealed class DoctorClusterTests : DoctorScene
             ),
         };
         var now = DateTime.Now;
-        Has(ClusterChecks.Listeners(settings, now), "api", "ok", "127.0.0.1:7441", "99 days");
+        Has(ClusterChecks.CheckListeners(settings, now), "api", "ok", "127.0.0.1:7441", "99 days");
         Has(
-            ClusterChecks.Listeners(settings, now.AddDays(80)),
+            ClusterChecks.CheckListeners(settings, now.AddDays(80)),
             "api",
             "warning",
             "19 days",
             "ipvland.api.tcp.certificate"
         );
-        Has(ClusterChecks.Listeners(settings, now.AddDays(101)), "api", "error", "expired");
+        Has(ClusterChecks.CheckListeners(settings, now.AddDays(101)), "api", "error", "expired");
     }
 
     [Fact]
@@ -110,7 +110,7 @@ public sealed class DoctorClusterTests : DoctorScene
         {
             Hosts = Scene.Catalogue.Hosts.Add(HostA, new("web", 1)).Add(HostB, new("web", 1)),
         };
-        Has(ClusterChecks.Members(models), "names", "warning", "2 hosts are called web", "host.name");
+        Has(ClusterChecks.CheckHostNames(models), "names", "warning", "2 hosts are called web", "host.name");
     }
 
     [Theory]
@@ -121,20 +121,24 @@ public sealed class DoctorClusterTests : DoctorScene
     {
         var models = Cluster();
         models.Clock.Current = new(new(TimeSpan.FromSeconds(ahead), RoundTrip: TimeSpan.FromSeconds(1)));
-        Has(ClusterChecks.Clock(models), "clock", level, words, level == "ok" ? "" : "NTP");
+        Has(ClusterChecks.CheckClockSkew(models), "clock", level, words, level == "ok" ? "" : "NTP");
         models.Cluster.Current = models.Cluster.Current with { Registry = "10.0.0.1:4053" };
-        Assert.Empty(ClusterChecks.Clock(models)); // this host runs the registry
+        Assert.Empty(ClusterChecks.CheckClockSkew(models)); // this host runs the registry
     }
 
     [Fact]
     public void Slow_response_is_not_mistaken_for_clock_skew()
     {
         var noon = DateTimeOffset.UnixEpoch.AddHours(12);
-        var offset = ClockOffset.Of(told: noon, heard: noon.AddSeconds(8), roundTrip: TimeSpan.FromSeconds(8));
+        var offset = ClockOffset.Estimate(
+            remoteTime: noon,
+            receivedAt: noon.AddSeconds(8),
+            roundTrip: TimeSpan.FromSeconds(8)
+        );
         Assert.Equal(TimeSpan.FromSeconds(-4), offset.Ahead);
-        Assert.False(offset.IsBeyond(TimeSpan.FromMilliseconds(1)));
+        Assert.False(offset.Exceeds(TimeSpan.FromMilliseconds(1)));
         Assert.True(
-            ClockOffset.Of(noon, noon.AddSeconds(8), TimeSpan.FromSeconds(1)).IsBeyond(TimeSpan.FromSeconds(6))
+            ClockOffset.Estimate(noon, noon.AddSeconds(8), TimeSpan.FromSeconds(1)).Exceeds(TimeSpan.FromSeconds(6))
         );
     }
 }

@@ -14,11 +14,11 @@ public sealed class DoctorLinkTests : DoctorScene
     [Fact]
     public void Path_MTU_below_the_link_MTU_is_an_error()
     {
-        PathEnd[] ends = [.. PathChecks.Ends(Cluster())];
+        PathProbeTarget[] ends = [.. PathChecks.GetTargets(Cluster())];
         // h3 is not probed, because the router on its path would report a smaller MTU itself.
         Assert.Equal([new("h2", I("10.0.0.2"), Link("eth0"), 1500)], ends);
         Has(
-            PathChecks.Of([(ends[0], 1400)]),
+            PathChecks.Evaluate([(ends[0], 1400)]),
             "path-mtu",
             "error",
             "1500",
@@ -26,27 +26,27 @@ public sealed class DoctorLinkTests : DoctorScene
             "1400",
             "ip link set eth0 mtu 1400"
         );
-        Has(PathChecks.Of([(ends[0], 1500)]), "path-mtu", "ok", "1500 bytes reach h2 by eth0");
-        Has(PathChecks.Of([(ends[0], 0)]), "path-mtu", "warning", "answers no ping");
+        Has(PathChecks.Evaluate([(ends[0], 1500)]), "path-mtu", "ok", "1500 bytes reach h2 by eth0");
+        Has(PathChecks.Evaluate([(ends[0], 0)]), "path-mtu", "warning", "answers no ping");
     }
 
     [Fact]
     public void Tunnel_packet_loss_is_reported_with_a_fix()
     {
         var peer = new TunnelPeer("h3", I("10.2.0.3"));
-        IEnumerable<DoctorFinding> Of(TunnelCarries carries) =>
-            TunnelChecks.Of([(peer, carries)], 40, new(I("10.1.0.1"), 4055), "eth0");
+        IEnumerable<DoctorFinding> Of(TunnelProbeResult carries) =>
+            TunnelChecks.Evaluate([(peer, carries)], 40, new(I("10.1.0.1"), 4055), "eth0");
         Has(
-            Of(TunnelCarries.Everything),
+            Of(TunnelProbeResult.Everything),
             "tunnel",
             "ok",
             "full size pass through the tunnel to h3",
             "1 of 40 tunnels were tried"
         );
         const string Offload = "ethtool -K eth0 tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off";
-        Has(Of(TunnelCarries.SmallPackets), "tunnel", "error", "to h3 (10.2.0.3) loses or spoils", Offload);
-        Has(Of(TunnelCarries.PingsOnly), "tunnel", "error", "no TCP connection opens", "TCP port 4055", Offload);
-        Has(Of(TunnelCarries.Nothing), "tunnel", "error", "UDP port 4055 pass between 10.1.0.1 and 10.2.0.3");
+        Has(Of(TunnelProbeResult.SmallPackets), "tunnel", "error", "to h3 (10.2.0.3) loses or spoils", Offload);
+        Has(Of(TunnelProbeResult.PingsOnly), "tunnel", "error", "no TCP connection opens", "TCP port 4055", Offload);
+        Has(Of(TunnelProbeResult.Nothing), "tunnel", "error", "UDP port 4055 pass between 10.1.0.1 and 10.2.0.3");
     }
 
     /// <summary>
@@ -60,7 +60,7 @@ public sealed class DoctorLinkTests : DoctorScene
         Scene.Kernel.SetMtu("eth0", 1450);
         var models = Cluster();
         models.Routes.Current = models.Routes.Current with { Peers = Scene.Heard(RouteScene.Hop("fe80::2")).Verdicts };
-        Assert.Contains(new("h2", I("fe80::2"), Link("eth0"), 1450), PathChecks.Ends(models));
+        Assert.Contains(new("h2", I("fe80::2"), Link("eth0"), 1450), PathChecks.GetTargets(models));
     }
 
     [Fact]
@@ -76,9 +76,9 @@ public sealed class DoctorLinkTests : DoctorScene
                 )
                 .Apply(Domain.Deciding.PersistenceIds.Endpoint(Endpoint(endpoint)), joined);
         var one = In(Scene.View, 'a', '1');
-        Assert.Empty(MachineChecks.ReversePathFilter(Machine, one));
+        Assert.Empty(MachineChecks.CheckReversePathFilter(Machine, one));
         Has(
-            MachineChecks.ReversePathFilter(Machine, In(one, 'b', '2')),
+            MachineChecks.CheckReversePathFilter(Machine, In(one, 'b', '2')),
             "rp_filter",
             "warning",
             "conf.default.rp_filter = 1",
@@ -86,7 +86,7 @@ public sealed class DoctorLinkTests : DoctorScene
             "all.rp_filter=2"
         );
         Put("/proc/sys/net/ipv4/conf/all/rp_filter", "2");
-        Assert.Empty(MachineChecks.ReversePathFilter(Machine, In(one, 'b', '2')));
+        Assert.Empty(MachineChecks.CheckReversePathFilter(Machine, In(one, 'b', '2')));
     }
 
     [Fact]
@@ -103,7 +103,7 @@ public sealed class DoctorLinkTests : DoctorScene
     [Fact]
     public void Parent_in_a_container_is_not_checked_on_the_host() =>
         Assert.Empty(
-            LinkChecks.Of(
+            LinkChecks.Check(
                 new Kernel.KernelScene().Attach('1', "parent=eth7 parent_in=container ipvlan_mode=l3").View,
                 Scene.Kernel.Observe([]),
                 Machine
@@ -117,7 +117,7 @@ public sealed class DoctorLinkTests : DoctorScene
         var eth0 = kernel.Link(Link("eth0"))!;
         var bridge = eth0 with { Index = 77, Name = Link("br0"), Kind = "bridge" };
         kernel = kernel with { Links = [.. kernel.Links.Replace(eth0, eth0 with { MasterIndex = 77 }), bridge] };
-        Has(LinkChecks.Of(Scene.View, kernel, Machine), "parent", "error", "belongs to br0", "take br0", "nomaster");
+        Has(LinkChecks.Check(Scene.View, kernel, Machine), "parent", "error", "belongs to br0", "take br0", "nomaster");
     }
 
     [Theory]
@@ -129,7 +129,7 @@ public sealed class DoctorLinkTests : DoctorScene
         var parent = kernel.Link(Link("eth0"))!;
         var other = parent with { Index = 77, Name = Link("mv0"), Kind = kind, ParentIndex = parent.Index, Alias = "" };
         Has(
-            LinkChecks.Of(Scene.View, kernel with { Links = kernel.Links.Add(other) }, Machine),
+            LinkChecks.Check(Scene.View, kernel with { Links = kernel.Links.Add(other) }, Machine),
             "parent",
             level,
             "mv0",
@@ -141,7 +141,7 @@ public sealed class DoctorLinkTests : DoctorScene
     public void Network_MTU_above_the_parent_MTU_is_an_error()
     {
         var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 mtu=9000");
-        Has(LinkChecks.Of(scene.View, scene.Kernel.Observe([]), Machine), "mtu", "error", "9000", "1500");
+        Has(LinkChecks.Check(scene.View, scene.Kernel.Observe([]), Machine), "mtu", "error", "9000", "1500");
     }
 
     [Theory]
@@ -176,7 +176,7 @@ public sealed class DoctorLinkTests : DoctorScene
         Put("/proc/net/route", Heading, Elsewhere, "eth0\t0000000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0");
         Has(Links(), "default-route", "warning", "by wan0, and none by eth0", "dev eth0 metric");
         Assert.DoesNotContain(
-            LinkChecks.Of(
+            LinkChecks.Check(
                 new RouteScene("parent=eth0 ipvlan_mode=l3 default_route=no").View,
                 Scene.Kernel.Observe([]),
                 Machine
@@ -193,7 +193,7 @@ public sealed class DoctorLinkTests : DoctorScene
     public void Cloud_address_filtering_is_reported_only_when_a_network_uses_the_link()
     {
         Put("/sys/class/dmi/id/sys_vendor", "Amazon EC2");
-        Has(MachineChecks.Cloud(Machine, Scene.View), "cloud", "warning", "Amazon EC2", "provider");
-        Assert.Empty(MachineChecks.Cloud(Machine, Domain.Hosts.HostView.Empty));
+        Has(MachineChecks.CheckCloud(Machine, Scene.View), "cloud", "warning", "Amazon EC2", "provider");
+        Assert.Empty(MachineChecks.CheckCloud(Machine, Domain.Hosts.HostView.Empty));
     }
 }

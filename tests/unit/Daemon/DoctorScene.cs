@@ -31,7 +31,7 @@ public abstract class DoctorScene : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    protected IEnumerable<DoctorFinding> Links() => LinkChecks.Of(Scene.View, Scene.Kernel.Observe([]), Machine);
+    protected IEnumerable<DoctorFinding> Links() => LinkChecks.Check(Scene.View, Scene.Kernel.Observe([]), Machine);
 
     /// <summary>Builds a cluster of this host, the registry host h2 on the same link, and h3 on another link.</summary>
     protected ReadModels Cluster()
@@ -59,8 +59,8 @@ public abstract class DoctorScene : IDisposable
     protected TlsFiles Certificates()
     {
         var now = DateTimeOffset.UtcNow;
-        using var ca = CertificateMaker.Authority("ca", now.AddDays(-1), now.AddYears(1));
-        using var host = CertificateMaker.Signed(ca, "h1", role: null, now.AddDays(-1), now.AddDays(100));
+        using var ca = CertificateFactory.CreateAuthority("ca", now.AddDays(-1), now.AddYears(1));
+        using var host = CertificateFactory.Issue(ca, "h1", role: null, now.AddDays(-1), now.AddDays(100));
         var files = new TlsFiles(Root + "/ca.pem", Root + "/h1.pem", Root + "/h1.key");
         File.WriteAllText(files.Authorities, ca.ExportCertificatePem());
         File.WriteAllText(files.Certificate, host.ExportCertificatePem());

@@ -16,11 +16,11 @@ public sealed class DoctorTests : DoctorScene
         Put("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "1024");
         IEnumerable<DoctorFinding> findings =
         [
-            .. MachineChecks.Kernel(Machine),
-            .. MachineChecks.FileSystem(Machine, "/var/lib/ipvland"),
-            .. MachineChecks.Clock(Machine),
-            .. MachineChecks.NetworkManagers(Machine),
-            .. MachineChecks.Cloud(Machine, Scene.View),
+            .. MachineChecks.CheckKernelLimits(Machine),
+            .. MachineChecks.CheckFileSystem(Machine, "/var/lib/ipvland"),
+            .. MachineChecks.CheckClock(Machine),
+            .. MachineChecks.CheckNetworkManagers(Machine),
+            .. MachineChecks.CheckCloud(Machine, Scene.View),
             .. Links(),
         ];
         Assert.All(findings, f => Assert.Equal((Finding.Ok, ""), (f.Level, f.Advice)));
@@ -32,10 +32,16 @@ public sealed class DoctorTests : DoctorScene
     [InlineData("/proc/1/root/var/lib/kubelet")]
     public void Kubernetes_node_gets_a_warning_that_NetworkPolicy_is_not_enforced(string kubelet)
     {
-        Assert.Empty(KubernetesChecks.Of(Machine, Scene.View));
+        Assert.Empty(KubernetesChecks.Check(Machine, Scene.View));
         Put(kubelet + "/config.yaml", "");
-        Has(KubernetesChecks.Of(Machine, Scene.View), "kubernetes", "warning", "NetworkPolicy", "ipvlan_flag=private");
-        Assert.Empty(KubernetesChecks.Of(Machine, HostView.Empty));
+        Has(
+            KubernetesChecks.Check(Machine, Scene.View),
+            "kubernetes",
+            "warning",
+            "NetworkPolicy",
+            "ipvlan_flag=private"
+        );
+        Assert.Empty(KubernetesChecks.Check(Machine, HostView.Empty));
     }
 
     [Theory]
@@ -44,38 +50,38 @@ public sealed class DoctorTests : DoctorScene
     public void Journal_not_on_a_local_disk_is_reported(string type, string level, string word)
     {
         Put("/proc/mounts", "/dev/vda1 / ext4 rw 0 0", $"x /var/lib {type} rw 0 0", "tmpfs /var/lib/ipv tmpfs rw 0 0");
-        Has(MachineChecks.FileSystem(Machine, "/var/lib/ipvland"), "journal", level, word, "ipvland.data");
+        Has(MachineChecks.CheckFileSystem(Machine, "/var/lib/ipvland"), "journal", level, word, "ipvland.data");
     }
 
     [Fact]
     public void Networkd_is_a_warning_unless_ManageForeignRoutes_is_off()
     {
         Put("/run/systemd/netif/state", "");
-        Has(MachineChecks.NetworkManagers(Machine), "systemd-networkd", "warning", "ManageForeignRoutes=no");
+        Has(MachineChecks.CheckNetworkManagers(Machine), "systemd-networkd", "warning", "ManageForeignRoutes=no");
         Put("/etc/systemd/networkd.conf.d/90-ipvland.conf", "[Network]", "ManageForeignRoutes = no");
-        Assert.Equal(Finding.Ok, Assert.Single(MachineChecks.NetworkManagers(Machine)).Level);
+        Assert.Equal(Finding.Ok, Assert.Single(MachineChecks.CheckNetworkManagers(Machine)).Level);
     }
 
     [Fact]
     public void NetworkManager_is_a_warning_unless_the_links_are_unmanaged()
     {
         Put("/run/NetworkManager/no-stub-resolv.conf", "");
-        Has(MachineChecks.NetworkManagers(Machine), "NetworkManager", "warning", "unmanaged-devices");
+        Has(MachineChecks.CheckNetworkManagers(Machine), "NetworkManager", "warning", "unmanaged-devices");
         Put(
             "/etc/NetworkManager/conf.d/ipvland.conf",
             "[keyfile]",
             "unmanaged-devices=interface-name:di-*;driver:ipvlan"
         );
-        Assert.Equal(Finding.Ok, Assert.Single(MachineChecks.NetworkManagers(Machine)).Level);
+        Assert.Equal(Finding.Ok, Assert.Single(MachineChecks.CheckNetworkManagers(Machine)).Level);
     }
 
     [Fact]
     public void Unsynchronized_clock_is_a_warning()
     {
         Directory.CreateDirectory(Root + "/run/systemd/timesync");
-        Has(MachineChecks.Clock(Machine), "clock", "warning", "timedatectl");
+        Has(MachineChecks.CheckClock(Machine), "clock", "warning", "timedatectl");
         Put("/run/systemd/timesync/synchronized", "");
-        Assert.Empty(MachineChecks.Clock(Machine));
+        Assert.Empty(MachineChecks.CheckClock(Machine));
     }
 
     [Fact]
@@ -83,7 +89,13 @@ public sealed class DoctorTests : DoctorScene
     {
         Put("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "8");
         Put("/proc/net/stat/arp_cache", Arp, ArpLine(entries: 5, overflows: 0));
-        Has(MachineChecks.Kernel(Machine), "neighbours", "warning", "5 of 8 IPv4", "ipv4.neigh.default.gc_thresh3=64");
+        Has(
+            MachineChecks.CheckKernelLimits(Machine),
+            "neighbours",
+            "warning",
+            "5 of 8 IPv4",
+            "ipv4.neigh.default.gc_thresh3=64"
+        );
     }
 
     [Fact]
@@ -91,29 +103,42 @@ public sealed class DoctorTests : DoctorScene
     {
         Put("/proc/sys/net/ipv6/neigh/default/gc_thresh3", "1024");
         Put("/proc/net/stat/ndisc_cache", Arp, ArpLine(entries: 16, overflows: 0), ArpLine(entries: 16, overflows: 18));
-        Has(MachineChecks.Kernel(Machine), "neighbours", "warning", "16 of 1024 IPv6", "full 18 times", "ipv6.neigh");
+        Has(
+            MachineChecks.CheckKernelLimits(Machine),
+            "neighbours",
+            "warning",
+            "16 of 1024 IPv6",
+            "full 18 times",
+            "ipv6.neigh"
+        );
         Put("/proc/sys/net/ipv6/neigh/default/gc_thresh3", "8192");
-        Assert.Empty(MachineChecks.Kernel(Machine));
+        Assert.Empty(MachineChecks.CheckKernelLimits(Machine));
     }
 
     [Fact]
     public void A_disk_that_is_nearly_full_is_an_error()
     {
         Has(
-            MachineChecks.Disk("/var/lib/ipvland", 99 << 20),
+            MachineChecks.CheckDisk("/var/lib/ipvland", 99 << 20),
             "disk",
             "error",
             "99 MiB left",
             "every change is refused"
         );
-        Has(MachineChecks.Disk("/var/lib/ipvland", 200L << 20), "disk", "ok", "200 MiB");
+        Has(MachineChecks.CheckDisk("/var/lib/ipvland", 200L << 20), "disk", "ok", "200 MiB");
     }
 
     [Fact]
     public void Missing_ipvlan_support_is_an_error_with_a_fix()
     {
-        Has(Doctor.Kernel(new(false, true, true, ["modprobe ipvlan"])), "kernel", "error", "lacks", "modprobe ipvlan");
-        Has(Doctor.Kernel(new(true, true, true, [])), "kernel", "ok", "802.1q");
+        Has(
+            Doctor.CheckKernel(new(false, true, true, ["modprobe ipvlan"])),
+            "kernel",
+            "error",
+            "lacks",
+            "modprobe ipvlan"
+        );
+        Has(Doctor.CheckKernel(new(true, true, true, [])), "kernel", "ok", "802.1q");
     }
 
     [Theory]
@@ -127,7 +152,7 @@ public sealed class DoctorTests : DoctorScene
         Assert.Equal(
             told,
             MachineChecks
-                .Kernel(Machine)
+                .CheckKernelLimits(Machine)
                 .Any(f => f.Check == "ipv6-routes" && f.Advice.Contains("route.max_size=", StringComparison.Ordinal))
         );
     }
@@ -138,7 +163,7 @@ public sealed class DoctorTests : DoctorScene
     {
         File.WriteAllText(Root + "/journal.db", "no journal at all, and longer than a header would have to be");
         Has(
-            (await Doctor.ExamineWithoutNode(Settings())).Findings.Where(f => f.Level == "error"),
+            (await Doctor.RunOfflineChecks(Settings())).Findings.Where(f => f.Level == "error"),
             "journal",
             "error",
             "journal.db cannot be read",
@@ -154,7 +179,7 @@ public sealed class DoctorTests : DoctorScene
     [Fact]
     public void Warnings_alone_leave_the_report_healthy()
     {
-        Assert.True(Doctor.Report([Finding.Fine("a", ""), Finding.Warning("b", "", "")]).Healthy);
-        Assert.False(Doctor.Report([Finding.Fine("a", ""), Finding.Error("b", "", "")]).Healthy);
+        Assert.True(Doctor.CreateReport([Finding.Passed("a", ""), Finding.Warning("b", "", "")]).Healthy);
+        Assert.False(Doctor.CreateReport([Finding.Passed("a", ""), Finding.Error("b", "", "")]).Healthy);
     }
 }

@@ -11,7 +11,7 @@ public class EchoRequestTests
     [InlineData(false, 20, 8)]
     [InlineData(false, 1501, 1481)]
     public void Request_length_matches_the_requested_packet_size(bool isV6, int size, int length) =>
-        Assert.Equal(length, EchoRequest.Packet(isV6, 7, 1, size).Length);
+        Assert.Equal(length, EchoRequest.CreatePacket(isV6, 7, 1, size).Length);
 
     /// <summary>The checksum of a valid packet, including its checksum field, is zero.</summary>
     [Theory]
@@ -19,7 +19,7 @@ public class EchoRequestTests
     [InlineData(1500)]
     [InlineData(65535)]
     public void Request_has_a_valid_checksum(int size) =>
-        Assert.Equal(0, EchoRequest.Checksum(EchoRequest.Packet(isV6: false, 0xfffe, 0xff01, size)));
+        Assert.Equal(0, EchoRequest.Checksum(EchoRequest.CreatePacket(isV6: false, 0xfffe, 0xff01, size)));
 
     [Fact]
     public void Checksum_matches_the_RFC_1071_example() =>
@@ -39,7 +39,7 @@ public class EchoRequestTests
     [InlineData("81", true, false)]
     public void Reply_is_matched_by_its_identifier(string packet, bool isV6, bool isOurs)
     {
-        Assert.Equal(isOurs, EchoRequest.IsAnswer(Convert.FromHexString(packet), isV6, 7, out var sequence));
+        Assert.Equal(isOurs, EchoRequest.IsReply(Convert.FromHexString(packet), isV6, 7, out var sequence));
         if (isOurs)
             Assert.Equal(3, sequence);
     }

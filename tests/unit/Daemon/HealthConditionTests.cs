@@ -24,11 +24,11 @@ public sealed class HealthConditionTests : IAsyncLifetime
 {
     private readonly TestHost _host = new();
     private TestNode _node = null!;
-    private NodeFacts _facts = null!;
+    private DaemonContext _facts = null!;
 
     private ReadModels Models => _node.Context.ReadModels;
 
-    private IEnumerable<string> Codes => NodeHealth.Of(Models).Select(c => c.Code);
+    private IEnumerable<string> Codes => NodeHealth.Evaluate(Models).Select(c => c.Code);
 
     public async Task InitializeAsync()
     {
@@ -46,7 +46,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
         const string Code = HealthCodes.JournalUnwritable;
         using var stop = new CancellationTokenSource();
         using var journal = SqliteDatabase.Open(_host.Journal);
-        using var telemetry = new NodeTelemetry(_facts, scraped: true);
+        using var telemetry = new NodeTelemetry(_facts, enableScraping: true);
         await using var web = await WebServer.Start(_facts, telemetry);
         using var http = new HttpClient { BaseAddress = new($"http://{_facts.Settings.Web}") };
         var monitor = HealthMonitor.Run(_facts, stop.Token, TimeSpan.FromMilliseconds(20));
@@ -60,8 +60,8 @@ public sealed class HealthConditionTests : IAsyncLifetime
             var status = await http.GetFromJsonAsync("/v1/status", ContractJson.Default.NodeStatus);
             var condition = Assert.Single(status!.Conditions, c => c is { Code: Code, Severity: "error" });
             Assert.Contains($"{condition.Text}. {condition.Advice}", status.Problems);
-            Assert.Contains(Doctor.Node(Models), f => f is { Code: Code, Level: "error" });
-            Assert.Contains(condition, ContractForm.Of(Showing.Node(_node.Context)).Conditions);
+            Assert.Contains(Doctor.CheckNode(Models), f => f is { Code: Code, Level: "error" });
+            Assert.Contains(condition, ContractMapper.Map(StateItems.GetNode(_node.Context)).Conditions);
             Assert.Matches($"ipvland_health_conditions{{.*\"{Code}\".*}} 1", await http.GetStringAsync("/metrics"));
             using var ready = await http.GetAsync("/readyz");
             Assert.Contains(condition.Text, await ready.Content.ReadAsStringAsync(), StringComparison.Ordinal);
@@ -87,11 +87,11 @@ public sealed class HealthConditionTests : IAsyncLifetime
         Assert.Equal("degraded", State());
         models.Registration.Current = new(null, 0);
         Assert.Equal("ready", State());
-        Assert.Empty(NodeProblems.Of(models));
+        Assert.Empty(NodeProblems.List(models));
         models.Registration.Current = new(new(RefusalCodes.RegistryUnreachable, "timed out"), 0);
         Assert.Equal("degraded", State());
 
-        string State() => NodeHealth.StateOf([.. NodeHealth.Of(models)]);
+        string State() => NodeHealth.GetState([.. NodeHealth.Evaluate(models)]);
     }
 
     [Fact]
@@ -109,14 +109,16 @@ public sealed class HealthConditionTests : IAsyncLifetime
     {
         _facts.Settings = _facts.Settings with { Data = Path.Combine(_facts.Settings.Data, "missing") };
         Assert.Empty(HealthChecks.RefreshDisk(_facts));
-        Assert.Contains(NodeHealth.Of(Models), c => c is { Code: HealthCodes.CheckFailed, IsError: true });
+        Assert.Contains(NodeHealth.Evaluate(Models), c => c is { Code: HealthCodes.CheckFailed, IsError: true });
     }
 
     [Fact]
     public async Task Blocked_packet_socket_is_an_error_before_any_probe_is_needed()
     {
-        await KernelWatch.Refresh(_facts, () => new(true, true, true, []) { PacketSocketFailure = "not permitted" });
-        Assert.Contains(Doctor.Node(Models), f => f is { Code: HealthCodes.AddressProbeFailed, Level: "error" });
+        await KernelFeatureMonitor.Refresh(_facts, () =>
+            new(true, true, true, []) { PacketSocketFailure = "not permitted" }
+        );
+        Assert.Contains(Doctor.CheckNode(Models), f => f is { Code: HealthCodes.AddressProbeFailed, Level: "error" });
     }
 
     [Fact]

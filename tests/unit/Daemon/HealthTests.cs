@@ -73,8 +73,8 @@ public sealed class HealthTests : IAsyncLifetime
         {
             Web = new(IPAddress.Loopback, port),
         };
-        var facts = new NodeFacts(_host.Node, settings, 0, DateTimeOffset.UtcNow);
-        using var telemetry = new NodeTelemetry(facts, scraped: true);
+        var facts = new DaemonContext(_host.Node, settings, 0, DateTimeOffset.UtcNow);
+        using var telemetry = new NodeTelemetry(facts, enableScraping: true);
         await using var web = await WebServer.Start(facts, telemetry);
         using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{port}") };
         await look(http);

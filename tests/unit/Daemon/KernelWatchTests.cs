@@ -27,22 +27,22 @@ public class KernelWatchTests
             ActorRefs.Nobody,
             1
         );
-        var facts = new NodeFacts(
+        var facts = new DaemonContext(
             node,
             DaemonSettings.Read(HoconFiles.Load(null, new Dictionary<string, string>()), null, null),
             0,
             Noon
         );
-        var abilities = new KernelAbilities(false, true, true, ["no ipvlan: modprobe ipvlan"]);
+        var abilities = new KernelFeatures(false, true, true, ["no ipvlan: modprobe ipvlan"]);
 
-        var watch = KernelWatch.Run(
+        var watch = KernelFeatureMonitor.Run(
             facts,
             () => Volatile.Read(ref abilities),
             CancellationToken.None,
             TimeSpan.FromMilliseconds(10)
         );
         await Eventually.True(
-            () => NodeProblems.Of(models).Count(p => p == "no ipvlan: modprobe ipvlan") == 1,
+            () => NodeProblems.List(models).Count(p => p == "no ipvlan: modprobe ipvlan") == 1,
             "it is told"
         );
         Volatile.Write(ref abilities, new(true, true, true, []));

@@ -20,30 +20,32 @@ public class KnocksTests
     [InlineData("The remote certificate was rejected by the provided RemoteCertificateValidationCallback.")]
     public void Log_lines_for_a_probe_or_refused_connection_are_suppressed(string why)
     {
-        var knocks = new Knocks();
-        Assert.True(knocks.IsOne(Said(Failed + why)));
-        Assert.True(knocks.IsOne(Said(Rejected)));
+        var knocks = new ProbeLogFilter();
+        Assert.True(knocks.ShouldSuppress(Said(Failed + why)));
+        Assert.True(knocks.ShouldSuppress(Said(Rejected)));
     }
 
     [Fact]
     public void Interleaved_log_lines_are_matched_by_peer()
     {
-        var knocks = new Knocks();
-        Assert.True(knocks.IsOne(Said(Failed + "Channel is closed")));
-        Assert.True(knocks.IsOne(Said(Failed.Replace("0.2]", "0.3]", StringComparison.Ordinal) + "Channel is closed")));
-        Assert.True(knocks.IsOne(Said(Rejected)));
-        Assert.True(knocks.IsOne(Said(Rejected.Replace("0.2]", "0.3]", StringComparison.Ordinal))));
-        Assert.False(knocks.IsOne(Said(Rejected.Replace("0.2]", "0.4]", StringComparison.Ordinal))));
+        var knocks = new ProbeLogFilter();
+        Assert.True(knocks.ShouldSuppress(Said(Failed + "Channel is closed")));
+        Assert.True(
+            knocks.ShouldSuppress(Said(Failed.Replace("0.2]", "0.3]", StringComparison.Ordinal) + "Channel is closed"))
+        );
+        Assert.True(knocks.ShouldSuppress(Said(Rejected)));
+        Assert.True(knocks.ShouldSuppress(Said(Rejected.Replace("0.2]", "0.3]", StringComparison.Ordinal))));
+        Assert.False(knocks.ShouldSuppress(Said(Rejected.Replace("0.2]", "0.4]", StringComparison.Ordinal))));
     }
 
     [Fact]
     public void Other_log_lines_are_not_suppressed()
     {
-        var knocks = new Knocks();
-        Assert.False(knocks.IsOne(Said(Failed + "not an SSL/TLS record: 68656c6c6f0a")));
-        Assert.False(knocks.IsOne(Said(Rejected)));
-        Assert.False(knocks.IsOne(new Warning(null, "Cluster", typeof(Knocks), "Channel is closed")));
+        var knocks = new ProbeLogFilter();
+        Assert.False(knocks.ShouldSuppress(Said(Failed + "not an SSL/TLS record: 68656c6c6f0a")));
+        Assert.False(knocks.ShouldSuppress(Said(Rejected)));
+        Assert.False(knocks.ShouldSuppress(new Warning(null, "Cluster", typeof(ProbeLogFilter), "Channel is closed")));
     }
 
-    private static Error Said(string text) => new(null, Source, typeof(Knocks), text);
+    private static Error Said(string text) => new(null, Source, typeof(ProbeLogFilter), text);
 }

@@ -16,7 +16,9 @@ public class MacvlanInsteadTests()
         Environment.SetEnvironmentVariable("IPVLAND_BREAK", "macvlan");
         try
         {
-            EventFilter.Warning(contains: "IPVLAND_BREAK=macvlan is set").ExpectOne(() => MacvlanInstead.Warn(Sys.Log));
+            EventFilter
+                .Warning(contains: "IPVLAND_BREAK=macvlan is set")
+                .ExpectOne(() => MacvlanOverride.Warn(Sys.Log));
         }
         finally
         {

@@ -51,8 +51,8 @@ public sealed partial class MetricsTests : IAsyncLifetime
         {
             Web = new(IPAddress.Loopback, _port),
         };
-        var facts = new NodeFacts(_host.Node, settings, 0, DateTimeOffset.UtcNow);
-        _telemetry = new(facts, scraped: true);
+        var facts = new DaemonContext(_host.Node, settings, 0, DateTimeOffset.UtcNow);
+        _telemetry = new(facts, enableScraping: true);
         _web = await WebServer.Start(facts, _telemetry);
     }
 

@@ -15,7 +15,7 @@ public sealed class PrintableTextTests
     [InlineData("\u202egnp.exe\u202c", "?gnp.exe?")]
     [InlineData("\u2066x\u2069\u2028y", "?x??y")]
     public void Terminal_control_characters_are_made_printable(string typed, string printed) =>
-        Assert.Equal(printed, PrintableText.Of(typed));
+        Assert.Equal(printed, PrintableText.Sanitize(typed));
 
     /// <summary>Messages can contain untrusted text, such as another host's name.</summary>
     [Fact]

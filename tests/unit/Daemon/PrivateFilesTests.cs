@@ -48,9 +48,9 @@ public sealed class PrivateFilesTests : IDisposable
         using var id = Process.Start(new ProcessStartInfo("id", "-gn") { RedirectStandardOutput = true })!;
         var group = (await id.StandardOutput.ReadToEndAsync()).Trim();
 
-        Read(group).Allow(socket);
+        Read(group).GrantAccess(socket);
         Assert.Equal(Own | UnixFileMode.GroupRead | UnixFileMode.GroupWrite, File.GetUnixFileMode(socket));
-        Read("").Allow(socket);
+        Read("").GrantAccess(socket);
         Assert.Equal(Own, File.GetUnixFileMode(socket));
 
         var why = Assert.Throws<ConfigException>(() => Read("no-such-group")).Message;

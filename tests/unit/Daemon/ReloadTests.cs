@@ -13,9 +13,9 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 public sealed class ReloadTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-reload-").FullName;
-    private readonly LogLevel _least = StderrLogger.Least;
+    private readonly LogLevel _least = StderrLogger.MinLevel;
     private readonly TestHost _host = new();
-    private NodeFacts _facts = null!;
+    private DaemonContext _facts = null!;
 
     private string Conf => In("ipvland.conf");
 
@@ -34,13 +34,13 @@ public sealed class ReloadTests : IAsyncLifetime
         await File.WriteAllTextAsync(Conf, Tls);
         var config = HoconFiles.Load(Conf, new Dictionary<string, string>());
         var settings = DaemonSettings.Read(config, _folder, null);
-        _facts = new NodeFacts((await _host.Start()).Behind, settings, 0, DateTimeOffset.UtcNow);
+        _facts = new DaemonContext((await _host.Start()).Behind, settings, 0, DateTimeOffset.UtcNow);
         _facts.Reload = new(_facts, config, Conf, _folder, null);
     }
 
     public async Task DisposeAsync()
     {
-        StderrLogger.Least = _least;
+        StderrLogger.MinLevel = _least;
         await _host.DisposeAsync();
         Directory.Delete(_folder, recursive: true);
     }
@@ -51,18 +51,18 @@ public sealed class ReloadTests : IAsyncLifetime
         var first = Reload(
             "ipvland.log.level = ERROR, ipvland.cluster.port = 4099, ipvland.cluster.seeds = [\"10.0.0.1:1\"]"
         );
-        Assert.Equal(["ipvland.log.level = ERROR"], first.Taken);
-        Assert.Equal(["ipvland.cluster.port", "ipvland.cluster.seeds"], first.Waiting);
-        Assert.Equal(LogLevel.ErrorLevel, StderrLogger.Least);
+        Assert.Equal(["ipvland.log.level = ERROR"], first.Applied);
+        Assert.Equal(["ipvland.cluster.port", "ipvland.cluster.seeds"], first.PendingRestart);
+        Assert.Equal(LogLevel.ErrorLevel, StderrLogger.MinLevel);
         Assert.Equal(4053, _facts.Settings.Port);
 
         var second = Reload("ipvland.log.level = DEBUG, ipvland.cluster.port = 4099");
-        Assert.Empty(second.Taken);
-        Assert.Equal(["ipvland.cluster.port", "ipvland.log.level"], second.Waiting);
+        Assert.Empty(second.Applied);
+        Assert.Equal(["ipvland.cluster.port", "ipvland.log.level"], second.PendingRestart);
 
-        Assert.Equal(["ipvland.log.level = INFO"], Reload("").Taken);
-        Assert.Empty(Reload("").Taken);
-        Assert.Empty(Reload("").Waiting);
+        Assert.Equal(["ipvland.log.level = INFO"], Reload("").Applied);
+        Assert.Empty(Reload("").Applied);
+        Assert.Empty(Reload("").PendingRestart);
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class ReloadTests : IAsyncLifetime
             StringComparison.Ordinal
         );
         Assert.Same(before, _facts.Settings);
-        Assert.Equal(_least, StderrLogger.Least);
+        Assert.Equal(_least, StderrLogger.MinLevel);
     }
 
     [Fact]
@@ -96,15 +96,15 @@ public sealed class ReloadTests : IAsyncLifetime
         Certify("--renew", "h1");
         var reload = Reload("");
 
-        Assert.Equal(2, reload.Taken.Count);
-        Assert.Contains("h1.pem", reload.Taken[0], StringComparison.Ordinal);
-        Assert.Contains("ipvland.api.tcp", reload.Taken[1], StringComparison.Ordinal);
+        Assert.Equal(2, reload.Applied.Count);
+        Assert.Contains("h1.pem", reload.Applied[0], StringComparison.Ordinal);
+        Assert.Contains("ipvland.api.tcp", reload.Applied[1], StringComparison.Ordinal);
         Assert.NotEqual(before, await Shown(page));
         Assert.Equal(_facts.Credentials!.Certificate.Thumbprint, await Shown(page));
-        Assert.Empty(Reload("").Taken);
+        Assert.Empty(Reload("").Applied);
     }
 
-    private Reloaded Reload(string more)
+    private ConfigReloadResult Reload(string more)
     {
         File.WriteAllText(Conf, Tls + more);
         return _facts.Reload!.Run();

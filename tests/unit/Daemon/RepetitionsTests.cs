@@ -13,7 +13,7 @@ public class RepetitionsTests
         "Tried to associate with unreachable remote address [x]. Reason: [Connection refused]";
 
     private readonly Minutes _clock = new();
-    private readonly Repetitions _repetitions;
+    private readonly RepeatedLogFilter _repetitions;
 
     public RepetitionsTests() => _repetitions = new(_clock);
 
@@ -48,7 +48,7 @@ public class RepetitionsTests
     private bool IsOne(string source, string text, int minute)
     {
         _clock.Now = minute;
-        return _repetitions.IsOne(Said(source, text));
+        return _repetitions.ShouldSuppress(Said(source, text));
     }
 
     private static Warning Said(string source, string text) => new(null, source, typeof(RepetitionsTests), text);

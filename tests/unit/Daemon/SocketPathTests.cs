@@ -15,18 +15,18 @@ public sealed class SocketPathTests : IDisposable
     public void Clear_deletes_a_stale_socket_but_refuses_a_regular_file()
     {
         var path = Path.Combine(_folder, "new", "api.sock");
-        SocketPath.Clear(path);
+        SocketPath.Prepare(path);
         using (var killed = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified))
         {
             killed.Bind(new UnixDomainSocketEndPoint(path));
-            SocketPath.Clear(path);
+            SocketPath.Prepare(path);
             Assert.False(File.Exists(path));
         }
 
         File.WriteAllText(path, "somebody's");
         Assert.Contains(
             $"{path} is to be a socket",
-            Assert.Throws<ConfigException>(() => SocketPath.Clear(path)).Message,
+            Assert.Throws<ConfigException>(() => SocketPath.Prepare(path)).Message,
             StringComparison.Ordinal
         );
         Assert.Equal("somebody's", File.ReadAllText(path));

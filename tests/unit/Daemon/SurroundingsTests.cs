@@ -25,7 +25,7 @@ public class SurroundingsTests
             """;
         Assert.Equal(
             ["10.0.0.0/24", "172.18.0.0/16", "172.19.0.9/32", "172.20.0.0/16"],
-            Surroundings.Routed(Routes.Split('\n')).Select(p => p.ToString())
+            MachineEnvironment.ParseRoutedPrefixes(Routes.Split('\n')).Select(p => p.ToString())
         );
     }
 
@@ -39,8 +39,8 @@ public class SurroundingsTests
             "eth1	00000000	0100000A	0003	0	0	200	00000000	0	0	0",
             "eth0	00000000	0100000A	0003	0	0	100	00000000	0	0	0",
         ];
-        Assert.Equal("eth0", Surroundings.DefaultLink4(routes).ToString());
-        Assert.Null(Surroundings.DefaultLink4(routes[..2]));
+        Assert.Equal("eth0", MachineEnvironment.FindDefaultLink4(routes).ToString());
+        Assert.Null(MachineEnvironment.FindDefaultLink4(routes[..2]));
     }
 
     [Fact]
@@ -55,8 +55,11 @@ public class SurroundingsTests
             "nameserver",
             "nameserver fe80::1%eth0",
         ];
-        Assert.Equal(["172.18.0.53/32", "2001:db8::53/128"], Surroundings.NameServers(lines).Select(p => p.ToString()));
+        Assert.Equal(
+            ["172.18.0.53/32", "2001:db8::53/128"],
+            MachineEnvironment.ParseNameServers(lines).Select(p => p.ToString())
+        );
         // Reading the test machine's real files must not throw.
-        Assert.NotNull(Surroundings.Taken().ToArray());
+        Assert.NotNull(MachineEnvironment.GetUsedPrefixes().ToArray());
     }
 }

@@ -39,7 +39,7 @@ public sealed class UdpEchoTests : IDisposable
     {
         foreach (var number in new[] { 0UL, 0x0123456789abcdefUL, ulong.MaxValue })
         {
-            _here.Ask(Ip.Parse("127.0.0.2"), 0, number);
+            _here.SendProbe(Ip.Parse("127.0.0.2"), 0, number);
             Assert.Equal(number, Answer());
         }
     }
@@ -47,10 +47,10 @@ public sealed class UdpEchoTests : IDisposable
     [Fact]
     public void Unanswered_and_unsendable_probes_are_dropped_silently()
     {
-        _here.Ask(Ip.Parse("127.0.0.3"), 0, 1);
-        _here.Ask(Ip.Parse("fe80::1"), 9999, 2);
-        _here.Ask(Ip.Parse("255.255.255.255"), 0, 3);
-        _here.Ask(Ip.Parse("127.0.0.2"), 0, 4);
+        _here.SendProbe(Ip.Parse("127.0.0.3"), 0, 1);
+        _here.SendProbe(Ip.Parse("fe80::1"), 9999, 2);
+        _here.SendProbe(Ip.Parse("255.255.255.255"), 0, 3);
+        _here.SendProbe(Ip.Parse("127.0.0.2"), 0, 4);
         Assert.Equal(4UL, Answer());
     }
 
@@ -59,13 +59,13 @@ public sealed class UdpEchoTests : IDisposable
     {
         using var stranger = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
         var question = new byte[EchoPacket.Length];
-        EchoPacket.Write(question, EchoKind.Question, 7);
+        EchoPacket.Write(question, EchoKind.Request, 7);
         stranger.Send(question, new IPEndPoint(IPAddress.Parse("127.0.0.2"), _port));
-        EchoPacket.Write(question, EchoKind.Answer, 8);
+        EchoPacket.Write(question, EchoKind.Reply, 8);
         stranger.Send(question, new IPEndPoint(IPAddress.Loopback, _port));
 
         // A later probe on the same sockets gets a reply, which proves that the earlier packets were dropped.
-        _here.Ask(Ip.Parse("127.0.0.2"), 0, 9);
+        _here.SendProbe(Ip.Parse("127.0.0.2"), 0, 9);
         Assert.Equal(9UL, Answer());
         Assert.Equal(0, stranger.Available);
     }
@@ -76,7 +76,7 @@ public sealed class UdpEchoTests : IDisposable
         using var peer = new UdpClient(new IPEndPoint(IPAddress.Parse("127.0.0.3"), _port));
         var there = new IPEndPoint(IPAddress.Parse("127.0.0.2"), _port);
         var packet = new byte[EchoPacket.Length];
-        EchoPacket.Write(packet, EchoKind.Question, 0);
+        EchoPacket.Write(packet, EchoKind.Request, 0);
         foreach (
             var bad in (byte[][])
                 [
@@ -93,7 +93,7 @@ public sealed class UdpEchoTests : IDisposable
             peer.Send(bad, there);
         }
 
-        EchoPacket.Write(packet, EchoKind.Question, 11);
+        EchoPacket.Write(packet, EchoKind.Request, 11);
         peer.Send(packet, there);
 
         IPEndPoint? from = null;
@@ -101,7 +101,7 @@ public sealed class UdpEchoTests : IDisposable
         var answer = peer.Receive(ref from);
         Assert.Equal((there, EchoPacket.Length), (from, answer.Length));
         Assert.True(EchoPacket.TryRead(answer, out var kind, out var number));
-        Assert.Equal((EchoKind.Answer, 11UL), (kind, number));
+        Assert.Equal((EchoKind.Reply, 11UL), (kind, number));
     }
 
     [Fact]
@@ -117,8 +117,8 @@ public sealed class UdpEchoTests : IDisposable
                 (number, at, value) =>
                 {
                     var packet = new byte[EchoPacket.Length];
-                    EchoPacket.Write(packet, EchoKind.Question, number);
-                    var same = packet[at] == value || (at == 7 && value == (byte)EchoKind.Answer);
+                    EchoPacket.Write(packet, EchoKind.Request, number);
+                    var same = packet[at] == value || (at == 7 && value == (byte)EchoKind.Reply);
                     packet[at] = value;
                     Assert.Equal(same, EchoPacket.TryRead(packet, out _, out var read));
                     Assert.True(!same || read == number);

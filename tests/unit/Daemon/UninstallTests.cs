@@ -24,7 +24,7 @@ public class UninstallTests
             kernel.TakeLink($"iv-{digit}", $"/run/docker/netns/{digit}", "eth0");
         }
 
-        var found = UninstallCommand.Containers(
+        var found = UninstallCommand.ResolveSandboxes(
             [
                 "/run/docker/netns/5",
                 "/run/docker/netns/6",
@@ -36,7 +36,7 @@ public class UninstallTests
         );
 
         Assert.Equal(["/run/docker/netns/5", "/run/docker/netns/6"], found.Select(s => s.Path));
-        var ops = KernelDelta.Between(DesiredKernel.Nothing, kernel.Observe(found)).Ops;
+        var ops = KernelDelta.Between(DesiredKernel.Empty, kernel.Observe(found)).Ops;
         Assert.Equal([Endpoint('5'), Endpoint('6')], ops.Cast<UnplugSlave>().Select(o => o.Endpoint));
         Assert.All(kernel.Apply(ops), Assert.Null);
     }

@@ -89,8 +89,8 @@ public sealed class WebTlsTests : IDisposable
         );
         await using var host = new TestHost();
         _node = await host.Start();
-        var facts = new NodeFacts(_node.Behind, settings, 0, DateTimeOffset.UtcNow);
-        using var telemetry = new NodeTelemetry(facts, scraped: true);
+        var facts = new DaemonContext(_node.Behind, settings, 0, DateTimeOffset.UtcNow);
+        using var telemetry = new NodeTelemetry(facts, enableScraping: true);
         await using var web = await WebServer.Start(facts, telemetry);
         await look(new($"https://127.0.0.1:{port}"));
     }

@@ -78,11 +78,11 @@ internal static class Any
         Gen.Select(Stamp, OneOf("h1", "h2"), Epoch, RegistryCommand (s, n, i) => new RegisterHost(s, n, i)),
         Gen.Select(Stamp, OneOf(HostA, HostB), RegistryCommand (s, h) => new ForgetHost(s, h)),
         Gen.Select(Stamp, OneOf(default, HostA.Value, HostB.Value), Epoch, RegistryCommand (s, c, t) =>
-            new FoundCluster(s, c, t, HostA.Value)
+            new InitializeCluster(s, c, t, HostA.Value)
         ),
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryCommand (s, h) => new RevokeAccess(s, h)),
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryCommand (s, h) => new AllowAccess(s, h)),
-        Gen.Select(Stamp, Epoch, RegistryCommand (s, v) => new DoubtRegistry(s, "restored", v)),
+        Gen.Select(Stamp, Epoch, RegistryCommand (s, v) => new BeginRegistryRecovery(s, "restored", v)),
         Stamp.Select(RegistryCommand (s) => new ApplyRegistryMerge(s, RegistryDecider.Initial, [])),
         Gen.Select(Stamp, Network, RegistryCommand (s, n) =>
             new RecoverNetwork(s, n, NetworkId.From(Guid.NewGuid()), 1)
@@ -166,13 +166,13 @@ internal static class Any
                     $"web-{e.Short[..8]}",
                     which switch
                     {
-                        0 => RequestedAddresses.OfEachFamily(null, null),
-                        1 => RequestedAddresses.OfEachFamily(a.IsV4 ? a : null, a.IsV6 ? a : null),
+                        0 => RequestedAddresses.OnePerFamily(null, null),
+                        1 => RequestedAddresses.OnePerFamily(a.IsV4 ? a : null, a.IsV6 ? a : null),
                         _ =>
                         [
-                            RequestedAddresses.Of(a.Family, null),
+                            RequestedAddresses.ForFamily(a.Family, null),
                             Prefix.Single(a),
-                            RequestedAddresses.Of(a.Family, null),
+                            RequestedAddresses.ForFamily(a.Family, null),
                         ],
                     },
                     [.. avoid],
@@ -185,7 +185,7 @@ internal static class Any
                 s,
                 e,
                 $"web-{e.Short[..8]}",
-                [RequestedAddresses.Of(a.Family, some ? a : null)],
+                [RequestedAddresses.ForFamily(a.Family, some ? a : null)],
                 [],
                 [],
                 TimeSpan.FromSeconds(30)
@@ -197,7 +197,7 @@ internal static class Any
         Gen.Select(Stamp, Endpoint, Address, HostNetworkCommand (s, e, a) =>
             new AllocateAddresses(s, e, $"web-{e.Short[..8]}", [Prefix.Single(a)], [], [], TimeSpan.FromSeconds(30))
             {
-                TakesOver = true,
+                ConsumesReservation = true,
             }
         ),
         Gen.Select(Stamp, Address, HostNetworkCommand (s, a) => new ReleaseReservation(s, a)),

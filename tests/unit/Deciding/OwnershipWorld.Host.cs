@@ -21,7 +21,7 @@ internal sealed partial class OwnershipWorld
 
         public long Version { get; set; }
 
-        public ComparedBlocks Compared { get; set; } = ComparedBlocks.Never;
+        public ComparedBlocks Compared { get; set; } = ComparedBlocks.Empty;
 
         public bool Up { get; set; } = true;
 
@@ -31,14 +31,14 @@ internal sealed partial class OwnershipWorld
         {
             Up = false;
             Claims.Clear();
-            (Entry, Version, Compared) = (null, 0, ComparedBlocks.Never);
+            (Entry, Version, Compared) = (null, 0, ComparedBlocks.Empty);
         }
 
         public void Forgive(double now)
         {
             foreach (
                 var late in Claims
-                    .Where(c => now - c.Value >= BlockCooldown.AnswerLifetime.TotalSeconds)
+                    .Where(c => now - c.Value >= BlockCooldown.ReplyLifetime.TotalSeconds)
                     .Select(c => c.Key)
                     .ToList()
             )

@@ -12,7 +12,7 @@ namespace IpvlanActors.Tests.Unit.Deciding;
 /// <summary>
 /// Simulates one network, its registry and three hosts using only their deciders. Messages can be lost, duplicated and
 /// reordered. The model assumes two guarantees that the actors provide: a response applies only to its own claim and
-/// only within <see cref="BlockCooldown.AnswerLifetime"/>, and a host is down when an operator forgets it.
+/// only within <see cref="BlockCooldown.ReplyLifetime"/>, and a host is down when an operator forgets it.
 /// </summary>
 internal sealed partial class OwnershipWorld
 {
@@ -124,7 +124,7 @@ internal sealed partial class OwnershipWorld
 
         foreach (var host in _hosts)
         {
-            Assert.Equal(_registry.OwnedBy(host.Id), host.State.Blocks.Select(b => new Claim(b.Key, b.Value.Epoch)));
+            Assert.Equal(_registry.GetClaims(host.Id), host.State.Blocks.Select(b => new Claim(b.Key, b.Value.Epoch)));
             foreach (var (block, own) in host.State.Blocks)
                 Assert.Equal(_registry.Loans.Keys.Where(a => block.Contains(a) && !block.IsSingle), own.Lent.Keys);
         }
@@ -159,20 +159,20 @@ internal sealed partial class OwnershipWorld
     {
         host.Forgive(_now);
         Ip? wanted = arg % 3 == 0 ? I("10.1.0.0").Offset((ulong)(2 + (arg / 3 % 12))) : null;
-        var isScarce = host.Entry is { } entry && FreeBlocks.AreGone(Spec.Subnets[0], entry);
+        var isScarce = host.Entry is { } entry && FreeBlocks.AreExhausted(Spec.Subnets[0], entry);
         var allocate = new AllocateAddresses(
             Stamp(host),
             Endpoint(1 + (arg % 50)),
             $"e{arg % 50}",
-            RequestedAddresses.OfEachFamily(wanted, null),
+            RequestedAddresses.OnePerFamily(wanted, null),
             [],
             isScarce ? [Spec.Subnets[0].Prefix] : [],
             Rest
         )
         {
-            Lendable = isScarce ? Lendable.In(Spec.Subnets[0], host.Entry!, host.Id, _ => true, arg) : [],
+            Lendable = isScarce ? LoanCandidates.Find(Spec.Subnets[0], host.Entry!, host.Id, _ => true, arg) : [],
         };
-        if (AddressChoice.Need(allocate, host.State) is not { } need)
+        if (AddressSelector.FindBlockToClaim(allocate, host.State) is not { } need)
         {
             host.Try(allocate);
             return;
@@ -188,8 +188,8 @@ internal sealed partial class OwnershipWorld
     {
         if (!_registered.Contains(host.Id))
             return;
-        var claim = new ClaimBlock(Stamp(host), need.Subnet, need.Wanted, Rest, seen);
-        if (_registry.LenderFor(claim) is { } lender)
+        var claim = new ClaimBlock(Stamp(host), need.Subnet, need.RequestedAddress, Rest, seen);
+        if (_registry.FindLender(claim) is { } lender)
             Offer(claim, host, id, _hosts.Single(h => h.Id == lender));
         else if (Registry(claim))
             _decided.Add((claim, host, id));
@@ -205,7 +205,7 @@ internal sealed partial class OwnershipWorld
 
     private void Grant(ClaimBlock claim, HostModel host, int id)
     {
-        if (_registry.GrantFor(claim) is not { } granted)
+        if (_registry.FindGrant(claim) is not { } granted)
             return;
         Grants++;
         Say(host, () =>
@@ -222,7 +222,7 @@ internal sealed partial class OwnershipWorld
     {
         if (!Registry(new OfferAddress(Stamp(asker), claim)))
             return;
-        var loan = _registry.Loans[claim.Wanted!.Value];
+        var loan = _registry.Loans[claim.RequestedAddress!.Value];
         _asked[loan.Epoch] = (claim, asker, id);
         Say(lender, () =>
         {
@@ -259,7 +259,7 @@ internal sealed partial class OwnershipWorld
     private void Surrender(HostModel host)
     {
         ImmutableArray<Prefix> gone =
-            host.Entry is { } entry && FreeBlocks.AreGone(Spec.Subnets[0], entry) ? [Spec.Subnets[0].Prefix] : [];
+            host.Entry is { } entry && FreeBlocks.AreExhausted(Spec.Subnets[0], entry) ? [Spec.Subnets[0].Prefix] : [];
         var surrendered = host.Do(new SurrenderIdle(Stamp(host), [.. host.State.Blocks.Keys], Rest, gone))
             .OfType<BlockSurrendered>();
         Release(host, [.. surrendered.Select(s => new Claim(s.Block, s.Epoch))]);
@@ -269,25 +269,25 @@ internal sealed partial class OwnershipWorld
     {
         if (host.Entry is not { } entry)
             return;
-        var doubtful = host.Compared.Doubtful(host.State, entry);
+        var doubtful = host.Compared.GetBlocksToCheck(host.State, entry);
         AssertNothingIsMissed(host, entry, doubtful);
-        host.Compared = ComparedBlocks.After(host.Id, host.State, entry, doubtful);
-        foreach (var command in BlockCheck.Of(Stamp(host), host.State, entry, doubtful))
+        host.Compared = ComparedBlocks.Create(host.Id, host.State, entry, doubtful);
+        foreach (var command in BlockCheck.GetCommands(Stamp(host), host.State, entry, doubtful))
             Fences += host.Do(command).OfType<BlockLost>().Count();
         if (host.Claims.Count == 0)
-            Release(host, BlockCheck.Unheld(host.Id, host.State, entry, doubtful));
+            Release(host, BlockCheck.FindOrphanedClaims(host.Id, host.State, entry, doubtful));
     }
 
     private void AssertNothingIsMissed(HostModel host, CatalogueEntry entry, IEnumerable<Prefix> doubtful)
     {
         var all = host.State.Blocks.Keys.Union(entry.Blocks.Keys).Order().ToList();
         Assert.Equal(
-            BlockCheck.Of(Stamp(host), host.State, entry, all).AsEnumerable(),
-            BlockCheck.Of(Stamp(host), host.State, entry, doubtful)
+            BlockCheck.GetCommands(Stamp(host), host.State, entry, all).AsEnumerable(),
+            BlockCheck.GetCommands(Stamp(host), host.State, entry, doubtful)
         );
         Assert.Equal(
-            BlockCheck.Unheld(host.Id, host.State, entry, all).AsEnumerable(),
-            BlockCheck.Unheld(host.Id, host.State, entry, doubtful)
+            BlockCheck.FindOrphanedClaims(host.Id, host.State, entry, all).AsEnumerable(),
+            BlockCheck.FindOrphanedClaims(host.Id, host.State, entry, doubtful)
         );
     }
 

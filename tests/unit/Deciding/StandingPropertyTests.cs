@@ -61,7 +61,7 @@ public class StandingPropertyTests
                         {
                             Assert.All(holder.Addresses, a =>
                                 Assert.True(
-                                    state.BlockOf(a) is { } block
+                                    state.FindBlock(a) is { } block
                                         ? block.Value.Used[a] == endpoint && !block.Value.Lent.ContainsKey(a)
                                         : state.Lost.Keys.Any(b => b.Contains(a))
                                 )
@@ -69,13 +69,15 @@ public class StandingPropertyTests
                             Assert.InRange(holder.Addresses.Length, 1, 3);
                             Assert.All(holder.Addresses, a =>
                                 Assert.True(
-                                    state.Spec!.SubnetOf(a) is { } s && s.IsUsable(a) && s.ReservedFor(a) is null
+                                    state.Spec!.FindSubnet(a) is { } s
+                                        && s.IsUsable(a)
+                                        && s.DescribeReservation(a) is null
                                 )
                             );
                         }
 
                         Assert.Equal(
-                            held.Count(a => state.BlockOf(a) is not null),
+                            held.Count(a => state.FindBlock(a) is not null),
                             state.Blocks.Values.Sum(b => b.Used.Count)
                         );
                         Assert.All(state.Blocks.Values, b => Assert.Empty(b.Used.Keys.Intersect(b.CoolingDown.Keys)));

@@ -31,7 +31,7 @@ public sealed class DockerApiTests : IAsyncLifetime
     {
         Speaks(its);
         _dockerd.On($"GET {path}/networks", """[{"Id":"a","Name":"web","Driver":"ipvland","Labels":null}]""");
-        Assert.Equal("web", Assert.Single(await _api.Networks()).Name);
+        Assert.Equal("web", Assert.Single(await _api.ListNetworks()).Name);
     }
 
     [Fact]
@@ -44,8 +44,8 @@ public sealed class DockerApiTests : IAsyncLifetime
             return context.Response.WriteAsync("""{"message":"client version 1.47 is too old"}""");
         });
         _dockerd.On("GET /networks", """[{"Id":"a","Name":"web","Driver":"ipvland","Labels":null}]""");
-        Assert.Equal("web", Assert.Single(await _api.Networks()).Name);
-        Assert.Equal(new Version(1, 90), await _api.Version());
+        Assert.Equal("web", Assert.Single(await _api.ListNetworks()).Name);
+        Assert.Equal(new Version(1, 90), await _api.GetVersion());
     }
 
     [Theory]
@@ -57,7 +57,7 @@ public sealed class DockerApiTests : IAsyncLifetime
     {
         Speaks("1.47");
         _dockerd.On("GET /v1.47/info", $$"""{"Plugins":{"Network":{{drivers}} } }""");
-        Assert.Equal(name, await _api.DriverOf("ipvland"));
+        Assert.Equal(name, await _api.GetDriverName("ipvland"));
     }
 
     private void Speaks(string? version) => _dockerd.On("GET /_ping", context =>

@@ -36,7 +36,7 @@ internal sealed class Dockerd(TestHost host, TestNode node)
 
     public async Task<JsonObject> Call(string method, string body)
     {
-        var answer = await _plugin.Answer(method, body);
+        var answer = await _plugin.Handle(method, body);
         return Assert.IsType<JsonObject>(answer);
     }
 
@@ -64,7 +64,7 @@ internal sealed class Dockerd(TestHost host, TestNode node)
         foreach (var data in new[] { "IPv4Data", "IPv6Data" }.SelectMany(k => json[k]?.AsArray() ?? []))
         {
             if (data!["AddressSpace"]!.GetValue<string>() != "LocalDefault")
-                data["AddressSpace"] = IpamDriver.Space;
+                data["AddressSpace"] = IpamDriver.AddressSpace;
             data["Pool"] = _addresses.GetValueOrDefault(
                 data["Pool"]!.GetValue<string>(),
                 data["Pool"]!.GetValue<string>()
@@ -122,7 +122,7 @@ internal sealed class Dockerd(TestHost host, TestNode node)
         Joined[endpoint] = answer;
         if (_links.ContainsKey(endpoint))
             return;
-        if (host.Kernel.Identify(sandbox).Sandbox is null)
+        if (host.Kernel.ResolveSandbox(sandbox).Sandbox is null)
             host.Kernel.AddSandbox(sandbox);
         var link = answer["InterfaceName"]!["SrcName"]!.GetValue<string>();
         var taken = _links.Values.Where(l => l.Sandbox == sandbox).Select(l => l.Name).ToList();

@@ -42,7 +42,7 @@ public sealed class LostBindingsTests : PluginScene
         await using var engine = await Engine();
         await using var watch = Watch(engine);
         await Eventually.True(() => engine.Asked.Any(a => a.Request == "GET /networks"), "dockerd is polled");
-        var id = NetworkDriver.NetworkIdOf(Id('a'));
+        var id = NetworkDriver.ToNetworkId(Id('a'));
 
         await Node.Granted<NetworkReply>(TestNode.Creation("web", Subnet) with { Id = id });
 
@@ -68,7 +68,7 @@ public sealed class LostBindingsTests : PluginScene
 
         Assert.Equal(recovered, Bound);
         using var api = new DockerApi(engine.Socket);
-        await new DockerNetworks(Models, api, "ipvland", Node.System.Log).Follow();
+        await new DockerNetworkMirror(Models, api, "ipvland", Node.System.Log).Synchronize();
         Assert.All(engine.Asked, a => Assert.StartsWith("GET", a.Request, StringComparison.Ordinal));
     }
 
@@ -90,10 +90,10 @@ public sealed class LostBindingsTests : PluginScene
         var web = await Node.Create("web", Subnet);
         var catalogue = await Node.Catalogue();
         var earlier = catalogue.Networks[web].Created.AddMinutes(-1);
-        var unified = Tombstones.Of([new ReplacedNetwork(NetworkId.From(Guid.NewGuid()), web)]);
+        var unified = Tombstones.Create([new ReplacedNetwork(NetworkId.From(Guid.NewGuid()), web)]);
 
-        Assert.False(LostBindings.HadNameAt(web, earlier, catalogue));
-        Assert.True(LostBindings.HadNameAt(web, earlier, catalogue with { Tombstones = unified }));
+        Assert.False(DockerBindingRestorer.HadNameAt(web, earlier, catalogue));
+        Assert.True(DockerBindingRestorer.HadNameAt(web, earlier, catalogue with { Tombstones = unified }));
     }
 
     private static async Task<FakeNode> Engine(string driver = "ipvland", NetworkId? label = null)
@@ -107,7 +107,7 @@ public sealed class LostBindingsTests : PluginScene
         return (await FakeNode.Start()).On("GET /networks", $"[{network}]").On($"GET /networks/{Id('a')}", network);
     }
 
-    private DockerWatch Watch(FakeNode engine) =>
+    private DockerReconciler Watch(FakeNode engine) =>
         new(Node.Ask, Models, new(engine.Socket), "ipvland", new(null), null, Node.System.Log);
 
     private async Task Remove(NetworkId id)
@@ -123,6 +123,6 @@ public sealed class LostBindingsTests : PluginScene
             "the network is attached"
         );
         using var api = new DockerApi(engine.Socket);
-        Assert.True(await new LostBindings(Node.Ask, Models, api, "ipvland", Node.System.Log).Rebuild());
+        Assert.True(await new DockerBindingRestorer(Node.Ask, Models, api, "ipvland", Node.System.Log).Rebuild());
     }
 }

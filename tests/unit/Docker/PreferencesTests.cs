@@ -55,9 +55,9 @@ public sealed class PreferencesTests : PluginScene
         try
         {
             Assert.False(new DockerVersion(file).PicksDefaultRoute);
-            new DockerVersion(file).Is(new(1, 55));
+            new DockerVersion(file).Set(new(1, 55));
             Assert.True(new DockerVersion(file).PicksDefaultRoute);
-            new DockerVersion(file).Is(new(1, 45));
+            new DockerVersion(file).Set(new(1, 45));
             Assert.False(new DockerVersion(file).PicksDefaultRoute);
         }
         finally
@@ -77,13 +77,13 @@ public sealed class PreferencesTests : PluginScene
         await Created('a', "10.1.0.0/24");
         await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24", options: Ports));
         await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'c', "10.1.0.3/24"));
-        var notes = Node.View.Endpoints.Values.Select(PublishedPorts.Note).OfType<string>();
+        var notes = Node.View.Endpoints.Values.Select(PublishedPorts.GetNotice).OfType<string>();
         Assert.StartsWith(
             "-p 8080:80/tcp 127.0.0.1:53/udp publishes nothing",
             Assert.Single(notes),
             StringComparison.Ordinal
         );
-        var finding = Assert.Single(DockerChecks.Ports(Node.View));
+        var finding = Assert.Single(DockerChecks.CheckPublishedPorts(Node.View));
         Assert.Contains("reached at its own address, 10.1.0.2,", finding.Text, StringComparison.Ordinal);
     }
 

@@ -15,7 +15,7 @@ public class WatchTests
         await using var dockerd = await FakeNode.Start();
         dockerd.On("GET /networks", "[null]"); // never sent by dockerd, so it causes an unexpected error
         var (api, log) = (new DockerApi(dockerd.Socket), node.System.Log);
-        await using var watch = new DockerWatch(
+        await using var watch = new DockerReconciler(
             node.Ask,
             node.Context.ReadModels,
             api,
@@ -32,6 +32,6 @@ public class WatchTests
     public async Task Version_is_null_when_dockerd_is_absent()
     {
         using var api = new DockerApi("/nonexistent/docker.sock");
-        Assert.Null(await api.Version());
+        Assert.Null(await api.GetVersion());
     }
 }

@@ -35,7 +35,7 @@ public sealed class BandwidthTests : IAsyncLifetime
     public void Bit_counts_are_parsed_and_formatted_with_tc_units(string text, long bits, string? again = null)
     {
         Assert.True(BitCount.TryParse(text, out var read));
-        Assert.Equal((bits, again ?? text), (read, BitCount.Text(read)));
+        Assert.Equal((bits, again ?? text), (read, BitCount.Format(read)));
     }
 
     [Theory]
@@ -124,9 +124,11 @@ public sealed class BandwidthTests : IAsyncLifetime
     private static JoinEndpointCommand Join(long ingress, long ingressBurst, long egress, long egressBurst) =>
         TestNode.Joining("one", "web") with
         {
-            Bandwidth = Bandwidth.Of(ingress, ingressBurst, egress, egressBurst),
+            Bandwidth = Bandwidth.Create(ingress, ingressBurst, egress, egressBurst),
         };
 
     private Bandwidth? Seen(string path = Web) =>
-        Assert.Single(_host.Kernel.Observe([_host.Kernel.Identify(path).Sandbox!]).Sandboxes.Single().Slaves).Bandwidth;
+        Assert
+            .Single(_host.Kernel.Observe([_host.Kernel.ResolveSandbox(path).Sandbox!]).Sandboxes.Single().Slaves)
+            .Bandwidth;
 }

@@ -171,7 +171,7 @@ public class ContainerRoutesTests
                 spec,
                 [.. addresses.Select(InterfaceAddress.Parse)],
                 Link("eth0"),
-                given: new GivenRoutes([.. routes])
+                custom: new GivenRoutes([.. routes])
             )
         );
     }

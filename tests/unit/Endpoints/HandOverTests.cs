@@ -87,12 +87,12 @@ public class HandOverTests
             $"parent=eth0 ipvlan_mode={words[0]} default_route={words.ElementAtOrDefault(1) ?? "yes"}"
         );
         NetworkSpec[] others = other.Length == 0 ? [] : [Spec("10.2.0.0/16", $"parent=eth1 ipvlan_mode={other}")];
-        Assert.Equal(brings, ContainerRoutes.MayBringDefault(spec, wish, others));
+        Assert.Equal(brings, ContainerRoutes.CanProvideDefaultRoute(spec, wish, others));
     }
 
     [Fact]
     public void Isolated_network_never_provides_the_default_route() =>
-        Assert.False(ContainerRoutes.MayBringDefault(Spec("10.1.0.0/16", "ipvlan_mode=l3"), true, []));
+        Assert.False(ContainerRoutes.CanProvideDefaultRoute(Spec("10.1.0.0/16", "ipvlan_mode=l3"), true, []));
 
     [Theory]
     [InlineData("l3", "10.2.0.0/16 dev eth0 proto 3")]

@@ -46,7 +46,10 @@ public class FeedTests
                     Assert.Equal(content.Hash, again.Hash);
                     Assert.NotEqual(content.Hash, content.With([Put(99, 1)]).Hash);
                     if (plain.Count > 0)
-                        Assert.NotEqual(content.Hash, content.With([new(plain.First().Key, Octets.Of([7]))]).Hash);
+                        Assert.NotEqual(
+                            content.Hash,
+                            content.With([new(plain.First().Key, Octets.CopyFrom([7]))]).Hash
+                        );
                 },
                 iter: 2_000
             );
@@ -59,10 +62,10 @@ public class FeedTests
                 (a, b) =>
                 {
                     var (from, to) = (FeedContent.Empty.With(a), FeedContent.Empty.With(b));
-                    var difference = from.To(to);
+                    var difference = from.DiffTo(to);
                     Assert.Equal(to.Hash, from.With(difference).Hash);
                     Assert.All(difference, d => Assert.NotEqual(d.Value, from.Find(d.Key)));
-                    Assert.Empty(to.To(to));
+                    Assert.Empty(to.DiffTo(to));
                 },
                 iter: 2_000
             );
@@ -106,13 +109,13 @@ public class FeedTests
                                 break;
                         }
 
-                        Assert.All(world.Readers, r => Assert.Contains(r.Held.Digest, world.History));
+                        Assert.All(world.Readers, r => Assert.Contains(r.Replica.Digest, world.History));
                     }
 
                     world.Change(Put(1, 1));
                     Assert.NotEqual(-1, world.Settle());
-                    Assert.All(world.Readers, r => Assert.Equal(world.Writer.Digest, r.Held.Digest));
-                    Assert.All(world.Readers, r => Assert.Equal(world.Writer.Content.Items, r.Held.Content.Items));
+                    Assert.All(world.Readers, r => Assert.Equal(world.Writer.Digest, r.Replica.Digest));
+                    Assert.All(world.Readers, r => Assert.Equal(world.Writer.Content.Items, r.Replica.Content.Items));
                 },
                 iter: 3_000
             );
@@ -175,7 +178,7 @@ public class FeedTests
         world.Ask(0, other: null); // duplicate request while the response is in flight
         Assert.Equal(3, world.Sent[0]);
         Assert.Equal(0, world.Settle());
-        Assert.Equal((3, world.Writer.Digest), (world.Sent[0], world.Readers[0].Held.Digest));
+        Assert.Equal((3, world.Writer.Digest), (world.Sent[0], world.Readers[0].Replica.Digest));
     }
 
     [Fact]
@@ -188,43 +191,46 @@ public class FeedTests
         world.Change(Put(1, 7));
         world.Change(Drop(2));
         Assert.Equal(messages + 4, world.Messages);
-        Assert.Equal<FeedChange[]>([Put(1, 7), Drop(2)], [.. world.Writer.Since(world.Readers[0].Held.Mark).Changes]);
+        Assert.Equal<FeedChange[]>(
+            [Put(1, 7), Drop(2)],
+            [.. world.Writer.GetDeltaSince(world.Readers[0].Replica.Mark).Changes]
+        );
         Assert.Equal(
             (0, 499),
-            (world.Writer.Since(FeedMark.None).From, world.Writer.Since(FeedMark.None).Changes.Length)
+            (world.Writer.GetDeltaSince(FeedMark.None).From, world.Writer.GetDeltaSince(FeedMark.None).Changes.Length)
         );
-        Assert.Empty(world.Writer.Since(world.Writer.Mark).Changes);
-        Assert.Equal(0, world.Writer.Since(new(0, 2)).From);
+        Assert.Empty(world.Writer.GetDeltaSince(world.Writer.Mark).Changes);
+        Assert.Equal(0, world.Writer.GetDeltaSince(new(0, 2)).From);
     }
 
     [Fact]
     public void Large_delta_is_split_into_messages_and_applied_atomically()
     {
         var world = new FeedWorld(readers: 1);
-        (var feed, var delta) = world.Writer.Change(1, [.. Enumerable.Range(0, 9_000).Select(n => Put(n, n))]);
+        (var feed, var delta) = world.Writer.Advance(1, [.. Enumerable.Range(0, 9_000).Select(n => Put(n, n))]);
         var parts = FeedPart.Split(FeedWorld.Id, feed.Digest, delta);
         Assert.Equal(5, parts.Length);
         foreach (var part in parts[..^1])
             Assert.Null(world.Receive(0, part, fromWriter: true));
-        Assert.Equal(0, world.Readers[0].Held.Content.Count);
+        Assert.Equal(0, world.Readers[0].Replica.Content.Count);
         Assert.Equal(FeedOutcome.Taken, world.Receive(0, parts[^1], fromWriter: true));
-        Assert.Equal(9_000, world.Readers[0].Held.Content.Count);
+        Assert.Equal(9_000, world.Readers[0].Replica.Content.Count);
 
         var lost = new FeedWorld(readers: 1);
         foreach (var part in parts.Where(p => p.Number != 2))
             Assert.Null(lost.Receive(0, part, fromWriter: true));
-        Assert.Equal(FeedDigest.None, lost.Readers[0].Held.Digest);
+        Assert.Equal(FeedDigest.None, lost.Readers[0].Replica.Digest);
     }
 
     [Fact]
     public void Messages_are_bounded_in_changes_and_in_bytes()
     {
-        var big = Octets.Of(new byte[9_000]);
+        var big = Octets.CopyFrom(new byte[9_000]);
         var changes = Enumerable
             .Range(0, 20)
             .Select(n => new FeedChange(Item(n, 0).Key, big))
             .Concat(Enumerable.Range(20, 5_000).Select(n => Put(n, n)));
-        var (feed, delta) = Feed.Start(new(1, 0), []).Change(1, [.. changes]);
+        var (feed, delta) = Feed.Start(new(1, 0), []).Advance(1, [.. changes]);
         var parts = FeedPart.Split(FeedWorld.Id, feed.Digest, delta);
         Assert.All(parts, p => Assert.InRange(p.Changes.Sum(c => c.Bytes + 8), 0, FeedPart.MaxBytes));
         Assert.All(parts, p => Assert.InRange(p.Changes.Length, 0, FeedPart.MaxChanges));
@@ -237,7 +243,11 @@ public class FeedTests
         var world = new FeedWorld(readers: 2);
         world.Change(Put(1, 1), Put(2, 2));
         world.Deliver(1, keep: false);
-        var part = FeedPart.Split(FeedWorld.Id, world.Writer.Digest, world.Readers[1].Held.Since(FeedMark.None))[0];
+        var part = FeedPart.Split(
+            FeedWorld.Id,
+            world.Writer.Digest,
+            world.Readers[1].Replica.GetDeltaSince(FeedMark.None)
+        )[0];
         Assert.Equal(FeedOutcome.Early, world.Receive(0, part, fromWriter: false));
         world.Gossip(0, 0);
         var another = part with { Digest = part.Digest with { Count = 3 } };
@@ -247,9 +257,9 @@ public class FeedTests
             world.Receive(0, part with { Changes = [Put(1, 1), Put(2, 3)] }, fromWriter: false)
         );
         Assert.Equal(FeedOutcome.Broken, world.Receive(0, part with { Changes = [Put(1, 1)] }, fromWriter: false));
-        Assert.Equal(FeedDigest.None, world.Readers[0].Held.Digest);
+        Assert.Equal(FeedDigest.None, world.Readers[0].Replica.Digest);
         Assert.Equal(FeedOutcome.Taken, world.Receive(0, part, fromWriter: false));
-        Assert.Equal(world.Writer.Digest, world.Readers[0].Held.Digest);
+        Assert.Equal(world.Writer.Digest, world.Readers[0].Replica.Digest);
         Assert.Equal(FeedOutcome.Old, world.Receive(0, part, fromWriter: true));
 
         world.Change(Put(3, 3));
@@ -278,14 +288,14 @@ public class FeedTests
                         var honest = FeedPart.Split(
                             FeedWorld.Id,
                             world.Writer.Digest,
-                            world.Writer.Since(number % 2 == 0 ? world.Readers[0].Held.Mark : FeedMark.None)
+                            world.Writer.GetDeltaSince(number % 2 == 0 ? world.Readers[0].Replica.Mark : FeedMark.None)
                         )[0];
                         world.Receive(0, Forged(honest, field, number, changes), fromWriter: false);
-                        Assert.Contains(world.Readers[0].Held.Digest, world.History);
+                        Assert.Contains(world.Readers[0].Replica.Digest, world.History);
                     }
 
                     Assert.NotEqual(-1, world.Settle());
-                    Assert.Equal(world.Writer.Digest, world.Readers[0].Held.Digest);
+                    Assert.Equal(world.Writer.Digest, world.Readers[0].Replica.Digest);
                 },
                 iter: 3_000
             );
@@ -297,9 +307,9 @@ public class FeedTests
         var world = new FeedWorld(readers: 1, limit: 10);
         world.Change([.. Enumerable.Range(0, 11).Select(n => Put(n, n))]);
         world.Deliver(0, keep: false);
-        Assert.Equal(0, world.Readers[0].Held.Content.Count);
+        Assert.Equal(0, world.Readers[0].Replica.Content.Count);
         var (feed, delta) = Feed.Start(new(1, 0), [])
-            .Change(1, [.. Enumerable.Range(0, 30_000).Select(n => Put(n, n))]);
+            .Advance(1, [.. Enumerable.Range(0, 30_000).Select(n => Put(n, n))]);
         Assert.All(FeedPart.Split(FeedWorld.Id, feed.Digest, delta), p =>
             Assert.Null(world.Receive(0, p, fromWriter: true))
         );
@@ -309,8 +319,8 @@ public class FeedTests
     public void Conflicting_digests_with_the_same_mark_resolve_deterministically()
     {
         var (one, two) = (Feed.Start(new(1, 1), [Put(1, 1)]).Digest, Feed.Start(new(1, 1), [Put(1, 2)]).Digest);
-        var reader = FeedReader.New(10);
-        Assert.Equal(reader.Learn(one).Learn(two), reader.Learn(two).Learn(one));
+        var reader = FeedReader.Create(10);
+        Assert.Equal(reader.WithDigest(one).WithDigest(two), reader.WithDigest(two).WithDigest(one));
     }
 
     private static FeedPart Forged(FeedPart honest, int field, long number, ImmutableArray<FeedChange> changes) =>

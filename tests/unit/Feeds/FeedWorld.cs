@@ -11,13 +11,13 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
     public static readonly FeedId Id = FeedId.Catalogue;
 
     private readonly List<(int To, FeedPart Part, bool FromWriter)> _wire = [];
-    private readonly FeedAssembly[,] _assemblies = Assemblies(readers);
-    private readonly FeedTelling[] _told = [.. Enumerable.Repeat(FeedTelling.Nothing, readers)];
+    private readonly FeedReassembler[,] _assemblies = Assemblies(readers);
+    private readonly FeedSendState[] _told = [.. Enumerable.Repeat(FeedSendState.Empty, readers)];
     private long _incarnation = 1;
 
     public Feed Writer { get; private set; } = Feed.Start(new(1, 0), []);
 
-    public FeedReader[] Readers { get; } = [.. Enumerable.Repeat(FeedReader.New(limit), readers)];
+    public FeedReader[] Readers { get; } = [.. Enumerable.Repeat(FeedReader.Create(limit), readers)];
 
     /// <summary>The digest of every state that the writer has had.</summary>
     public HashSet<FeedDigest> History { get; } = [FeedDigest.None, new(new(1, 0), 0, FeedContent.Empty.Hash)];
@@ -30,7 +30,7 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
     public int[] Sent { get; } = new int[readers];
 
     public static FeedItem Item(int key, int value) =>
-        new(Octets.Of(BitConverter.GetBytes(key)), Octets.Of(BitConverter.GetBytes(value)));
+        new(Octets.CopyFrom(BitConverter.GetBytes(key)), Octets.CopyFrom(BitConverter.GetBytes(value)));
 
     public static FeedChange Put(int key, int value) => new(Item(key, value).Key, Item(key, value).Value);
 
@@ -39,7 +39,7 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
     /// <summary>Applies changes at the writer and sends them to all readers.</summary>
     public void Change(params ImmutableArray<FeedChange> changes)
     {
-        (Writer, var delta) = Writer.Change(Writer.Mark.Version + 1, changes);
+        (Writer, var delta) = Writer.Advance(Writer.Mark.Version + 1, changes);
         Wrote();
         for (var reader = 0; reader < Readers.Length; reader++)
             Send(reader, delta, fromWriter: true);
@@ -54,31 +54,31 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
 
     public void RestartReader(int reader)
     {
-        Readers[reader] = FeedReader.New(limit);
-        (_assemblies[reader, 0], _assemblies[reader, 1]) = (FeedAssembly.Nothing, FeedAssembly.Nothing);
+        Readers[reader] = FeedReader.Create(limit);
+        (_assemblies[reader, 0], _assemblies[reader, 1]) = (FeedReassembler.Empty, FeedReassembler.Empty);
     }
 
     /// <summary>Delivers a possibly stale digest to a reader.</summary>
     public void Gossip(int reader, int digest)
     {
         if (Digests.Count > 0)
-            Readers[reader] = Readers[reader].Learn(Digests[digest % Digests.Count]);
+            Readers[reader] = Readers[reader].WithDigest(Digests[digest % Digests.Count]);
     }
 
     /// <summary>Makes a lagging reader request the missing changes from the writer or another reader.</summary>
     public void Ask(int reader, int? other)
     {
-        if (Readers[reader].Wants is not { } have)
+        if (Readers[reader].RequestFrom is not { } have)
             return;
         if (other is { } relay)
         {
-            Send(reader, Readers[relay].Held.Since(have), fromWriter: false, Readers[relay].Held.Digest);
+            Send(reader, Readers[relay].Replica.GetDeltaSince(have), fromWriter: false, Readers[relay].Replica.Digest);
             return;
         }
 
-        if (Writer.Answer(have, Readers[reader].Seen, _told[reader]) is not { } answer)
+        if (Writer.CreateReply(have, Readers[reader].LastWriterMark, _told[reader]) is not { } answer)
             return;
-        _told[reader] = _told[reader].With(answer, have);
+        _told[reader] = _told[reader].WithReply(answer, have);
         Send(reader, answer, fromWriter: true);
     }
 
@@ -108,12 +108,12 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
     public FeedOutcome? Receive(int to, FeedPart part, bool fromWriter)
     {
         if (fromWriter)
-            Readers[to] = Readers[to].Pass(part);
+            Readers[to] = Readers[to].RecordWriterPart(part);
         ref var assembly = ref _assemblies[to, fromWriter ? 0 : 1];
         (assembly, var whole) = assembly.Add(part, limit);
         if (whole is null)
             return null;
-        (Readers[to], var outcome, _) = Readers[to].Take(whole, part.Digest, fromWriter);
+        (Readers[to], var outcome, _) = Readers[to].Apply(whole, part.Digest, fromWriter);
         return outcome;
     }
 
@@ -129,7 +129,7 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
                 Deliver(0, keep: false);
             for (var reader = 0; reader < Readers.Length; reader++)
                 Gossip(reader, Digests.Count - 1);
-            if (Readers.All(r => r.Wants is null))
+            if (Readers.All(r => r.RequestFrom is null))
                 return round;
             for (var reader = 0; reader < Readers.Length; reader++)
                 Ask(reader, round % 3 == 2 ? (reader + 1) % Readers.Length : null);
@@ -152,15 +152,15 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
             Messages++;
             Sent[to] += part.Changes.Length;
             if (fromWriter)
-                _told[to] = _told[to] with { To = part.Digest.Mark };
+                _told[to] = _told[to] with { LastSent = part.Digest.Mark };
         }
     }
 
-    private static FeedAssembly[,] Assemblies(int readers)
+    private static FeedReassembler[,] Assemblies(int readers)
     {
-        var all = new FeedAssembly[readers, 2];
+        var all = new FeedReassembler[readers, 2];
         for (var n = 0; n < readers; n++)
-            (all[n, 0], all[n, 1]) = (FeedAssembly.Nothing, FeedAssembly.Nothing);
+            (all[n, 0], all[n, 1]) = (FeedReassembler.Empty, FeedReassembler.Empty);
         return all;
     }
 }

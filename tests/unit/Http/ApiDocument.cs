@@ -89,24 +89,26 @@ internal sealed partial class ApiDocument
             parameters.Add(Parameter(part.Name, "path", "", "string", required: true));
         foreach (var said in operation.Parameters)
             parameters.Add(Parameter(said.Name, said.In, said.Description, said.Type, required: false));
-        foreach (var message in operation.Messages)
+        foreach (var message in operation.MessageTypes)
             Schema(message);
         var reply = new JsonObject
         {
             ["description"] =
-                operation.Reply is not null && Comment(operation.Reply) is { Length: > 0 } comment ? comment : "OK.",
+                operation.ResponseType is not null && Comment(operation.ResponseType) is { Length: > 0 } comment
+                    ? comment
+                    : "OK.",
         };
-        if (operation.Reply is not null)
-            reply["content"] = Content(operation.MediaType, operation.Reply);
+        if (operation.ResponseType is not null)
+            reply["content"] = Content(operation.MediaType, operation.ResponseType);
         var json = new JsonObject { ["summary"] = operation.Summary };
         if (parameters.Count > 0)
             json["parameters"] = parameters;
-        if (operation.Request is not null)
+        if (operation.RequestType is not null)
         {
             json["requestBody"] = new JsonObject
             {
                 ["required"] = true,
-                ["content"] = Content("application/json", operation.Request),
+                ["content"] = Content("application/json", operation.RequestType),
             };
         }
 

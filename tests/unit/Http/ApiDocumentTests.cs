@@ -41,7 +41,7 @@ public sealed class ApiDocumentTests : IAsyncLifetime
                 )
                 .Select(p => p.Name);
             Assert.All(taken, name => Assert.Contains(name, said));
-            Assert.Equal(operation.Request is not null, route.Metadata.GetMetadata<IAcceptsMetadata>() is not null);
+            Assert.Equal(operation.RequestType is not null, route.Metadata.GetMetadata<IAcceptsMetadata>() is not null);
         });
 
     [Fact]

@@ -12,7 +12,7 @@ public class BareWebTests
         Environment.SetEnvironmentVariable("ASPNETCORE_URLS", "http://0.0.0.0:7777");
         try
         {
-            using var app = BareWeb.New().Build();
+            using var app = MinimalWebHost.CreateBuilder().Build();
             Assert.Null(app.Configuration["urls"]);
             Assert.DoesNotContain(((IConfigurationRoot)app.Configuration).Providers, p =>
                 p is FileConfigurationProvider

@@ -30,7 +30,7 @@ public sealed class BodyBudgetTests : IAsyncLifetime
     [InlineData(true)]
     public async Task Large_bodies_beyond_the_budget_are_rejected_while_small_ones_are_served(bool chunked)
     {
-        await Fill(BodyBudget.MaxTotalForLarge, ApiServer.MaxBody);
+        await Fill(BodyBudget.MaxTotalForLarge, ApiServer.MaxBodyBytes);
 
         using var rejected = await Create("large", Large, chunked);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, rejected.StatusCode);
@@ -47,7 +47,7 @@ public sealed class BodyBudgetTests : IAsyncLifetime
     [Fact]
     public async Task Cni_plugin_receives_the_rejection_although_it_sends_its_whole_body_first()
     {
-        await Fill(BodyBudget.MaxTotalForLarge, ApiServer.MaxBody);
+        await Fill(BodyBudget.MaxTotalForLarge, ApiServer.MaxBodyBytes);
 
         var plugin = new cni::IpvlanActors.Cni.Node.NodeSocket(_node.Socket, TimeSpan.FromSeconds(30), "test");
         var (status, _, retryAfter) = await Task.Run(() => plugin.Send("POST", "/v1/endpoints", new byte[Large]));

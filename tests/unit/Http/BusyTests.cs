@@ -105,8 +105,10 @@ public sealed class BusyTests : IAsyncLifetime
     public async Task Connection_over_the_limit_receives_503()
     {
         var path = Path.Combine(Path.GetTempPath(), $"few-{Guid.NewGuid():N}.sock");
-        var builder = BareWeb.New();
-        builder.WebHost.ConfigureKestrel(k => k.ListenUnixSocket(path, o => ConnectionLimit.Guard(o, most: 2)));
+        var builder = MinimalWebHost.CreateBuilder();
+        builder.WebHost.ConfigureKestrel(k =>
+            k.ListenUnixSocket(path, o => ConnectionLimit.Apply(o, maxConnections: 2))
+        );
         await using var app = builder.Build();
         app.Run(context => context.Response.WriteAsync("served"));
         await app.StartAsync();
@@ -207,7 +209,7 @@ public sealed class BusyTests : IAsyncLifetime
                 {
                     foreach (var tag in tags)
                     {
-                        if (tag.Key == Instruments.PlacesTag && tag.Value is string which && which == kind)
+                        if (tag.Key == Instruments.RequestKindTag && tag.Value is string which && which == kind)
                             Interlocked.Increment(ref _count);
                     }
                 }

@@ -68,7 +68,7 @@ internal sealed class HttpNode : IAsyncDisposable
         {
             ApiTcp = _tcp,
         };
-        var facts = new NodeFacts(Node.Behind, settings, 0, DateTimeOffset.UtcNow);
+        var facts = new DaemonContext(Node.Behind, settings, 0, DateTimeOffset.UtcNow);
         _app = await ApiServer.Start(facts);
         _tls = await TcpApi.Open(facts, TimeSpan.FromMilliseconds(50));
     }

@@ -13,7 +13,7 @@ public class LastAnswersTests
     {
         using var asked = new SemaphoreSlim(0);
         using var answer = new SemaphoreSlim(0);
-        var builder = BareWeb.New();
+        var builder = MinimalWebHost.CreateBuilder();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
         await using var server = builder.Build();
         server.MapGet("/", async () =>
@@ -26,7 +26,7 @@ public class LastAnswersTests
         using var http = new HttpClient { BaseAddress = new(server.Urls.Single()) };
         var reply = http.GetStringAsync("/");
         await asked.WaitAsync();
-        var end = LastAnswers.Give(server);
+        var end = ServerShutdown.Drain(server);
         answer.Release();
         Assert.Equal("done", await reply);
         await end;

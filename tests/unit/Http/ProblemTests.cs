@@ -73,7 +73,11 @@ public sealed class ProblemTests : IAsyncLifetime
         await IsRefused(none, 400, "request-invalid");
         using var large = new HttpRequestMessage(HttpMethod.Post, "v1/networks")
         {
-            Content = new StringContent(new string(' ', (int)ApiServer.MaxBody + 1), Encoding.UTF8, "application/json"),
+            Content = new StringContent(
+                new string(' ', (int)ApiServer.MaxBodyBytes + 1),
+                Encoding.UTF8,
+                "application/json"
+            ),
         };
         large.Headers.ExpectContinue = true;
         await IsRefused(large, 413, "request-invalid");

@@ -18,7 +18,7 @@ internal sealed class SentCertificates
     {
         var root = Authority("root", null);
         var between = Authority("between", root);
-        Own = CertificateMaker.Signed(between, "h1", role: null, From, To);
+        Own = CertificateFactory.Issue(between, "h1", role: null, From, To);
         foreach (var (name, certificate) in new[] { ("root", root), ("between", between), ("h1", Own) })
             File.WriteAllText(Path.Combine(folder, name + ".pem"), certificate.ExportCertificatePem() + "\n");
         File.WriteAllText(Path.Combine(folder, "h1.key"), Own.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());

@@ -107,10 +107,10 @@ public sealed class TcpTests : IAsyncLifetime
     public async Task A_token_can_be_limited_to_networks_and_expires()
     {
         var today = DateOnly.FromDateTime(DateTime.UtcNow);
-        using var limited = Client(Make(new("ci", TokenRole.Admin) { Networks = ["lab"], Until = today }), null);
+        using var limited = Client(Make(new("ci", TokenRole.Admin) { Networks = ["lab"], ValidUntil = today }), null);
         Assert.Equal((HttpStatusCode.Forbidden, "forbidden"), await Post(limited, "web"));
         Assert.Equal((HttpStatusCode.Created, ""), await Post(limited, "lab"));
-        using var old = Client(Make(new("old", TokenRole.Admin) { Until = today.AddDays(-1) }), null);
+        using var old = Client(Make(new("old", TokenRole.Admin) { ValidUntil = today.AddDays(-1) }), null);
         Assert.Equal((HttpStatusCode.Unauthorized, "unauthorized"), await Get(old, "v1/status"));
     }
 
@@ -156,13 +156,13 @@ public sealed class TcpTests : IAsyncLifetime
         var created = JournalReader
             .Read(_node.Host.Journal)
             .Where(e => e.Event is NetworkCreated)
-            .ToDictionary(e => ((NetworkCreated)e.Event!).Spec.Name, e => e.Asker);
+            .ToDictionary(e => ((NetworkCreated)e.Event!).Spec.Name, e => e.Principal);
         Assert.Equal("token ops", created["by-token"]);
         Assert.Equal("certificate ops", created["by-certificate"]);
         Assert.Equal($"user {Environment.UserName}", created["by-socket"]);
         Assert.Equal(
             ["NetworkNameReserved", "NetworkCreated"],
-            JournalChanges.Of(_node.Host.Journal, "TOKEN op").Events.Select(e => e.Name)
+            JournalChanges.Load(_node.Host.Journal, "TOKEN op").Events.Select(e => e.Name)
         );
     }
 
@@ -191,13 +191,13 @@ public sealed class TcpTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.OK, (await node.Http.GetAsync("v1/status")).StatusCode);
         Assert.Contains(
             $"ipvland.api.tcp at 127.0.0.1:{tcp.Port} cannot open",
-            Assert.Single(node.Node.Context.ReadModels.Reported.Of("TcpApi")).Message,
+            Assert.Single(node.Node.Context.ReadModels.Reported.Get("TcpApi")).Message,
             StringComparison.Ordinal
         );
 
         taken.Stop();
         await Eventually.True(
-            () => node.HasTls && node.Node.Context.ReadModels.Reported.Of("TcpApi").IsEmpty,
+            () => node.HasTls && node.Node.Context.ReadModels.Reported.Get("TcpApi").IsEmpty,
             "it is open"
         );
     }
@@ -284,7 +284,7 @@ public sealed class TcpTests : IAsyncLifetime
     private string Make(Token limits)
     {
         using var output = new StringWriter();
-        Assert.Equal(0, TokenCommand.Make(limits, Tokens, output, TextWriter.Null));
+        Assert.Equal(0, TokenCommand.Create(limits, Tokens, output, TextWriter.Null));
         return output.ToString().Trim();
     }
 
@@ -292,7 +292,7 @@ public sealed class TcpTests : IAsyncLifetime
     {
         var handler = new SocketsHttpHandler();
         handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) =>
-            new ClientAuthorities([X509CertificateLoader.LoadCertificateFromFile(In("ca.pem"))]).Signed(
+            new ClientAuthorities([X509CertificateLoader.LoadCertificateFromFile(In("ca.pem"))]).IsTrusted(
                 (X509Certificate2)shown!
             );
         if (certificate is not null)

@@ -25,21 +25,21 @@ public class BlockPlanTests
     public void Block_length_is_the_configured_one_or_derived_from_the_subnet(string subnet, string options, int length)
     {
         var spec = Spec(subnet, options);
-        Assert.Equal(length, BlockPlan.Length(spec.Subnets[0], spec.Settings));
+        Assert.Equal(length, BlockPlan.GetPrefixLength(spec.Subnets[0], spec.Settings));
     }
 
     [Fact]
     public void Block_size_is_clamped_to_a_smaller_default_subnet()
     {
         var spec = Spec("", "block_size=8").WithDefaultSubnet(P("172.18.0.0/16"));
-        Assert.Equal(P("172.18.0.0/16"), BlockPlan.FirstFree(spec.Subnets[0], spec.Settings, _ => false));
+        Assert.Equal(P("172.18.0.0/16"), BlockPlan.FindFirstFree(spec.Subnets[0], spec.Settings, _ => false));
     }
 
     [Fact]
     public void BlockOf_returns_the_block_containing_the_address()
     {
         var spec = Spec("10.1.0.0/16");
-        Assert.Equal(P("10.1.7.64/26"), BlockPlan.BlockOf(I("10.1.7.99"), spec.Subnets[0], spec.Settings));
+        Assert.Equal(P("10.1.7.64/26"), BlockPlan.GetBlock(I("10.1.7.99"), spec.Subnets[0], spec.Settings));
     }
 
     [Theory]
@@ -75,14 +75,14 @@ public class BlockPlanTests
     public void Consecutive_owned_blocks_are_skipped_in_one_step()
     {
         var (spec, asked) = (Spec("10.0.0.0/8"), 0);
-        var owned = Enumerable.Range(0, 90_000).ToPrefixMap(n => P("10.0.0.0/8").Nth(26, (ulong)n), n => n);
-        var free = BlockPlan.FirstFree(
+        var owned = Enumerable.Range(0, 90_000).ToPrefixMap(n => P("10.0.0.0/8").GetSubnet(26, (ulong)n), n => n);
+        var free = BlockPlan.FindFirstFree(
             spec.Subnets[0],
             spec.Settings,
             b => ++asked > 0 && owned.ContainsKey(b),
-            owned.EndOfRow
+            owned.FindEndOfRun
         );
-        Assert.Equal((P("10.0.0.0/8").Nth(26, 90_000), 2), (free!.Value, asked));
+        Assert.Equal((P("10.0.0.0/8").GetSubnet(26, 90_000), 2), (free!.Value, asked));
     }
 
     [Fact]
@@ -103,8 +103,8 @@ public class BlockPlanTests
             .Sample(
                 (length, bits, range, any) =>
                 {
-                    var subnet = Prefix.Of(Ip.FromBits(0, 0x0A000000u | (any & 0xFFFFFF), IpFamily.V4), length);
-                    var within = Prefix.Of(subnet.First, Math.Max(range, length));
+                    var subnet = Prefix.Create(Ip.FromBits(0, 0x0A000000u | (any & 0xFFFFFF), IpFamily.V4), length);
+                    var within = Prefix.Create(subnet.First, Math.Max(range, length));
                     var request = Request(subnet.ToString(), $"block_size={Math.Min(length + bits, 32)}") with
                     {
                         Ranges = [within.ToString()],
@@ -131,7 +131,7 @@ public class BlockPlanTests
     private static List<Prefix> All(SubnetSpec subnet, NetworkSettings settings)
     {
         var owned = new List<Prefix>();
-        while (BlockPlan.FirstFree(subnet, settings, owned.Contains) is { } block && owned.Count < 300)
+        while (BlockPlan.FindFirstFree(subnet, settings, owned.Contains) is { } block && owned.Count < 300)
             owned.Add(block);
         return owned;
     }

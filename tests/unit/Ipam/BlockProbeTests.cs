@@ -13,11 +13,11 @@ public class BlockProbeTests
         var spec = Spec("10.1.0.0/16", "parent=eth0");
         Assert.Equal(
             [I("10.1.0.1"), I("10.1.0.2"), I("10.1.0.3")],
-            BlockProbe.Addresses(P("10.1.0.0/30"), I("10.1.0.2"), spec)
+            BlockProbe.SelectAddresses(P("10.1.0.0/30"), I("10.1.0.2"), spec)
         );
 
-        var large = BlockProbe.Addresses(P("10.1.128.0/17"), I("10.1.200.1"), spec).ToList();
-        Assert.Equal(BlockProbe.MostAddresses + 1, large.Count);
+        var large = BlockProbe.SelectAddresses(P("10.1.128.0/17"), I("10.1.200.1"), spec).ToList();
+        Assert.Equal(BlockProbe.MaxAddresses + 1, large.Count);
         Assert.Equal((I("10.1.128.0"), I("10.1.200.1")), (large[0], large[^1]));
     }
 
@@ -25,7 +25,7 @@ public class BlockProbeTests
     public void Last_address_of_a_subnet_is_not_probed() =>
         Assert.Equal(
             [I("10.1.0.252"), I("10.1.0.253"), I("10.1.0.254")],
-            BlockProbe.Addresses(P("10.1.0.252/30"), null, Spec("10.1.0.0/24", "parent=eth0"))
+            BlockProbe.SelectAddresses(P("10.1.0.252/30"), null, Spec("10.1.0.0/24", "parent=eth0"))
         );
 
     [Theory]
@@ -38,6 +38,6 @@ public class BlockProbeTests
         var answers = macs.Split(' ')
             .Select((mac, n) => (Ip: I($"10.1.0.{n + 1}"), mac))
             .ToImmutableDictionary(a => a.Ip, a => a.mac);
-        Assert.Equal(inUse, BlockProbe.InUse(answers, asked).Count);
+        Assert.Equal(inUse, BlockProbe.GetAddressesInUse(answers, asked).Count);
     }
 }

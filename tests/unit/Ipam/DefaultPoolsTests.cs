@@ -25,7 +25,7 @@ public class DefaultPoolsTests
     public void Default_pools_avoid_ranges_used_by_other_software()
     {
         var taken = new List<Prefix>();
-        while (DefaultPools.Standard.FirstFree(IpFamily.V4, taken) is { } pool)
+        while (DefaultPools.Standard.FindFirstFree(IpFamily.V4, taken) is { } pool)
             taken.Add(pool);
         Assert.Equal(64 + 16, taken.Count);
         Assert.Equal(
@@ -42,7 +42,7 @@ public class DefaultPoolsTests
     [InlineData("0.0.0.0/0", null)]
     [InlineData("::/0", "10.64.0.0/18")]
     public void Overlapping_pool_is_skipped(string taken, string? free) =>
-        Assert.Equal(free, DefaultPools.Standard.FirstFree(IpFamily.V4, [P(taken)])?.ToString());
+        Assert.Equal(free, DefaultPools.Standard.FindFirstFree(IpFamily.V4, [P(taken)])?.ToString());
 
     [Fact]
     public void Selected_pool_never_overlaps_a_prefix_in_use() =>
@@ -50,32 +50,35 @@ public class DefaultPoolsTests
             .Array[0, 30]
             .Sample(taken =>
                 Assert.True(
-                    DefaultPools.Standard.FirstFree(IpFamily.V4, taken) is not { } pool || !taken.Any(pool.Overlaps)
+                    DefaultPools.Standard.FindFirstFree(IpFamily.V4, taken) is not { } pool || !taken.Any(pool.Overlaps)
                 )
             );
 
     [Fact]
     public void IPv6_pools_come_from_a_host_specific_prefix()
     {
-        var (a, b) = (DefaultPools.Of(HostA, []), DefaultPools.Of(HostB, []));
-        var first = a.FirstFree(IpFamily.V6, [])!.Value;
+        var (a, b) = (DefaultPools.Create(HostA, []), DefaultPools.Create(HostB, []));
+        var first = a.FindFirstFree(IpFamily.V6, [])!.Value;
         Assert.Equal((true, 64), (P("fd00::/8").Contains(first), first.Length));
-        Assert.Equal(first, DefaultPools.Of(HostA, []).FirstFree(IpFamily.V6, []));
-        Assert.NotEqual(Prefix.Of(first.First, 48), Prefix.Of(b.FirstFree(IpFamily.V6, [])!.Value.First, 48));
-        var second = a.FirstFree(IpFamily.V6, [first])!.Value;
-        Assert.Equal((Prefix.Of(first.First, 48), false), (Prefix.Of(second.First, 48), second == first));
+        Assert.Equal(first, DefaultPools.Create(HostA, []).FindFirstFree(IpFamily.V6, []));
+        Assert.NotEqual(
+            Prefix.Create(first.First, 48),
+            Prefix.Create(b.FindFirstFree(IpFamily.V6, [])!.Value.First, 48)
+        );
+        var second = a.FindFirstFree(IpFamily.V6, [first])!.Value;
+        Assert.Equal((Prefix.Create(first.First, 48), false), (Prefix.Create(second.First, 48), second == first));
     }
 
     [Fact]
     public void Configured_pools_replace_the_defaults_of_their_family()
     {
-        var pools = DefaultPools.Of(HostA, [Pool("10.9.0.0/16 size 24")]);
-        Assert.Equal("10.9.0.0/24", pools.FirstFree(IpFamily.V4, []).ToString());
-        Assert.Null(pools.FirstFree(IpFamily.V4, [P("10.9.0.0/16")]));
-        Assert.NotNull(pools.FirstFree(IpFamily.V6, []));
+        var pools = DefaultPools.Create(HostA, [Pool("10.9.0.0/16 size 24")]);
+        Assert.Equal("10.9.0.0/24", pools.FindFirstFree(IpFamily.V4, []).ToString());
+        Assert.Null(pools.FindFirstFree(IpFamily.V4, [P("10.9.0.0/16")]));
+        Assert.NotNull(pools.FindFirstFree(IpFamily.V6, []));
         Assert.Equal(
             "fd12:3456:789a::/64",
-            DefaultPools.Of(HostA, [Pool("fd12:3456:789a::/48 size 64")]).FirstFree(IpFamily.V6, []).ToString()
+            DefaultPools.Create(HostA, [Pool("fd12:3456:789a::/48 size 64")]).FindFirstFree(IpFamily.V6, []).ToString()
         );
     }
 

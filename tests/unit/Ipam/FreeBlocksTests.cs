@@ -27,33 +27,33 @@ public class FreeBlocksTests
         int owners,
         int hosts,
         bool may
-    ) => Assert.Equal(may, FreeBlocks.AreToSpare(Small.Subnets[0], Entry(Small, owned, owners), hosts));
+    ) => Assert.Equal(may, FreeBlocks.CanPreallocate(Small.Subnets[0], Entry(Small, owned, owners), hosts));
 
     [Fact]
     public void Only_blocks_within_the_IP_range_count_as_free()
     {
         var spec = Spec(Request("10.1.0.0/24") with { Ranges = ["10.1.0.0/26"] }); // 4 blocks
-        Assert.False(FreeBlocks.AreToSpare(spec.Subnets[0], Entry(spec, 3), 1));
-        Assert.False(FreeBlocks.AreGone(spec.Subnets[0], Entry(spec, 3)));
-        Assert.True(FreeBlocks.AreGone(spec.Subnets[0], Entry(spec, 4)));
+        Assert.False(FreeBlocks.CanPreallocate(spec.Subnets[0], Entry(spec, 3), 1));
+        Assert.False(FreeBlocks.AreExhausted(spec.Subnets[0], Entry(spec, 3)));
+        Assert.True(FreeBlocks.AreExhausted(spec.Subnets[0], Entry(spec, 4)));
     }
 
     [Fact]
     public void Subnet_is_exhausted_when_every_claimable_block_is_owned()
     {
-        Assert.False(FreeBlocks.AreGone(Small.Subnets[0], Entry(Small, 15)));
-        Assert.True(FreeBlocks.AreGone(Small.Subnets[0], Entry(Small, 16)));
+        Assert.False(FreeBlocks.AreExhausted(Small.Subnets[0], Entry(Small, 15)));
+        Assert.True(FreeBlocks.AreExhausted(Small.Subnets[0], Entry(Small, 16)));
         var loans = Entry(Small, 15);
         loans = loans with
         {
             Blocks = loans.Blocks.SetItem(P("10.1.0.9/32"), new(HostB, 99)).SetItem(P("10.1.0.8/32"), new(HostB, 98)),
         };
-        Assert.False(FreeBlocks.AreGone(Small.Subnets[0], loans));
+        Assert.False(FreeBlocks.AreExhausted(Small.Subnets[0], loans));
 
         var tiny = Spec("10.1.0.0/29", "parent=eth0"); // /32 blocks; .0, .7 and the gateway cannot be owned
         var owned = Enumerable.Range(2, 5).ToPrefixMap(n => P($"10.1.0.{n}/32"), n => new BlockOwner(HostA, n));
-        Assert.True(FreeBlocks.AreGone(tiny.Subnets[0], new(tiny, Noon, owned)));
-        Assert.False(FreeBlocks.AreGone(tiny.Subnets[0], new(tiny, Noon, owned.Remove(P("10.1.0.4/32")))));
+        Assert.True(FreeBlocks.AreExhausted(tiny.Subnets[0], new(tiny, Noon, owned)));
+        Assert.False(FreeBlocks.AreExhausted(tiny.Subnets[0], new(tiny, Noon, owned.Remove(P("10.1.0.4/32")))));
     }
 
     [Fact]
@@ -89,7 +89,9 @@ public class FreeBlocksTests
             Enumerable
                 .Range(0, owned)
                 .ToPrefixMap(
-                    n => spec.Subnets[0].Prefix.Nth(BlockPlan.Length(spec.Subnets[0], spec.Settings), (ulong)n),
+                    n =>
+                        spec.Subnets[0]
+                            .Prefix.GetSubnet(BlockPlan.GetPrefixLength(spec.Subnets[0], spec.Settings), (ulong)n),
                     n => new BlockOwner(Host("abc"[n % owners]), n + 1)
                 )
         );
@@ -104,8 +106,8 @@ public class FreeBlocksTests
     ) =>
         string.Join(
             ' ',
-            Lendable
-                .In(spec.Subnets[0], entry, self, host => host != gone, turn)
+            LoanCandidates
+                .Find(spec.Subnets[0], entry, self, host => host != gone, turn)
                 .Select(ip => ip.ToString().Split('.')[3])
         );
 }

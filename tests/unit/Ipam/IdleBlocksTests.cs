@@ -95,9 +95,10 @@ public class IdleBlocksTests
     }
 
     private static string Idle(HostNetworkScene scene, params ReadOnlySpan<string> gone) =>
-        string.Join(' ', IdleBlocks.Of(scene.State, At(scene.Now).At, Rest, [.. gone.ToArray().Select(P)]));
+        string.Join(' ', IdleBlocks.FindReleasable(scene.State, At(scene.Now).At, Rest, [.. gone.ToArray().Select(P)]));
 
-    private static bool IsShort(HostNetworkScene scene) => IdleBlocks.IsShort(scene.Spec.Subnets[0], scene.State);
+    private static bool IsShort(HostNetworkScene scene) =>
+        IdleBlocks.IsLowOnAddresses(scene.Spec.Subnets[0], scene.State);
 
     private void Join(int n) =>
         _scene.Do(new AllocateAddresses(At(), Endpoint(n), $"e{n}", [Prefix.Single(I($"10.1.0.{n}"))], [], [], Rest));

@@ -14,11 +14,11 @@ public class ShortageTests
     [Fact]
     public void Exhausted_subnet_falls_back_to_borrowing_only_once()
     {
-        var after = Shortage.None.After(new(Subnet, null), Exhausted, _ => [I("10.1.0.9")]);
+        var after = AllocationRetryState.None.NextAttempt(new(Subnet, null), Exhausted, _ => [I("10.1.0.9")]);
         Assert.NotNull(after);
         Assert.Equal(Subnet, Assert.Single(after.Exhausted));
         Assert.Equal(I("10.1.0.9"), Assert.Single(after.Lendable));
-        Assert.Null(after.After(new(Subnet, null), Exhausted, _ => []));
+        Assert.Null(after.NextAttempt(new(Subnet, null), Exhausted, _ => []));
     }
 
     [Theory]
@@ -29,16 +29,22 @@ public class ShortageTests
     [InlineData(RefusalCodes.OutcomeUnknown, false)]
     public void The_next_address_is_tried_if_an_owner_does_not_lend_one(string code, bool next)
     {
-        var shortage = new Shortage([Subnet], [I("10.1.0.9"), I("10.1.0.8")]);
-        var after = shortage.After(new(Subnet, I("10.1.0.9")), new(code, ""), _ => []);
+        var shortage = new AllocationRetryState([Subnet], [I("10.1.0.9"), I("10.1.0.8")]);
+        var after = shortage.NextAttempt(new(Subnet, I("10.1.0.9")), new(code, ""), _ => []);
         Assert.Equal(next ? "10.1.0.8" : null, after?.Lendable.Single().ToString());
     }
 
     [Fact]
     public void Explicitly_requested_address_has_no_fallback() =>
-        Assert.Null(Shortage.None.After(new(Subnet, I("10.1.0.7")), new(RefusalCodes.AddressInUse, ""), _ => []));
+        Assert.Null(
+            AllocationRetryState.None.NextAttempt(new(Subnet, I("10.1.0.7")), new(RefusalCodes.AddressInUse, ""), _ =>
+                []
+            )
+        );
 
     [Fact]
     public void Refusal_other_than_exhaustion_is_not_retried() =>
-        Assert.Null(Shortage.None.After(new(Subnet, null), new(RefusalCodes.Fenced, ""), _ => [I("10.1.0.9")]));
+        Assert.Null(
+            AllocationRetryState.None.NextAttempt(new(Subnet, null), new(RefusalCodes.Fenced, ""), _ => [I("10.1.0.9")])
+        );
 }

@@ -55,7 +55,7 @@ public class HostSnapshotTests
                 At,
                 Endpoint(99),
                 "next",
-                RequestedAddresses.OfEachFamily(null, null),
+                RequestedAddresses.OnePerFamily(null, null),
                 [],
                 [],
                 TimeSpan.FromSeconds(30)
@@ -163,7 +163,7 @@ public sealed class HostSnapshotRecoveryTests : TestKit
     private sealed class Part()
         : DeciderActor<Recorder, Put, HostNetworkEvent, HostNetworkState>(PersistenceIds.HostNetwork(Host, Network))
     {
-        protected override int SnapshotEvery => Every;
+        protected override int SnapshotInterval => Every;
 
         protected override void OnCommand(object message)
         {

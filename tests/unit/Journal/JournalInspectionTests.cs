@@ -76,8 +76,8 @@ public class JournalInspectionTests
         );
         var e = Assert.Throws<UnreadableEventException>(() => HostJournal.LoadView(file.Path));
         Assert.StartsWith($"{EndpointId_(1)} #1: ", e.Message, StringComparison.Ordinal);
-        Assert.Throws<UnreadableEventException>(() => JournalReplay.Of(file.Path, EndpointId_(1)));
-        Assert.Equal(2, JournalReplay.Of(file.Path, EndpointId_(0)).SequenceNr);
+        Assert.Throws<UnreadableEventException>(() => JournalReplay.Run(file.Path, EndpointId_(1)));
+        Assert.Equal(2, JournalReplay.Run(file.Path, EndpointId_(0)).SequenceNr);
     }
 
     [Theory]
@@ -234,7 +234,7 @@ public class JournalInspectionTests
         using var file = new JournalFile(Of(1));
         var (id, why) = JournalReader.Find(file.Path, beginning);
         Assert.Null(why);
-        var replay = JournalReplay.Of(file.Path, id!, to);
+        var replay = JournalReplay.Run(file.Path, id!, to);
         Assert.Equal(to, replay.SequenceNr);
         Assert.Contains(part, replay.ToJson(), StringComparison.Ordinal);
     }
@@ -268,7 +268,7 @@ public class JournalInspectionTests
     {
         foreach (var @event in EventSamples.All)
         {
-            var facts = JournalText.Facts(@event);
+            var facts = JournalText.Describe(@event);
             Assert.NotEmpty(facts);
             Assert.DoesNotContain(" { ", facts, StringComparison.Ordinal);
             Assert.Contains("\"stamp\"", JournalJson.Write(@event), StringComparison.Ordinal);
@@ -282,7 +282,7 @@ public class JournalInspectionTests
         Assert.Equal(
             "2027-01-15 08:00:00.123Z      4  AddressAllocated    10.1.0.2 to web-0 (000000010000), the lowest free "
                 + "[asked by unknown]",
-            JournalText.Line(JournalReader.Read(file.Path, HostNetworkId).ElementAt(3))
+            JournalText.FormatLine(JournalReader.Read(file.Path, HostNetworkId).ElementAt(3))
         );
     }
 
@@ -311,7 +311,7 @@ public sealed class JournalThroughAkkaTests : TestKit
         Assert.Equal(5, HostJournal.LoadView(File_).Endpoints.Count);
         Assert.True(JournalCheck.Run(File_).IsSound);
         Assert.All(JournalReader.Read(File_), e => Assert.Equal(JournalSerializer.Id, e.Row.SerializerId));
-        var copy = JournalBackup.Make(File_, Path.Combine(Folder, "copy.db"));
+        var copy = JournalBackup.Create(File_, Path.Combine(Folder, "copy.db"));
         Assert.Equal(Of(5).Count(), copy.Events);
     }
 

@@ -66,7 +66,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
 
         Restore(copy, Data);
 
-        Assert.NotEqual(SqliteJournalFile.CopyNumber(copy), SqliteJournalFile.CopyNumber(_host.Journal));
+        Assert.NotEqual(SqliteJournalFile.GetBackupId(copy), SqliteJournalFile.GetBackupId(_host.Journal));
         Assert.True((await Start()).Context.ReadModels.IsFenced);
     }
 
@@ -119,7 +119,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
     private async Task<TestNode> Start()
     {
         await _host.Stop();
-        _host.Identity = JournalIdentity.Of(_host.Journal);
+        _host.Identity = JournalIdentity.Read(_host.Journal);
         return await _host.Start();
     }
 
@@ -128,7 +128,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
         using var error = new StringWriter();
         Assert.Equal(1, JournalCommand.Run(["restore", backup, "--data", Data], TextWriter.Null, error));
         Assert.Contains(reason, error.ToString(), StringComparison.Ordinal);
-        Assert.Equal(_host.Identity, JournalIdentity.Of(_host.Journal));
+        Assert.Equal(_host.Identity, JournalIdentity.Read(_host.Journal));
         Assert.Equal(2, HostJournal.LoadView(_host.Journal).Endpoints.Count);
         Assert.Empty(Directory.GetFiles(Data, "*restor*"));
     }

@@ -42,7 +42,7 @@ internal static class JournalStory
         yield return (HostNetworkId, new ParentLinkCreated(At, Dummy));
         for (var n = 0; n < endpoints; n++)
         {
-            var block = Prefix.Of(Address(n), 26);
+            var block = Prefix.Create(Address(n), 26);
             if (n == 0 || Address(n) == block.First)
             {
                 var epoch = 1 + (n + 2) / 64;
@@ -122,7 +122,7 @@ internal sealed class JournalFile : IDisposable
         foreach (var (id, @event) in events)
         {
             using var highest = connection.CreateCommand();
-            highest.CommandText = Schema.Highest;
+            highest.CommandText = Schema.HighestSequenceNr;
             highest.Parameters.AddWithValue("$id", id);
             var next = (long)highest.ExecuteScalar()! + 1;
             Insert(

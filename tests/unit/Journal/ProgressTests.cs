@@ -27,7 +27,7 @@ public sealed class ProgressTests : IDisposable
 
         _told.Clear();
         JournalCheck.Run(_file.Path, new Heard(_told.Add));
-        Assert.Equal(["checking the file", "reading", "reading"], _told.Select(p => p.What));
+        Assert.Equal(["checking the file", "reading", "reading"], _told.Select(p => p.Step));
     }
 
     [Fact]

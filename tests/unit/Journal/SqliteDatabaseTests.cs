@@ -17,7 +17,7 @@ public class SqliteDatabaseTests : SqliteFolder
             await HeldElsewhere(async () =>
             {
                 using var refused = SqliteDatabase.Open(Database);
-                var e = await Assert.ThrowsAsync<DatabaseInUseException>(refused.Ready);
+                var e = await Assert.ThrowsAsync<DatabaseInUseException>(refused.WhenReady);
                 Assert.Contains(Database, e.Message, StringComparison.Ordinal);
                 Assert.Contains("Another process", e.Message, StringComparison.Ordinal);
                 await Assert.ThrowsAsync<DatabaseInUseException>(() => Write(refused, "a", 1, 1));
@@ -35,12 +35,12 @@ public class SqliteDatabaseTests : SqliteFolder
     {
         using (var database = SqliteDatabase.Open(Database))
         {
-            await database.Ready();
-            Assert.Throws<DatabaseInUseException>(() => LockFile.Take(Database));
+            await database.WhenReady();
+            Assert.Throws<DatabaseInUseException>(() => LockFile.Acquire(Database));
         }
 
         await SqliteDatabase.WhenClosed(Database);
-        LockFile.Take(Database).Dispose();
+        LockFile.Acquire(Database).Dispose();
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public class SqliteDatabaseTests : SqliteFolder
     public async Task Symbolic_link_shares_the_writer_of_its_target()
     {
         using var database = SqliteDatabase.Open(Database);
-        await database.Ready();
+        await database.WhenReady();
         var link = Path.Combine(Folder, "link.db");
         File.CreateSymbolicLink(link, Database);
 
@@ -89,7 +89,7 @@ public class SqliteDatabaseTests : SqliteFolder
     public async Task A_second_opener_with_other_settings_is_refused()
     {
         using var database = SqliteDatabase.Open(Database, new() { Synchronous = Synchronous.Normal });
-        await database.Ready();
+        await database.WhenReady();
 
         Assert.Throws<InvalidOperationException>(() => SqliteDatabase.Open(Database, new()));
     }
@@ -148,7 +148,7 @@ public class SqliteDatabaseTests : SqliteFolder
     private async Task<string> HeldElsewhere(Func<Task> meanwhile)
     {
         // An flock belongs to an open file, so it blocks this process just as it would block another.
-        using (LockFile.Take(Database))
+        using (LockFile.Acquire(Database))
             await meanwhile();
         await SqliteDatabase.WhenClosed(Database);
         return Database;

@@ -69,7 +69,7 @@ public class SqliteJournalFileTests : SqliteFolder
         Assert.Equal("wal", Scalar("PRAGMA journal_mode = WAL", "ReadWriteCreate"));
         Assert.NotEqual(0, new FileInfo(Database).Length);
 
-        Assert.Equal(0, SqliteJournalFile.CopyNumber(Database));
+        Assert.Equal(0, SqliteJournalFile.GetBackupId(Database));
         Assert.Same(HostView.Empty, HostJournal.LoadView(Database));
 
         using var database = SqliteDatabase.Open(Database);
@@ -182,10 +182,10 @@ public class SqliteJournalFileTests : SqliteFolder
         var (one, two) = (Path.Combine(Folder, "one.db"), Path.Combine(Folder, "two.db"));
         SqliteJournalFile.Backup(Database, one);
         SqliteJournalFile.Backup(one, two);
-        Assert.Equal(0, SqliteJournalFile.CopyNumber(Database));
-        Assert.Equal(0, SqliteJournalFile.CopyNumber(Path.Combine(Folder, "nowhere.db")));
-        Assert.NotEqual(0, SqliteJournalFile.CopyNumber(one));
-        Assert.NotEqual(SqliteJournalFile.CopyNumber(one), SqliteJournalFile.CopyNumber(two));
+        Assert.Equal(0, SqliteJournalFile.GetBackupId(Database));
+        Assert.Equal(0, SqliteJournalFile.GetBackupId(Path.Combine(Folder, "nowhere.db")));
+        Assert.NotEqual(0, SqliteJournalFile.GetBackupId(one));
+        Assert.NotEqual(SqliteJournalFile.GetBackupId(one), SqliteJournalFile.GetBackupId(two));
     }
 
     [Fact]

@@ -11,7 +11,7 @@ public class SqliteWriterTests : SqliteFolder
     public async Task Queued_writes_share_one_commit()
     {
         using var database = SqliteDatabase.Open(Database);
-        await database.Ready();
+        await database.WhenReady();
         var before = database.Counters;
 
         var asked = await AtOnce(database, () => Enumerable.Range(0, 100).Select(i => Events($"id-{i}", 1, 2)));
@@ -46,7 +46,7 @@ public class SqliteWriterTests : SqliteFolder
     public async Task Commit_group_is_split_at_the_row_limit()
     {
         using var database = SqliteDatabase.Open(Database, new() { MaxGroup = 30 });
-        await database.Ready();
+        await database.WhenReady();
         var before = database.Counters;
 
         await Task.WhenAll(await AtOnce(database, () => Enumerable.Range(0, 100).Select(i => Events($"id-{i}", 1, 1))));
@@ -126,8 +126,8 @@ public class SqliteWriterTests : SqliteFolder
             () => [Events("a", 1, 3)],
             () =>
             {
-                waiting = database.File.ReadAfterWritesOf("a", c => c.HighestSequenceNr("a"));
-                free = database.File.ReadAfterWritesOf("other", c => c.HighestSequenceNr("other"));
+                waiting = database.File.ReadAfterPendingWrites("a", c => c.HighestSequenceNr("a"));
+                free = database.File.ReadAfterPendingWrites("other", c => c.HighestSequenceNr("other"));
                 return free;
             }
         );

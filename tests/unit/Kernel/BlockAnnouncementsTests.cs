@@ -13,7 +13,7 @@ public sealed class BlockAnnouncementsTests
         Ownership.PoolUnreachableMetric
     );
 
-    private static readonly Route Block = DesiredKernel.UnreachableRouteOf(Prefix.Parse("10.1.0.0/26"));
+    private static readonly Route Block = DesiredKernel.GetUnreachableRoute(Prefix.Parse("10.1.0.0/26"));
 
     [Fact]
     public void Block_route_is_installed_in_the_main_table_and_the_BGP_table() =>
@@ -23,25 +23,25 @@ public sealed class BlockAnnouncementsTests
                 "unreachable 10.1.0.0/26 proto 213 metric 4214",
                 "unreachable 10.1.0.0/26 table 4213 proto 213 metric 4214",
             ],
-            new BlockAnnouncements(4213, MayAnnounce: true).Of([Pool, Block]).Select(r => r.ToString())
+            new BlockAnnouncements(4213, MayAnnounce: true).Apply([Pool, Block]).Select(r => r.ToString())
         );
 
     [Fact]
     public void Block_route_is_only_in_the_main_table_when_no_BGP_table_is_set() =>
-        Assert.Equal([Pool, Block], new BlockAnnouncements(0, MayAnnounce: true).Of([Pool, Block]).AsEnumerable());
+        Assert.Equal([Pool, Block], new BlockAnnouncements(0, MayAnnounce: true).Apply([Pool, Block]).AsEnumerable());
 
     [Fact]
     public void A_fenced_host_announces_nothing()
     {
         var fenced = new BlockAnnouncements(4213, MayAnnounce: false);
-        Assert.Equal([Pool], fenced.Of([Pool, Block]).AsEnumerable());
-        Assert.Equal([new AddRoute(Pool)], fenced.Of([new AddRoute(Pool), new AddRoute(Block)]).AsEnumerable());
+        Assert.Equal([Pool], fenced.Apply([Pool, Block]).AsEnumerable());
+        Assert.Equal([new AddRoute(Pool)], fenced.Apply([new AddRoute(Pool), new AddRoute(Block)]).AsEnumerable());
     }
 
     [Fact]
     public void Route_is_deleted_from_both_tables() =>
         Assert.Equal(
             [new DeleteRoute(Block), new DeleteRoute(Block with { Table = 4213 })],
-            new BlockAnnouncements(4213, MayAnnounce: false).Of([new DeleteRoute(Block)]).AsEnumerable()
+            new BlockAnnouncements(4213, MayAnnounce: false).Apply([new DeleteRoute(Block)]).AsEnumerable()
         );
 }

@@ -162,7 +162,7 @@ public class ConvergenceTests
                 Errno.ENETDOWN,
                 Errno.ENOBUFS,
                 Errno.EINVAL,
-            }.Select(Errno.ClassOf)
+            }.Select(Errno.Classify)
         );
 
     [Fact]

@@ -18,10 +18,10 @@ public sealed class HostTunnelsTests
 
     private static IEnumerable<string> HostsOf(params string[] hosts) =>
         HostTunnels
-            .Of(
+            .Create(
                 new(Ip.Parse("2001:db8::5"), 4055),
                 hosts.Select(
-                    (h, i) => Route.ByTunnel(Prefix.Parse($"10.1.{i}.0/26"), Ip.Parse(h), LinkName.Parse("eth0"))
+                    (h, i) => Route.ViaTunnel(Prefix.Parse($"10.1.{i}.0/26"), Ip.Parse(h), LinkName.Parse("eth0"))
                 ),
                 []
             )!

@@ -258,13 +258,13 @@ public class KernelDeltaTests
     public void Sandbox_with_a_reused_inode_is_not_mistaken_for_the_destroyed_one()
     {
         _scene.Attach('1', "parent=eth0").Join('1', '5').Reconcile();
-        var ended = _scene.Kernel.Identify("/run/netns/c5").Sandbox!;
+        var ended = _scene.Kernel.ResolveSandbox("/run/netns/c5").Sandbox!;
         _scene.Kernel.RemoveSandbox(ended.Path);
         _scene.Kernel.AddSandbox("/run/netns/c6", ended.Inode);
         _scene.Join('1', '6').Reconcile();
         Assert.Equal(Endpoint('5'), Assert.Single(_scene.Delta().Gone));
         Assert.Single(
-            _scene.Kernel.Observe([_scene.Kernel.Identify("/run/netns/c6").Sandbox!]).Sandboxes.Single().Slaves
+            _scene.Kernel.Observe([_scene.Kernel.ResolveSandbox("/run/netns/c6").Sandbox!]).Sandboxes.Single().Slaves
         );
     }
 

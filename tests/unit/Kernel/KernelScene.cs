@@ -41,7 +41,7 @@ internal sealed class KernelScene
         var spec = Spec($"10.{digit}.0.0/16 2001:db8:{digit}000::/64", options, name: $"n{digit}");
         if (parent is null)
         {
-            var (link, refusal) = ParentRules.Choose(Network(digit), spec, "h1", null, Kernel.Observe([]));
+            var (link, refusal) = ParentRules.Resolve(Network(digit), spec, "h1", null, Kernel.Observe([]));
             Assert.Null(refusal);
             parent = link!;
         }
@@ -68,8 +68,8 @@ internal sealed class KernelScene
     {
         var id = PersistenceIds.Endpoint(Endpoint(endpoint));
         var path = $"/run/netns/{sandbox ?? $"c{endpoint}"}";
-        var inside = Kernel.Identify(path).Sandbox ?? Kernel.AddSandbox(path);
-        if (parent is not null && Kernel.Observe([inside]).Sandboxes.Single().Others.IsEmpty)
+        var inside = Kernel.ResolveSandbox(path).Sandbox ?? Kernel.AddSandbox(path);
+        if (parent is not null && Kernel.Observe([inside]).Sandboxes.Single().UnmanagedLinks.IsEmpty)
             Kernel.AddSandboxLink(path, parent);
         ImmutableArray<InterfaceAddress> addresses = [InterfaceAddress.Parse($"10.{network}.0.{(int)endpoint}/16")];
         if (ipv6)
@@ -113,7 +113,7 @@ internal sealed class KernelScene
         Kernel.Observe([.. View.Endpoints.Values.Select(e => e.Sandbox).OfType<Sandbox>().Distinct()]);
 
     /// <summary>Returns the pending operations as iproute2 commands.</summary>
-    public string[] Words() => [.. Delta().Ops.Select(o => KernelText.Of(o))];
+    public string[] Words() => [.. Delta().Ops.Select(o => KernelText.Format(o))];
 
     private void Tell(char network, HostNetworkEvent e) =>
         View = View.Apply(PersistenceIds.HostNetwork(HostA, Network(network)), e);

@@ -77,12 +77,12 @@ public class OwnershipTests
         foreach (var field in typeof(Errno).GetFields().Where(f => f.IsLiteral))
         {
             var errno = (int)field.GetRawConstantValue()!;
-            Assert.StartsWith(field.Name + " ", Errno.Text(errno), StringComparison.Ordinal);
-            Assert.True(Enum.IsDefined(Errno.ClassOf(errno)));
+            Assert.StartsWith(field.Name + " ", Errno.Describe(errno), StringComparison.Ordinal);
+            Assert.True(Enum.IsDefined(Errno.Classify(errno)));
         }
 
-        Assert.Equal("errno 9999", Errno.Text(9999));
-        Assert.Equal(FaultClass.Invalid, Errno.ClassOf(9999));
+        Assert.Equal("errno 9999", Errno.Describe(9999));
+        Assert.Equal(FaultClass.Invalid, Errno.Classify(9999));
     }
 
     [Theory]
@@ -99,7 +99,7 @@ public class OwnershipTests
     [InlineData(Errno.EINTR, FaultClass.Transient)]
     [InlineData(Errno.EINVAL, FaultClass.Invalid)]
     public void Errno_maps_to_its_fault_class(int errno, FaultClass expected) =>
-        Assert.Equal(expected, Errno.ClassOf(errno));
+        Assert.Equal(expected, Errno.Classify(errno));
 
     [Fact]
     public void Fault_text_includes_the_operation_and_the_kernel_message()
@@ -149,13 +149,13 @@ public class OwnershipTests
         Assert.Equal(["di-222222222222", "eth0.10"], desired.Parents.Keys.Select(k => k.Value));
         Assert.Equal(
             new CreateVlan(Link("eth0.10"), Link("eth0"), Vlan(10), "ipvland:vlan"),
-            desired.Parents[Link("eth0.10")].Creation
+            desired.Parents[Link("eth0.10")].CreateOp
         );
         Assert.Equal(
             new CreateDummy(Link("di-222222222222"), $"ipvland:{Network('2')}"),
-            desired.Parents[Link("di-222222222222")].Creation
+            desired.Parents[Link("di-222222222222")].CreateOp
         );
-        Assert.Equal([Network('3')], desired.Required[Link("eth1")].AsEnumerable());
+        Assert.Equal([Network('3')], desired.ExternalParents[Link("eth1")].AsEnumerable());
         var slave = Assert.Single(desired.Slaves);
         Assert.Equal(
             (Link("eth0.10"), IpvlanMode.L2, IpvlanFlag.Private, 1400, Link("eth1"), true),
@@ -173,7 +173,7 @@ public class OwnershipTests
             scene.View.Networks[Network('1')],
             new BlockLost(At(), P("2001:db8:1000::/122"), 2)
         );
-        Assert.Null(DesiredKernel.SlaveOf(scene.View.Endpoints[Endpoint('5')], network));
+        Assert.Null(DesiredKernel.GetSlave(scene.View.Endpoints[Endpoint('5')], network));
     }
 
     [Fact]
@@ -181,9 +181,9 @@ public class OwnershipTests
     {
         var scene = new KernelScene().Attach('1', "parent=eth0").Join('1', '5');
         var endpoint = scene.View.Endpoints[Endpoint('5')];
-        Assert.NotNull(DesiredKernel.SlaveOf(endpoint, scene.View));
+        Assert.NotNull(DesiredKernel.GetSlave(endpoint, scene.View));
         scene.Detach('1');
-        Assert.Null(DesiredKernel.SlaveOf(endpoint, scene.View));
-        Assert.Null(DesiredKernel.SlaveOf(endpoint, HostNetworkDecider.Initial));
+        Assert.Null(DesiredKernel.GetSlave(endpoint, scene.View));
+        Assert.Null(DesiredKernel.GetSlave(endpoint, HostNetworkDecider.Initial));
     }
 }

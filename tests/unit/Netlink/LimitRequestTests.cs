@@ -65,11 +65,11 @@ public class LimitRequestTests
     {
         var limit = new RateLimit(rate, burst);
         var qdisc = Read<QdiscReply>((ref w, s) => TbfMessages.Replace(ref w, s, 5, limit), TbfMessages.TryParse);
-        Assert.True(limit.IsKeptAs(qdisc!.Egress!.Value), $"{qdisc.Egress}");
+        Assert.True(limit.Matches(qdisc!.Egress!.Value), $"{qdisc.Egress}");
         var filter = Read<RateLimit>((ref w, s) => PoliceMessages.Add(ref w, s, 5, limit), PoliceMessages.TryParse);
-        Assert.True(limit.IsKeptAs(filter), $"{filter}");
-        Assert.False(limit.IsKeptAs(new(rate * 2, burst)));
-        Assert.False(limit.IsKeptAs(new(rate, burst * 2)));
+        Assert.True(limit.Matches(filter), $"{filter}");
+        Assert.False(limit.Matches(new(rate * 2, burst)));
+        Assert.False(limit.Matches(new(rate, burst * 2)));
     }
 
     private static T? Read<T>(Request request, Parse<T> parse)

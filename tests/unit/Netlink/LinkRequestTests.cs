@@ -104,7 +104,7 @@ public class LinkRequestTests
                 0800 1600 01000000                     #       ARP_NOTIFY 1
                 """
             ),
-            Hex.Of((ref w, s) => LinkRequests.Change(ref w, s, 5, new LinkChange(Announces: true)))
+            Hex.Of((ref w, s) => LinkRequests.Change(ref w, s, 5, new LinkChange(ArpNotify: true)))
         );
 
     [Fact]

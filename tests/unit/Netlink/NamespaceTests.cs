@@ -13,7 +13,7 @@ public class NamespaceTests
     [Fact]
     public void Namespace_is_found_through_another_process_after_the_original_process_exits()
     {
-        using var own = NetworkNamespace.OfThisThread();
+        using var own = NetworkNamespace.OpenCurrent();
         var sandbox = own.Identity with { Path = Ended };
 
         Assert.Equal(
@@ -23,7 +23,7 @@ public class NamespaceTests
         using var found = NetworkNamespace.Find(sandbox, "look");
 
         Assert.Equal(own.Inode, found.Inode);
-        Assert.Contains($"/proc/{Environment.ProcessId}/ns/net", OtherPaths.To(own.Inode));
+        Assert.Contains($"/proc/{Environment.ProcessId}/ns/net", NamespacePathFinder.Find(own.Inode));
     }
 
     [Fact]

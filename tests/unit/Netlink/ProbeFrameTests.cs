@@ -98,7 +98,7 @@ public class ProbeFrameTests
             + "8100000000070000"
     )]
     public void Reply_yields_the_IP_and_MAC_of_the_responder(string address, string frame) =>
-        Assert.Equal((Ip.Parse(address), "02:00:00:00:00:09"), ProbeFrames.Answer(Convert.FromHexString(frame)));
+        Assert.Equal((Ip.Parse(address), "02:00:00:00:00:09"), ProbeFrames.ParseReply(Convert.FromHexString(frame)));
 
     [Fact]
     public void Requests_and_truncated_replies_are_ignored()
@@ -108,7 +108,7 @@ public class ProbeFrameTests
             ProbeFrames.Solicit(Mac, Ip.Parse("2001:db8::2")),
             ProbeFrames.Echo(Mac, Ip.Parse("10.0.0.1"), Ip.Parse("10.1.0.2"), 7),
         ];
-        Assert.All(frames, frame => Assert.Null(ProbeFrames.Answer(frame)));
+        Assert.All(frames, frame => Assert.Null(ProbeFrames.ParseReply(frame)));
         var reply = Convert.FromHexString(
             "020000000001"
                 + "020000000009"
@@ -120,6 +120,6 @@ public class ProbeFrameTests
                 + "00000000"
         );
         for (var length = 0; length < reply.Length; length++)
-            Assert.Null(ProbeFrames.Answer(reply.AsSpan(0, length)));
+            Assert.Null(ProbeFrames.ParseReply(reply.AsSpan(0, length)));
     }
 }

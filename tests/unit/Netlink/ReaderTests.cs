@@ -119,7 +119,7 @@ public class ReaderTests
     {
         var reader = new NetlinkReader(Hex.Bytes(Refusal));
         Assert.True(reader.Next(out var message));
-        Assert.True(message.TryError(out var errno, out var text));
+        Assert.True(message.TryReadError(out var errno, out var text));
         Assert.Equal((Errno.EEXIST, "8021q: VLAN device already exists."), (errno, text));
         Assert.Equal(
             "ip link add link eth0 name eth0.10 type vlan id 10: EEXIST File exists: 8021q: VLAN device "
@@ -227,7 +227,7 @@ public class ReaderTests
         gone[4] = (byte)Rtnetlink.RTM_DELLINK;
         Assert.Equal(KernelChanges.Links, reader.Read(gone));
         Assert.Equal(KernelChanges.Links, reader.Read(Hex.Bytes(Slave)));
-        Assert.Equal(KernelChanges.All, reader.Overrun());
+        Assert.Equal(KernelChanges.All, reader.OnOverrun());
         Assert.Equal(KernelChanges.Links, reader.Read(Hex.Bytes(Slave)));
     }
 
@@ -256,7 +256,7 @@ public class ReaderTests
             _ = AddressMessages.TryParse(message, out _);
             _ = RouteMessages.TryParse(message, out _);
             _ = NeighbourMessages.TryParse(message, out _);
-            _ = message.TryError(out _, out _);
+            _ = message.TryReadError(out _, out _);
         }
 
         Assert.InRange(count, 0, bytes.Length / 16);

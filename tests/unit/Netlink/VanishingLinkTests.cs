@@ -23,13 +23,15 @@ public class VanishingLinkTests
         {
             using var kernel = new LinuxKernel();
             using var other = new LinuxKernel(asMacvlan: true);
-            var here = kernel.Identify($"/proc/{new DirectoryInfo("/proc/thread-self").LinkTarget}/ns/net").Sandbox!;
+            var here = kernel
+                .ResolveSandbox($"/proc/{new DirectoryInfo("/proc/thread-self").LinkTarget}/ns/net")
+                .Sandbox!;
             using var end = new CancellationTokenSource(Long);
             var changes = new Thread(() => ComeAndGo(other, here, end.Token));
             changes.Start();
             var seen = new List<ObservedSandbox>();
             while (!end.IsCancellationRequested)
-                seen.Add(kernel.Look(here));
+                seen.Add(kernel.ObserveSandbox(here));
             changes.Join();
             return seen;
         });

@@ -45,10 +45,10 @@ public class AllocationTests
     public void Addresses_are_allocated_in_request_order_with_IPv4_first(string wishes, string addresses)
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 10.2.0.0/24 2001:db8::/64", "parent=eth0")).WithAllBlocks();
-        var asked = scene.Asked('1') with { Wishes = [.. wishes.Split(' ').Select(P)] };
-        Assert.Null(AddressChoice.Need(asked, scene.State));
+        var asked = scene.Asked('1') with { RequestedAddresses = [.. wishes.Split(' ').Select(P)] };
+        Assert.Null(AddressSelector.FindBlockToClaim(asked, scene.State));
         scene.Do(asked);
-        Assert.Equal(addresses.Split(' '), scene.State.AddressesOf(Endpoint('1')).Select(a => a.ToString()));
+        Assert.Equal(addresses.Split(' '), scene.State.GetAddresses(Endpoint('1')).Select(a => a.ToString()));
         Assert.Empty(scene.Do(asked));
     }
 
@@ -56,20 +56,20 @@ public class AllocationTests
     public void Second_address_needs_a_new_block_when_the_first_fills_the_local_blocks()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/28", "parent=eth0 block_size=30")).With("10.1.0.0/30");
-        var two = scene.Asked('1') with { Wishes = [P("0.0.0.0/0"), P("0.0.0.0/0")] };
-        Assert.Null(AddressChoice.Need(two with { Wishes = [P("0.0.0.0/0")] }, scene.State));
+        var two = scene.Asked('1') with { RequestedAddresses = [P("0.0.0.0/0"), P("0.0.0.0/0")] };
+        Assert.Null(AddressSelector.FindBlockToClaim(two with { RequestedAddresses = [P("0.0.0.0/0")] }, scene.State));
         scene.Do(scene.Asked('2')); // takes .2, leaving only .3 free in the block
-        Assert.Equal(new BlockNeed(P("10.1.0.0/28"), null), AddressChoice.Need(two, scene.State));
+        Assert.Equal(new BlockNeed(P("10.1.0.0/28"), null), AddressSelector.FindBlockToClaim(two, scene.State));
         scene.With("10.1.0.4/30");
         scene.Do(two);
-        Assert.Equal(["10.1.0.3/28", "10.1.0.4/28"], scene.State.AddressesOf(Endpoint('1')).Select(a => a.ToString()));
+        Assert.Equal(["10.1.0.3/28", "10.1.0.4/28"], scene.State.GetAddresses(Endpoint('1')).Select(a => a.ToString()));
     }
 
     [Fact]
     public void Unknown_subnet_fails_the_whole_request()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
-        var asked = scene.Asked('1') with { Wishes = [P("10.1.0.0/24"), P("10.2.0.0/24")] };
+        var asked = scene.Asked('1') with { RequestedAddresses = [P("10.1.0.0/24"), P("10.2.0.0/24")] };
         Refused(
             RefusalCodes.AddressInvalid,
             scene.Try(asked),
@@ -264,10 +264,13 @@ public class AllocationTests
             Exhausted = [P("10.1.0.0/24")],
             Lendable = [I("10.1.0.47"), I("10.1.0.31")],
         }.With("10.1.0.47/32");
-        var two = scene.Asked('1') with { Wishes = [P("0.0.0.0/0"), P("0.0.0.0/0")] };
-        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), I("10.1.0.31")), AddressChoice.Need(two, scene.State));
+        var two = scene.Asked('1') with { RequestedAddresses = [P("0.0.0.0/0"), P("0.0.0.0/0")] };
+        Assert.Equal(
+            new BlockNeed(P("10.1.0.0/24"), I("10.1.0.31")),
+            AddressSelector.FindBlockToClaim(two, scene.State)
+        );
         scene.With("10.1.0.31/32");
-        Assert.Null(AddressChoice.Need(two, scene.State));
+        Assert.Null(AddressSelector.FindBlockToClaim(two, scene.State));
         Assert.Equal(2, scene.Do(two).Length);
     }
 
@@ -298,7 +301,7 @@ public class AllocationTests
         );
         foreach (
             var block in P(subnet) is var p && p.HostBits == 1
-                ? new[] { p.Nth(p.First.BitWidth, 0), p.Nth(p.First.BitWidth, 1) }
+                ? new[] { p.GetSubnet(p.First.BitWidth, 0), p.GetSubnet(p.First.BitWidth, 1) }
                 : [p]
         )
         {
@@ -339,7 +342,7 @@ public class AllocationTests
         var scene = new HostNetworkScene(Spec("10.1.0.0/30")).With("10.1.0.0/30");
         scene.Allocate('1');
         Assert.Null(scene.Need('1'));
-        Assert.Null(AddressChoice.Need(scene.Asked('2', name: "web-1"), scene.State));
-        Assert.Null(AddressChoice.Need(scene.Asked('2'), HostNetworkDecider.Initial));
+        Assert.Null(AddressSelector.FindBlockToClaim(scene.Asked('2', name: "web-1"), scene.State));
+        Assert.Null(AddressSelector.FindBlockToClaim(scene.Asked('2'), HostNetworkDecider.Initial));
     }
 }

@@ -14,9 +14,9 @@ public class ApartPrefixesTests
     /// <summary>Generates prefixes in a narrow range so that overlaps are likely.</summary>
     private static readonly Gen<Prefix> Near = Gen.OneOf(
         Gen.Select(Gen.UInt[0, 255], Gen.Int[20, 32])
-            .Select((bits, length) => Prefix.Of(Ip.FromBits(0, 0x0A010000 | (bits << 4), IpFamily.V4), length)),
+            .Select((bits, length) => Prefix.Create(Ip.FromBits(0, 0x0A010000 | (bits << 4), IpFamily.V4), length)),
         Gen.Select(Gen.ULong[0, 63], Gen.Int[118, 128])
-            .Select((bits, length) => Prefix.Of(Ip.FromBits(0x20010DB8_00000000, bits << 2, IpFamily.V6), length))
+            .Select((bits, length) => Prefix.Create(Ip.FromBits(0x20010DB8_00000000, bits << 2, IpFamily.V6), length))
     );
 
     [Fact]
@@ -25,11 +25,11 @@ public class ApartPrefixesTests
 
     private static void Compare(Prefix[] prefixes, Prefix[] others, Ip ip)
     {
-        var (flat, walked) = (new ApartPrefixes(), new List<Prefix>());
+        var (flat, walked) = (new DisjointPrefixSet(), new List<Prefix>());
         foreach (var prefix in prefixes)
         {
             var overlapping = walked.FindIndex(prefix.Overlaps);
-            Assert.Equal(overlapping < 0 ? null : walked[overlapping], flat.Overlapping(prefix));
+            Assert.Equal(overlapping < 0 ? null : walked[overlapping], flat.FindOverlapping(prefix));
             if (overlapping >= 0)
                 continue;
             walked.Add(prefix);
@@ -39,11 +39,11 @@ public class ApartPrefixesTests
         Assert.Equal(walked, flat.All);
         foreach (var other in others)
         {
-            Assert.Equal(First(walked, other.Contains), flat.FirstIn(other));
-            Assert.Equal(First(walked, p => p.Contains(other.Last)), flat.Around(other.Last));
+            Assert.Equal(First(walked, other.Contains), flat.FindFirstWithin(other));
+            Assert.Equal(First(walked, p => p.Contains(other.Last)), flat.FindContaining(other.Last));
         }
 
-        Assert.Equal(First(walked, p => p.Contains(ip)), flat.Around(ip));
+        Assert.Equal(First(walked, p => p.Contains(ip)), flat.FindContaining(ip));
     }
 
     /// <summary>Regression test: a quadratic overlap check took a minute and blocked all other requests.</summary>

@@ -51,12 +51,12 @@ public class BlockCheckTests
     public void Lost_block_is_not_allocated_from_and_its_holders_are_tracked_until_removed()
     {
         _scene.Allocate('1');
-        Assert.True(_scene.State.Owns(_scene.State.AddressesOf(Endpoint('1'))));
+        Assert.True(_scene.State.Owns(_scene.State.GetAddresses(Endpoint('1'))));
         Assert.Equal([new BlockLost(At(), P("10.1.0.0/28"), 5)], _scene.Do(Check(5).Single()));
         Assert.Empty(_scene.Do(new LoseBlock(At(), P("10.1.0.0/28"), 5)));
 
-        Assert.False(_scene.State.Owns(_scene.State.AddressesOf(Endpoint('1'))));
-        Assert.Equal(["web-1"], _scene.State.HoldersIn(P("10.1.0.0/28")));
+        Assert.False(_scene.State.Owns(_scene.State.GetAddresses(Endpoint('1'))));
+        Assert.Equal(["web-1"], _scene.State.GetHolderNames(P("10.1.0.0/28")));
         Refused(
             RefusalCodes.Fenced,
             _scene.TryAllocate('1'),
@@ -96,7 +96,7 @@ public class BlockCheckTests
         var entry = Entry(9, ("10.1.0.0/28", HostA, 5), ("10.1.0.16/28", HostA, 9), ("10.1.0.32/28", HostB, 6));
         Assert.Equal(
             [new Claim(P("10.1.0.16/28"), 9)],
-            BlockCheck.Unheld(HostA, _scene.State, entry, entry.Blocks.Keys).AsEnumerable()
+            BlockCheck.FindOrphanedClaims(HostA, _scene.State, entry, entry.Blocks.Keys).AsEnumerable()
         );
     }
 
@@ -140,7 +140,7 @@ public class BlockCheckTests
         Refused(RefusalCodes.AddressElsewhere, _scene.Try(Lend("10.1.0.17", 8)), "in no block of this host");
         Refused(
             RefusalCodes.AddressInUse,
-            _scene.Try(Lend("10.1.0.9", 8) with { Avoid = [I("10.1.0.9")] }),
+            _scene.Try(Lend("10.1.0.9", 8) with { ExcludedAddresses = [I("10.1.0.9")] }),
             "an address of this host itself"
         );
     }
@@ -157,7 +157,7 @@ public class BlockCheckTests
     private static LendOutAddress Lend(string address, long epoch) => new(At(), I(address), HostB, epoch, []);
 
     private HostNetworkCommand[] Check(long lastEpoch, params (string Block, HostId Owner, long Epoch)[] owners) =>
-        [.. BlockCheck.Of(At(), _scene.State, Entry(lastEpoch, owners), _scene.State.Blocks.Keys)];
+        [.. BlockCheck.GetCommands(At(), _scene.State, Entry(lastEpoch, owners), _scene.State.Blocks.Keys)];
 
     private static CatalogueEntry Entry(long lastEpoch, params (string Block, HostId Owner, long Epoch)[] owners) =>
         new(

@@ -63,7 +63,7 @@ public class BlockLifeTests
     public void Registry_refuses_a_claim_from_a_host_that_has_seen_a_newer_epoch() =>
         Refused(
             RefusalCodes.Fenced,
-            Try(Claim(HostA) with { Seen = 4 }),
+            Try(Claim(HostA) with { LastSeenEpoch = 4 }),
             "up to epoch 0",
             "one of epoch 4",
             "older copy"
@@ -74,7 +74,7 @@ public class BlockLifeTests
     {
         Do(Claim(HostA));
         var claim = Claim(HostB, wanted: "10.1.0.9");
-        Assert.Equal(HostA, _state.LenderFor(claim));
+        Assert.Equal(HostA, _state.FindLender(claim));
         Assert.Equal(
             [new LoanOffered(At(host: HostB), I("10.1.0.9"), HostA, HostB, 2)],
             Do(new OfferAddress(claim.Stamp, claim))
@@ -88,7 +88,7 @@ public class BlockLifeTests
             Do(new LendAddress(At(), I("10.1.0.9"), 2))
         );
         Assert.Empty(Do(new LendAddress(At(), I("10.1.0.9"), 2)));
-        Assert.Equal(new(P("10.1.0.9/32"), 2), _state.GrantFor(claim));
+        Assert.Equal(new(P("10.1.0.9/32"), 2), _state.FindGrant(claim));
         Assert.Equal([new AddressLent(claim.Stamp, I("10.1.0.9"), HostA, HostB, 3)], Do(claim)); // lost reply
 
         Assert.Empty(Do(new ReleaseBlocks(At(host: HostB), [new(P("10.1.0.9/32"), 2)])));
@@ -151,14 +151,14 @@ public class BlockLifeTests
         Do(new CreateNetwork(At(), Network('1'), Spec("10.1.0.0/28", "parent=eth0")));
         Do(new ClaimBlock(At(), P("10.1.0.0/28"), I("10.1.0.9"), Cooldown));
         var claim = new ClaimBlock(At(host: HostB), P("10.1.0.0/28"), I("10.1.0.9"), Cooldown);
-        Assert.Null(_state.LenderFor(claim));
+        Assert.Null(_state.FindLender(claim));
         Refused(RefusalCodes.AddressElsewhere, Try(claim), "block 10.1.0.9/32", $"host {HostA}");
     }
 
     private void Lend(ClaimBlock claim)
     {
         Do(new OfferAddress(claim.Stamp, claim));
-        Do(new LendAddress(claim.Stamp, claim.Wanted!.Value, _state.LastEpoch));
+        Do(new LendAddress(claim.Stamp, claim.RequestedAddress!.Value, _state.LastEpoch));
     }
 
     private static ClaimBlock Claim(HostId host, double seconds = 0, string? wanted = null, long seen = 0) =>

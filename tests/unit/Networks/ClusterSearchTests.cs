@@ -61,7 +61,7 @@ public sealed class ClusterSearchTests
     public void Former_member_never_forms_a_cluster_without_a_quorum()
     {
         var facts = new SearchFacts(Says(One, One, Two, Three), ["two", "three"], MayForm: true) { TieBreaker = One };
-        Assert.Equal(SearchStep.Look, After(TimeSpan.FromDays(30), facts));
+        Assert.Equal(SearchStep.KeepSearching, After(TimeSpan.FromDays(30), facts));
     }
 
     /// <summary>
@@ -70,27 +70,29 @@ public sealed class ClusterSearchTests
     [Fact]
     public void Half_with_the_registry_journal_wins_an_even_split()
     {
-        var late = ClusterSearch.Patience + TimeSpan.FromSeconds(1);
+        var late = ClusterSearch.ResponseTimeout + TimeSpan.FromSeconds(1);
         Assert.Equal(
             SearchStep.Form,
             After(late, new(Says(One, One, Two), ["two"], MayForm: true) { TieBreaker = One })
         );
-        Assert.Equal(SearchStep.Look, After(late, new(Says(Two, One, Two), ["one"], MayForm: true)));
+        Assert.Equal(SearchStep.KeepSearching, After(late, new(Says(Two, One, Two), ["one"], MayForm: true)));
     }
 
     [Fact]
     public void New_host_founds_a_cluster_only_if_configured_to_and_no_seed_responds()
     {
-        var newcomer = new MembershipReport(One, default, 0, 0) { Known = [One], IsBare = true };
-        var late = ClusterSearch.Patience + TimeSpan.FromSeconds(1);
-        Assert.Equal(SearchStep.Look, After(late, new(newcomer, ["two"], MayForm: false)));
-        Assert.Equal(SearchStep.Look, After(TimeSpan.FromSeconds(3), new(newcomer, ["two"], MayForm: true)));
+        var newcomer = new MembershipReport(One, default, 0, 0) { KnownHosts = [One], IsPristine = true };
+        var late = ClusterSearch.ResponseTimeout + TimeSpan.FromSeconds(1);
+        Assert.Equal(SearchStep.KeepSearching, After(late, new(newcomer, ["two"], MayForm: false)));
+        Assert.Equal(SearchStep.KeepSearching, After(TimeSpan.FromSeconds(3), new(newcomer, ["two"], MayForm: true)));
         Assert.Equal(SearchStep.Form, After(late, new(newcomer, ["two"], MayForm: true)));
 
         var facts = new SearchFacts(newcomer, ["two"], MayForm: true);
-        var search = new ClusterSearch(default).Hear("two", Says(Two, Two, Three), late, late).Promise(facts, late);
+        var search = new ClusterSearch(default)
+            .RecordReport("two", Says(Two, Two, Three), late, late)
+            .CastVote(facts, late);
         // The other host is a former member that is searching for its cluster.
-        Assert.Equal((Two, SearchStep.Look), (search.Promised, search.Next(facts, late)));
+        Assert.Equal((Two, SearchStep.KeepSearching), (search.VotedFor, search.Next(facts, late)));
     }
 
     [Fact]
@@ -99,19 +101,19 @@ public sealed class ClusterSearchTests
         var facts = new SearchFacts(Says(One, One), ["two", "three"], MayForm: true)
         {
             IsNew = true,
-            Refusing = ["two"],
-            TakesConnections = ImmutableDictionary<string, TimeSpan?>.Empty.Add("two", null),
+            RefusingPeers = ["two"],
+            AcceptingSince = ImmutableDictionary<string, TimeSpan?>.Empty.Add("two", null),
         };
-        var soon = ClusterSearch.Patience;
-        Assert.Equal(SearchStep.Look, After(TimeSpan.FromSeconds(59), facts));
+        var soon = ClusterSearch.ResponseTimeout;
+        Assert.Equal(SearchStep.KeepSearching, After(TimeSpan.FromSeconds(59), facts));
         Assert.Equal(SearchStep.Form, After(TimeSpan.FromSeconds(60), facts));
-        Assert.Equal(SearchStep.Form, After(soon, facts with { Refusing = ["two", "three"] }));
+        Assert.Equal(SearchStep.Form, After(soon, facts with { RefusingPeers = ["two", "three"] }));
         Assert.Equal(SearchStep.Form, After(soon, facts with { IsNew = false }));
         Assert.Equal(SearchStep.Form, WithReply(new(Three, default, 0, 0)));
-        Assert.False(WithReply(new(Three, Id(8).Value, 1, 1) { Reached = 2 }).Forms);
+        Assert.False(WithReply(new(Three, Id(8).Value, 1, 1) { ReachableCount = 2 }).ShouldForm);
 
         SearchStep WithReply(MembershipReport reply) =>
-            new ClusterSearch(default).Hear("three", reply, soon, soon).Promise(facts, soon).Next(facts, soon);
+            new ClusterSearch(default).RecordReport("three", reply, soon, soon).CastVote(facts, soon).Next(facts, soon);
     }
 
     [Fact]
@@ -119,18 +121,18 @@ public sealed class ClusterSearchTests
     {
         var facts = new SearchFacts(Says(One, One, Two), ["two", "three"], MayForm: true);
         var now = TimeSpan.FromSeconds(3);
-        var stranger = new MembershipReport(Three, Id(8).Value, 5, 9) { Reached = 4 };
-        var search = new ClusterSearch(default).Hear("three", stranger, now, now).Promise(facts, now);
-        Assert.Equal(SearchStep.Look, search.Next(facts, now));
-        var agreed = search.Hear("two", Says(Two, One, Two) with { Promise = One }, now, now);
+        var stranger = new MembershipReport(Three, Id(8).Value, 5, 9) { ReachableCount = 4 };
+        var search = new ClusterSearch(default).RecordReport("three", stranger, now, now).CastVote(facts, now);
+        Assert.Equal(SearchStep.KeepSearching, search.Next(facts, now));
+        var agreed = search.RecordReport("two", Says(Two, One, Two) with { Promise = One }, now, now);
         Assert.Equal(SearchStep.Form, agreed.Next(facts, now)); // the foreign cluster does not prevent forming
         Assert.Equal(
-            new("two", Forms: false),
-            search.Hear("two", Says(Two, One, Two) with { Reached = 1 }, now, now).Next(facts, now)
+            new("two", ShouldForm: false),
+            search.RecordReport("two", Says(Two, One, Two) with { ReachableCount = 1 }, now, now).Next(facts, now)
         );
         Assert.Equal(
-            new("three", Forms: false),
-            search.Next(facts with { Own = facts.Own with { IsBare = true } }, now)
+            new("three", ShouldForm: false),
+            search.Next(facts with { Own = facts.Own with { IsPristine = true } }, now)
         );
     }
 
@@ -140,26 +142,29 @@ public sealed class ClusterSearchTests
         var (few, many) = (
             Says(One, One) with
             {
-                Reached = 1,
-                Eldest = "a",
+                ReachableCount = 1,
+                OldestMember = "a",
             },
             Says(Two, One) with
             {
-                Reached = 2,
-                Eldest = "b",
+                ReachableCount = 2,
+                OldestMember = "b",
             }
         );
-        Assert.Equal((true, false), (few.GivesWayTo(many), many.GivesWayTo(few)));
+        Assert.Equal((true, false), (few.ShouldYieldTo(many), many.ShouldYieldTo(few)));
         var registry = few with { Registry = One };
-        Assert.Equal((false, true), (registry.GivesWayTo(many), many.GivesWayTo(registry)));
+        Assert.Equal((false, true), (registry.ShouldYieldTo(many), many.ShouldYieldTo(registry)));
         var newer = many with { Term = 2 };
-        Assert.Equal((true, false), (registry.GivesWayTo(newer), newer.GivesWayTo(registry)));
+        Assert.Equal((true, false), (registry.ShouldYieldTo(newer), newer.ShouldYieldTo(registry)));
 
         var other = newer with { Cluster = Id(8).Value };
-        Assert.Equal((false, false), (registry.GivesWayTo(other), other.GivesWayTo(registry)));
+        Assert.Equal((false, false), (registry.ShouldYieldTo(other), other.ShouldYieldTo(registry)));
         Assert.Equal(
             (true, false),
-            ((registry with { IsBare = true }).GivesWayTo(other), other.GivesWayTo(registry with { IsBare = true }))
+            (
+                (registry with { IsPristine = true }).ShouldYieldTo(other),
+                other.ShouldYieldTo(registry with { IsPristine = true })
+            )
         );
     }
 
@@ -169,17 +174,17 @@ public sealed class ClusterSearchTests
     [Fact]
     public void Membership_is_not_formed_while_a_silent_host_accepts_connections()
     {
-        var now = 2 * ClusterSearch.Patience;
+        var now = 2 * ClusterSearch.ResponseTimeout;
         var alone = new SearchFacts(Says(One, One, Two, Three), ["two", "three"], MayForm: true);
         var search = new ClusterSearch(default)
-            .Promise(alone, now)
-            .Hear("two", Says(Two, One, Two, Three) with { Promise = One }, now, now);
-        Assert.Equal(SearchStep.Look, search.Next(alone, now)); // no TCP probe result yet
-        Assert.Equal(SearchStep.Form, search.Next(alone with { TakesConnections = Of("three", null) }, now));
-        var late = alone with { TakesConnections = Of("three", now - TimeSpan.FromSeconds(1)) };
-        Assert.Equal(SearchStep.Look, search.Next(late, now)); // the host may still reply
-        var silent = alone with { TakesConnections = Of("three", now - ClusterSearch.Patience) };
-        Assert.Equal("three", search.Next(silent, now).Silent);
+            .CastVote(alone, now)
+            .RecordReport("two", Says(Two, One, Two, Three) with { Promise = One }, now, now);
+        Assert.Equal(SearchStep.KeepSearching, search.Next(alone, now)); // no TCP probe result yet
+        Assert.Equal(SearchStep.Form, search.Next(alone with { AcceptingSince = Of("three", null) }, now));
+        var late = alone with { AcceptingSince = Of("three", now - TimeSpan.FromSeconds(1)) };
+        Assert.Equal(SearchStep.KeepSearching, search.Next(late, now)); // the host may still reply
+        var silent = alone with { AcceptingSince = Of("three", now - ClusterSearch.ResponseTimeout) };
+        Assert.Equal("three", search.Next(silent, now).UnresponsivePeer);
 
         static ImmutableDictionary<string, TimeSpan?> Of(string address, TimeSpan? since) =>
             ImmutableDictionary<string, TimeSpan?>.Empty.Add(address, since);
@@ -188,12 +193,12 @@ public sealed class ClusterSearchTests
     /// <summary>Returns the next step after the given time, with all other hosts down.</summary>
     private static SearchStep After(TimeSpan time, SearchFacts facts)
     {
-        facts = facts with { TakesConnections = facts.Others.ToImmutableDictionary(o => o, _ => default(TimeSpan?)) };
-        return new ClusterSearch(default).Promise(facts, time).Next(facts, time);
+        facts = facts with { AcceptingSince = facts.Peers.ToImmutableDictionary(o => o, _ => default(TimeSpan?)) };
+        return new ClusterSearch(default).CastVote(facts, time).Next(facts, time);
     }
 
     private static MembershipReport Says(HostId host, params HostId[] known) =>
-        new(host, Cluster, 1, 7) { Known = [.. known] };
+        new(host, Cluster, 1, 7) { KnownHosts = [.. known] };
 
     private static HostId Id(int number) => new(new Guid(number, 0, 0, new byte[8]));
 }

@@ -149,8 +149,8 @@ public class DocumentTests
             name: "ipnet110"
         );
         Assert.Equal((IpvlanMode.L3, false, true), (ipnet110.Mode, ipnet110.IsIsolated, ipnet110.IsRouted));
-        Assert.Equal(2, ipnet110.SubnetsOf(IpFamily.V4).Count());
-        Assert.Single(ipnet110.SubnetsOf(IpFamily.V6));
+        Assert.Equal(2, ipnet110.GetSubnets(IpFamily.V4).Count());
+        Assert.Single(ipnet110.GetSubnets(IpFamily.V6));
         Assert.False(ipnet110.WantsDefaultSubnet);
     }
 
@@ -158,7 +158,7 @@ public class DocumentTests
     public void L3_gateway_is_accepted_and_reserved_although_it_is_not_a_next_hop()
     {
         var spec = Spec("192.168.214.0/24", "ipvlan_mode=l3 parent=eth0", "192.168.214.9");
-        Assert.Equal("the gateway", spec.Subnets[0].ReservedFor(I("192.168.214.9")));
+        Assert.Equal("the gateway", spec.Subnets[0].DescribeReservation(I("192.168.214.9")));
     }
 
     [Fact]

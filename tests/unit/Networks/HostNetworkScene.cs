@@ -53,7 +53,7 @@ internal sealed class HostNetworkScene
     public HostNetworkScene WithAllBlocks()
     {
         foreach (var subnet in Spec.Subnets)
-            Do(new ReceiveBlock(At(Now), BlockPlan.FirstFree(subnet, Spec.Settings, _ => false)!.Value, ++_epoch));
+            Do(new ReceiveBlock(At(Now), BlockPlan.FindFirstFree(subnet, Spec.Settings, _ => false)!.Value, ++_epoch));
         return this;
     }
 
@@ -62,7 +62,7 @@ internal sealed class HostNetworkScene
             At(Now),
             Endpoint(endpoint),
             name ?? $"web-{endpoint}",
-            RequestedAddresses.OfEachFamily(Wanted(wanted4), Wanted(wanted6)),
+            RequestedAddresses.OnePerFamily(Wanted(wanted4), Wanted(wanted6)),
             Avoid,
             Exhausted,
             TimeSpan.FromSeconds(30)
@@ -78,10 +78,15 @@ internal sealed class HostNetworkScene
     /// </summary>
     public IEnumerable<string> Allocate(char endpoint, string wanted4 = "", string wanted6 = "")
     {
-        while (AddressChoice.Need(Asked(endpoint, wanted4, wanted6), State) is { Wanted: { } wanted })
-            Do(new ReceiveBlock(At(Now), BlockPlan.BlockOf(wanted, Spec.SubnetOf(wanted)!, Spec.Settings), ++_epoch));
+        while (
+            AddressSelector.FindBlockToClaim(Asked(endpoint, wanted4, wanted6), State)
+                is { RequestedAddress: { } wanted }
+        )
+            Do(
+                new ReceiveBlock(At(Now), BlockPlan.GetBlock(wanted, Spec.FindSubnet(wanted)!, Spec.Settings), ++_epoch)
+            );
         Do(Asked(endpoint, wanted4, wanted6));
-        return State.AddressesOf(Endpoint(endpoint)).Select(a => a.ToString());
+        return State.GetAddresses(Endpoint(endpoint)).Select(a => a.ToString());
     }
 
     public Decision<HostNetworkEvent> TryAllocate(
@@ -94,7 +99,7 @@ internal sealed class HostNetworkScene
     public void Release(char endpoint) => Do(new ReleaseAddresses(At(Now), Endpoint(endpoint)));
 
     public BlockNeed? Need(char endpoint, string wanted4 = "", string wanted6 = "") =>
-        AddressChoice.Need(Asked(endpoint, wanted4, wanted6), State);
+        AddressSelector.FindBlockToClaim(Asked(endpoint, wanted4, wanted6), State);
 
     private static Ip? Wanted(string text) => text.Length == 0 ? null : I(text);
 }

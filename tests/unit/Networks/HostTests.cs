@@ -71,9 +71,12 @@ public class HostTests
     {
         var view = Story().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
         Assert.Equal(new HostState(HostA, 1, "boot"), view.Host);
-        Assert.Equal(["10.1.0.2/24"], view.Networks[Network('1')].AddressesOf(Endpoint('2')).Select(a => a.ToString()));
-        Assert.Equal("web", Assert.Single(view.EndpointsOf(Network('1'))).Name);
-        Assert.Empty(view.EndpointsOf(Network('2')));
+        Assert.Equal(
+            ["10.1.0.2/24"],
+            view.Networks[Network('1')].GetAddresses(Endpoint('2')).Select(a => a.ToString())
+        );
+        Assert.Equal("web", Assert.Single(view.GetEndpoints(Network('1'))).Name);
+        Assert.Empty(view.GetEndpoints(Network('2')));
         Assert.Equal(Story().Length, view.Events);
     }
 
@@ -110,15 +113,15 @@ public class HostTests
                 .Add(P("10.1.0.9/32"), new(HostB, 2))
                 .Add(P("10.1.0.64/26"), new(HostB, 3))
         );
-        Assert.Equal(new BlockOwner(HostA, 1), entry.OwnerOf(P("10.1.0.0/26")));
-        Assert.Equal(new BlockOwner(HostA, 1), entry.OwnerOf(P("10.1.0.8/32")));
-        Assert.Equal(new BlockOwner(HostB, 2), entry.OwnerOf(P("10.1.0.9/32")));
-        Assert.Equal(new BlockOwner(HostA, 1), entry.OwnerOf(P("10.1.0.8/31")));
-        Assert.Equal(new BlockOwner(HostB, 3), entry.OwnerOf(P("10.1.0.127/32")));
-        Assert.Null(entry.OwnerOf(P("10.1.0.128/26")));
-        Assert.Null(entry.OwnerOf(P("10.1.0.0/24")));
-        Assert.Null(entry.OwnerOf(P("0.0.0.0/0")));
-        Assert.Null(entry.OwnerOf(P("2001:db8::/64")));
+        Assert.Equal(new BlockOwner(HostA, 1), entry.FindOwner(P("10.1.0.0/26")));
+        Assert.Equal(new BlockOwner(HostA, 1), entry.FindOwner(P("10.1.0.8/32")));
+        Assert.Equal(new BlockOwner(HostB, 2), entry.FindOwner(P("10.1.0.9/32")));
+        Assert.Equal(new BlockOwner(HostA, 1), entry.FindOwner(P("10.1.0.8/31")));
+        Assert.Equal(new BlockOwner(HostB, 3), entry.FindOwner(P("10.1.0.127/32")));
+        Assert.Null(entry.FindOwner(P("10.1.0.128/26")));
+        Assert.Null(entry.FindOwner(P("10.1.0.0/24")));
+        Assert.Null(entry.FindOwner(P("0.0.0.0/0")));
+        Assert.Null(entry.FindOwner(P("2001:db8::/64")));
     }
 
     [Fact]

@@ -37,7 +37,7 @@ public class LowestBlockTests
                     {
                         var (what, arg) = steps[n];
                         var command = Any(what, arg / 3, At(n, Host("abc"[arg % 3])), state);
-                        if (command is ClaimBlock { Wanted: null } claim)
+                        if (command is ClaimBlock { RequestedAddress: null } claim)
                         {
                             var lowest = Plain(claim, state);
                             Assert.Equal(
@@ -60,20 +60,20 @@ public class LowestBlockTests
     }
 
     private static Domain.Addressing.Prefix? Plain(ClaimBlock claim, NetworkState state) =>
-        BlockPlan.FirstFree(Two.Subnets.Single(s => s.Prefix == claim.Subnet), Two.Settings, b =>
-            state.Blocks.ContainsKey(b) || state.IsLentFrom(b) || state.CooldownUntil(b, claim) is not null
+        BlockPlan.FindFirstFree(Two.Subnets.Single(s => s.Prefix == claim.Subnet), Two.Settings, b =>
+            state.Blocks.ContainsKey(b) || state.HasLoansIn(b) || state.CooldownUntil(b, claim) is not null
         );
 
     private static NetworkCommand Any(int what, int arg, Stamp stamp, NetworkState state)
     {
         var wanted = I("10.1.0.2").Offset((ulong)arg * 3);
-        var around = new ClaimBlock(stamp, Two.SubnetOf(wanted)!.Prefix, wanted, Rest, state.LastEpoch);
+        var around = new ClaimBlock(stamp, Two.FindSubnet(wanted)!.Prefix, wanted, Rest, state.LastEpoch);
         return what switch
         {
             < 12 => new ClaimBlock(stamp, Two.Subnets[arg % 2].Prefix, null, Rest, state.LastEpoch),
-            < 14 => state.LenderFor(around) is null ? around : new OfferAddress(stamp, around),
+            < 14 => state.FindLender(around) is null ? around : new OfferAddress(stamp, around),
             < 15 => new CloseOffers(stamp),
-            < 19 => new ReleaseBlocks(stamp, [.. state.OwnedBy(stamp.Host).Skip(arg % 5).Take(1 + (arg % 3))]),
+            < 19 => new ReleaseBlocks(stamp, [.. state.GetClaims(stamp.Host).Skip(arg % 5).Take(1 + (arg % 3))]),
             _ => new TakeBlocks(stamp, Host("abc"[arg % 3])),
         };
     }

@@ -74,7 +74,7 @@ public class ManyNetworksTests
                     Assert.Equal(isFree, decision is Decision<RegistryEvent>.Accepted);
                     if (decision is Decision<RegistryEvent>.Accepted accepted)
                         state = accepted.Events.Aggregate(state, RegistryDecider.Evolve);
-                    Assert.All(state.Networks, n => Assert.Equal(n.Key, state.Named(n.Value.Name)));
+                    Assert.All(state.Networks, n => Assert.Equal(n.Key, state.FindByName(n.Value.Name)));
                 }
             },
             iter: 500
@@ -105,12 +105,12 @@ public class ManyNetworksTests
                         var changed = new NetworkChanged(network, kind == 1 ? NetworkDecider.Initial : created, events);
                         if (kind == 1 && plain.ContainsKey(network))
                             continue; // a journal never becomes empty again
-                        told.Put(changed);
-                        told.List(network);
+                        told.UpdateJournal(changed);
+                        told.UpdateEntry(network);
                         plain[network] = changed;
                     }
 
-                    Assert.Equal(plain.Values.Sum(n => n.Events), told.Events);
+                    Assert.Equal(plain.Values.Sum(n => n.EventCount), told.EventCount);
                     Assert.Equal(
                         plain.Values.Where(n => n.State.Exists).Select(n => n.Network).Order(),
                         told.Entries.Keys
@@ -156,7 +156,7 @@ public class ManyNetworksTests
                         var isTaken = plain.Values.Any(p => p.Parent == Link("eth0") && p.Spec.Mode != wanted.Mode);
                         Assert.Equal(
                             isTaken,
-                            view.AgainstParent(ParentLink.Given(Link("eth0")), Id(99), wanted) is not null
+                            view.FindParentConflict(ParentLink.Given(Link("eth0")), Id(99), wanted) is not null
                         );
                     }
                 },
@@ -193,15 +193,15 @@ public class ManyNetworksTests
         var before = Catalogue.Empty with { Version = Many, Networks = told.Entries };
         var models = new ReadModels(new HostViewStore(view));
         models.Catalogue.Current = before;
-        Assert.Equal(Id(7), Assert.Single(models.Named("n7")));
-        var (table, hops) = (new RouteTable(new(before, view, kernel.Observe([]))), new OwnHops());
+        Assert.Equal(Id(7), Assert.Single(models.FindNetworksByName("n7")));
+        var (table, hops) = (new RouteTable(new(before, view, kernel.Observe([]))), new LocalHopTracker());
         table.Rebase(table.Basis);
-        hops.Follow(view, table.Basis.Kernel);
+        hops.Update(view, table.Basis.Kernel);
 
         var after = before;
         Costs(Few, () => after = before with { Version = Many + 1, Networks = Create(told, Many + 1) });
         var changes = ImmutableArray<Domain.Feeds.FeedChange>.Empty;
-        Costs(Few, () => changes = CatalogueItems.Changes(before, after));
+        Costs(Few, () => changes = CatalogueItems.Diff(before, after));
         Assert.Single(changes);
         Costs(Few, () => Assert.Equal(Many + 1, CatalogueItems.Apply(before, Many + 1, changes).Networks.Count));
         Costs(Few, () =>
@@ -209,9 +209,9 @@ public class ManyNetworksTests
         );
         Costs(Few, () => view = view.With(Id(Many + 1), Attached(Many + 1)));
         Costs(Few, () => table.Rebase(table.Basis with { Catalogue = after, View = view }));
-        Costs(Few, () => hops.Follow(view, table.Basis.Kernel));
+        Costs(Few, () => hops.Update(view, table.Basis.Kernel));
         models.Catalogue.Current = after;
-        Costs(Few, () => Assert.Equal((Id(Many + 1), null), References.Network($"n{Many + 1}", models)));
+        Costs(Few, () => Assert.Equal((Id(Many + 1), null), ReferenceResolver.ResolveNetwork($"n{Many + 1}", models)));
     }
 
     [Fact]
@@ -224,18 +224,18 @@ public class ManyNetworksTests
             looks++;
             return Link("eth0");
         });
-        Assert.Null(services.AutoLink(Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"), "h1"));
-        Assert.Null(services.AutoLink(Spec("10.1.0.0/16"), "h1"));
+        Assert.Null(services.GetAutoParent(Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"), "h1"));
+        Assert.Null(services.GetAutoParent(Spec("10.1.0.0/16"), "h1"));
         Assert.Equal(0, looks);
-        Assert.Equal(Link("eth0"), services.AutoLink(Spec("10.1.0.0/16", "parent=auto"), "h1"));
+        Assert.Equal(Link("eth0"), services.GetAutoParent(Spec("10.1.0.0/16", "parent=auto"), "h1"));
     }
 
     private static SortedMap<NetworkId, CatalogueEntry> Create(ReportedNetworks told, int n)
     {
-        told.Put(
+        told.UpdateJournal(
             new(Id(n), NetworkDecider.Evolve(NetworkDecider.Initial, new NetworkCreated(At(), Id(n), SpecOf(n))), 1)
         );
-        told.List(Id(n));
+        told.UpdateEntry(Id(n));
         return told.Entries;
     }
 
@@ -247,9 +247,9 @@ public class ManyNetworksTests
 
     private static void Costs(int atMost, Action change)
     {
-        var before = SortedMap.Visited;
+        var before = SortedMap.VisitedCount;
         change();
-        Assert.InRange(SortedMap.Visited - before, 0, atMost);
+        Assert.InRange(SortedMap.VisitedCount - before, 0, atMost);
     }
 
     private static ReserveNetwork Reserve(int n) => new(At(), Id(n), SpecOf(n), []);

@@ -28,7 +28,7 @@ public class NetworkDeciderTests
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 1)], Do(Claim(HostA)));
         Assert.Equal([new BlockClaimed(At(host: HostB), P("10.1.0.16/28"), HostB, 2)], Do(Claim(HostB)));
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.32/28"), HostA, 3)], Do(Claim(HostA, seen: 1)));
-        Assert.Equal([new(P("10.1.0.0/28"), 1), new(P("10.1.0.32/28"), 3)], _state.OwnedBy(HostA));
+        Assert.Equal([new(P("10.1.0.0/28"), 1), new(P("10.1.0.32/28"), 3)], _state.GetClaims(HostA));
         Assert.Equal(
             new BlockClaimed(At(), P("2001:db8::/122"), HostA, 4),
             Do(new ClaimBlock(At(), P("2001:db8::/64"), null, Rest)).Single()
@@ -40,13 +40,13 @@ public class NetworkDeciderTests
     {
         Do(Claim(HostA));
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 2)], Do(Claim(HostA)));
-        Assert.Equal(P("10.1.0.0/28"), _state.UnheardOf(Claim(HostA, seen: 1)));
-        Assert.Equal(new(P("10.1.0.0/28"), 2), _state.GrantFor(Claim(HostA)));
+        Assert.Equal(P("10.1.0.0/28"), _state.FindUndeliveredGrant(Claim(HostA, seen: 1)));
+        Assert.Equal(new(P("10.1.0.0/28"), 2), _state.FindGrant(Claim(HostA)));
         Assert.Empty(Do(Release(HostA, "10.1.0.0/28", 1)));
         Assert.Equal(2, _state.LastEpoch);
-        Assert.Null(_state.UnheardOf(Claim(HostB)));
-        Assert.Null(_state.UnheardOf(Claim(HostA, seen: 2)));
-        Assert.Null(_state.UnheardOf(new(At(), P("2001:db8::/64"), null, Rest)));
+        Assert.Null(_state.FindUndeliveredGrant(Claim(HostB)));
+        Assert.Null(_state.FindUndeliveredGrant(Claim(HostA, seen: 2)));
+        Assert.Null(_state.FindUndeliveredGrant(new(At(), P("2001:db8::/64"), null, Rest)));
     }
 
     [Fact]
@@ -56,11 +56,11 @@ public class NetworkDeciderTests
         Do(Claim(HostA, "10.1.0.77"));
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 3)], Do(Claim(HostA)));
         Do(Release(HostA, "10.1.0.64/28", 3));
-        Assert.Null(_state.GrantFor(Claim(HostA)));
+        Assert.Null(_state.FindGrant(Claim(HostA)));
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.16/28"), HostA, 4)], Do(Claim(HostA)));
         Do(Release(HostA, "10.1.0.16/28", 4));
         Do(Claim(HostB, "10.1.0.17"));
-        Assert.Null(_state.GrantFor(Claim(HostA)));
+        Assert.Null(_state.FindGrant(Claim(HostA)));
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.32/28"), HostA, 6)], Do(Claim(HostA)));
     }
 
@@ -68,7 +68,7 @@ public class NetworkDeciderTests
     public void Claim_for_an_address_gets_the_enclosing_block()
     {
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 1)], Do(Claim(HostA, "10.1.0.77")));
-        Assert.Equal(new(P("10.1.0.64/28"), 1), _state.GrantFor(Claim(HostA, "10.1.0.77")));
+        Assert.Equal(new(P("10.1.0.64/28"), 1), _state.FindGrant(Claim(HostA, "10.1.0.77")));
         // The host did not receive the first grant.
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 2)], Do(Claim(HostA, "10.1.0.78", seen: 1)));
         Refused(

@@ -20,7 +20,7 @@ public class NetworkLikenessTests
     [InlineData("h1", "2001:db8::/64", "parent=auto")]
     [InlineData("h2", "", "parent=ens5")]
     public void Omitted_and_equal_settings_match(string host, string subnets, string options) =>
-        Assert.Empty(NetworkLikeness.Differences(Request(subnets, options), Web, host));
+        Assert.Empty(NetworkComparison.Compare(Request(subnets, options), Web, host));
 
     [Theory]
     [InlineData("h1", "", "ipvlan_mode=l2", "has ipvlan_mode=l3, not ipvlan_mode=l2")]
@@ -33,7 +33,7 @@ public class NetworkLikenessTests
     [InlineData("h1", "2001:db9::/64", "", "not the subnet 2001:db9::/64")]
     public void Mismatch_is_reported_with_a_fix(string host, string subnets, string options, string words)
     {
-        var refusal = Assert.Single(NetworkLikeness.Differences(Request(subnets, options), Web, host));
+        var refusal = Assert.Single(NetworkComparison.Compare(Request(subnets, options), Web, host));
         Assert.Equal(RefusalCodes.NetworkDiffers, refusal.Code);
         Assert.Contains(words, refusal.Text, StringComparison.Ordinal);
         Assert.Contains("take another name", refusal.Text, StringComparison.Ordinal);
@@ -42,11 +42,11 @@ public class NetworkLikenessTests
     [Fact]
     public void Gateway_is_compared_when_specified()
     {
-        Assert.Empty(NetworkLikeness.Differences(Request("10.1.0.0/16") with { Gateways = ["10.1.0.1"] }, Web, "h1"));
+        Assert.Empty(NetworkComparison.Compare(Request("10.1.0.0/16") with { Gateways = ["10.1.0.1"] }, Web, "h1"));
         Assert.Contains(
             "has the gateway 10.1.0.1 in 10.1.0.0/16, not 10.1.0.9",
             Assert
-                .Single(NetworkLikeness.Differences(Request("10.1.0.0/16") with { Gateways = ["10.1.0.9"] }, Web, "h1"))
+                .Single(NetworkComparison.Compare(Request("10.1.0.0/16") with { Gateways = ["10.1.0.9"] }, Web, "h1"))
                 .Text,
             StringComparison.Ordinal
         );
@@ -56,25 +56,25 @@ public class NetworkLikenessTests
     public void Invalid_option_is_reported_as_invalid_rather_than_as_a_mismatch() =>
         Assert.Equal(
             RefusalCodes.OptionInvalid,
-            Assert.Single(NetworkLikeness.Differences(Request("", "ipvlan_mode=l4"), Web, "h1")).Code
+            Assert.Single(NetworkComparison.Compare(Request("", "ipvlan_mode=l4"), Web, "h1")).Code
         );
 
     [Fact]
     public void Addresses_are_not_exhausted_while_one_can_be_allocated_claimed_or_borrowed()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/29", "parent=eth0 block_size=30"));
-        Assert.Null(FreeAddresses.Exhausted(RequestedAddresses.OfEachFamily(null, null), scene.State, []));
+        Assert.Null(FreeAddresses.FindExhausted(RequestedAddresses.OnePerFamily(null, null), scene.State, []));
         Assert.Null(
-            FreeAddresses.Exhausted(
-                RequestedAddresses.OfEachFamily(null, null),
+            FreeAddresses.FindExhausted(
+                RequestedAddresses.OnePerFamily(null, null),
                 scene.State,
                 [P("10.1.0.0/30"), P("10.1.0.4/30")]
             )
         ); // the block owners may lend addresses
         scene.With("10.1.0.0/30", "10.1.0.4/30");
         Assert.Null(
-            FreeAddresses.Exhausted(
-                RequestedAddresses.OfEachFamily(null, null),
+            FreeAddresses.FindExhausted(
+                RequestedAddresses.OnePerFamily(null, null),
                 scene.State,
                 [P("10.1.0.0/30"), P("10.1.0.4/30")]
             )
@@ -83,8 +83,8 @@ public class NetworkLikenessTests
             scene.Allocate(endpoint);
         Assert.Equal(
             P("0.0.0.0/0"),
-            FreeAddresses.Exhausted(
-                RequestedAddresses.OfEachFamily(null, null),
+            FreeAddresses.FindExhausted(
+                RequestedAddresses.OnePerFamily(null, null),
                 scene.State,
                 [P("10.1.0.0/30"), P("10.1.0.4/30")]
             )
@@ -111,9 +111,9 @@ public class NetworkLikenessTests
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64", "parent=eth0")).WithAllBlocks();
         scene.Allocate('1');
-        Assert.Equal(Endpoint('1'), scene.State.HolderNamed("web-1"));
+        Assert.Equal(Endpoint('1'), scene.State.FindHolderByName("web-1"));
         scene.Release('1');
-        Assert.Null(scene.State.HolderNamed("web-1"));
+        Assert.Null(scene.State.FindHolderByName("web-1"));
         Assert.Empty(scene.State.Holders);
     }
 }

@@ -13,7 +13,7 @@ public class NetworkOptionTests
     private const string Host = "h1";
     private const string TableHead = "| option | what it does | default |\n|---|---|---|\n";
 
-    public static TheoryData<string> Compared => [.. NetworkOptions.All.Where(o => o.MustAgree).Select(o => o.Key)];
+    public static TheoryData<string> Compared => [.. NetworkOptions.All.Where(o => o.MustMatch).Select(o => o.Key)];
 
     [Theory]
     [MemberData(nameof(Compared))]
@@ -25,7 +25,7 @@ public class NetworkOptionTests
             var network = Spec(With(option, there));
             foreach (var asked in Samples(option))
             {
-                var differences = NetworkLikeness.Differences(With(option, asked), network, Host);
+                var differences = NetworkComparison.Compare(With(option, asked), network, Host);
                 if (asked == there)
                     Assert.Empty(differences);
                 else
@@ -40,10 +40,10 @@ public class NetworkOptionTests
     {
         var option = NetworkOptions.All.Single(o => o.Key == key);
         var plain = Request("10.1.0.0/16 2001:db8::/64", "parent=eth0");
-        var value = Samples(option).First(v => v != option.In(plain.Options) && v != "eth0");
+        var value = Samples(option).First(v => v != option.GetValue(plain.Options) && v != "eth0");
         Refused(
             RefusalCodes.NetworkDiffers,
-            Assert.Single(NetworkLikeness.Differences(With(option, value), Spec(plain), Host)),
+            Assert.Single(NetworkComparison.Compare(With(option, value), Spec(plain), Host)),
             value
         );
     }
@@ -52,8 +52,8 @@ public class NetworkOptionTests
     public void Comparison_resolves_defaults_that_depend_on_another_option()
     {
         var network = Spec("10.1.0.0/16", "parent=eth0 parent_in=container");
-        Assert.Empty(NetworkLikeness.Differences(Request(options: "default_route=no"), network, Host));
-        Assert.Single(NetworkLikeness.Differences(Request(options: "default_route=yes"), network, Host));
+        Assert.Empty(NetworkComparison.Compare(Request(options: "default_route=no"), network, Host));
+        Assert.Single(NetworkComparison.Compare(Request(options: "default_route=yes"), network, Host));
     }
 
     [Fact]
@@ -61,13 +61,13 @@ public class NetworkOptionTests
     {
         var network = Spec("10.1.0.0/16", "parent=eth0 host_access=yes com.docker.network.driver.mtu=1400");
         var asked = Request(options: "host_access=true mtu=1400 ipvlan_mode=");
-        Assert.Empty(NetworkLikeness.Differences(asked, network, Host));
+        Assert.Empty(NetworkComparison.Compare(asked, network, Host));
     }
 
     [Fact]
     public void Every_option_can_be_looked_up_by_each_of_its_names() =>
         Assert.All(NetworkOptions.All, o =>
-            Assert.All(o.OtherNames.Prepend(o.Key), name => Assert.Same(o, NetworkOptions.Named(name)))
+            Assert.All(o.Aliases.Prepend(o.Key), name => Assert.Same(o, NetworkOptions.Find(name)))
         );
 
     [Fact]

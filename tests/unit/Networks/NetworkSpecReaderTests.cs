@@ -60,7 +60,7 @@ public class NetworkSpecReaderTests
         );
         Assert.Equal(["192.0.2.1", "10.2.0.9", "fe80::1", "fe80::1"], spec.Subnets.Select(s => $"{s.Gateway}"));
         Assert.Equal(I("fe80::1"), Spec("2001:db8::/64", "parent=eth0", "fe80::1").Subnets[0].Gateway);
-        Assert.Null(spec.Subnets[0].ReservedFor(I("10.1.0.1")));
+        Assert.Null(spec.Subnets[0].DescribeReservation(I("10.1.0.1")));
     }
 
     [Fact]
@@ -102,8 +102,8 @@ public class NetworkSpecReaderTests
         );
         Assert.Equal(["10.1.128.0/17", "2001:db8::100/120"], spec.Subnets.Select(s => s.Range.ToString()));
         Assert.Equal(["router", "v6"], spec.Subnets.Select(s => Assert.Single(s.Reserved).Key));
-        Assert.Equal("auxiliary address 'router'", spec.Subnets[0].ReservedFor(I("10.1.0.9")));
-        Assert.Null(spec.Subnets[0].ReservedFor(I("10.1.0.10")));
+        Assert.Equal("auxiliary address 'router'", spec.Subnets[0].DescribeReservation(I("10.1.0.9")));
+        Assert.Null(spec.Subnets[0].DescribeReservation(I("10.1.0.10")));
     }
 
     [Fact]
@@ -114,10 +114,13 @@ public class NetworkSpecReaderTests
     public void Parent_can_be_set_globally_or_per_host()
     {
         var parents = Spec("10.1.0.0/16", "parent=eth0 parent@h2=ens5.10 parent@h3=auto").Parents;
-        Assert.Equal(("eth0", "ens5.10", "auto"), (parents.For("h1"), parents.For("h2"), parents.For("h3")));
+        Assert.Equal(
+            ("eth0", "ens5.10", "auto"),
+            (parents.ForHost("h1"), parents.ForHost("h2"), parents.ForHost("h3"))
+        );
         Assert.False(parents.IsNone);
         var few = Spec("10.1.0.0/16", "parent@h2=ens5").Parents;
-        Assert.Equal(("", "ens5", false), (few.For("h1"), few.For("h2"), few.IsNone));
+        Assert.Equal(("", "ens5", false), (few.ForHost("h1"), few.ForHost("h2"), few.IsNone));
         Assert.True(Spec("10.1.0.0/16", "parent=").Parents.IsNone);
     }
 

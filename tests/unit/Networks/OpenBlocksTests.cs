@@ -32,28 +32,28 @@ public class OpenBlocksTests
             var subnet = spec.Subnets[random.Next(3)];
             var address = subnet.Prefix.First.Offset((ulong)random.Next(1 << subnet.Prefix.HostBits));
             var block =
-                random.Next(8) == 0 ? Prefix.Single(address) : BlockPlan.BlockOf(address, subnet, spec.Settings);
+                random.Next(8) == 0 ? Prefix.Single(address) : BlockPlan.GetBlock(address, subnet, spec.Settings);
             var at = At(step / 20.0);
             HostNetworkCommand command = random.Next(12) switch
             {
                 // A host never borrows from its own blocks.
-                0 or 1 when state.Blocks.Around(block) is null => new ReceiveBlock(at, block, ++epoch),
+                0 or 1 when state.Blocks.FindLongestMatch(block) is null => new ReceiveBlock(at, block, ++epoch),
                 2 => new LendOutAddress(at, address, HostB, ++epoch, []),
                 3 => new TakeBackAddress(
                     at,
                     address,
-                    state.BlockOf(address)?.Value.Lent.GetValueOrDefault(address)?.Epoch ?? 0
+                    state.FindBlock(address)?.Value.Lent.GetValueOrDefault(address)?.Epoch ?? 0
                 ),
                 4 => new LoseBlock(at, block, state.Blocks.GetValueOrDefault(block)?.Epoch ?? 0),
-                5 => new SurrenderIdle(at, [.. IdleBlocks.Of(state, at.At, Rest, [])], Rest, []),
+                5 => new SurrenderIdle(at, [.. IdleBlocks.FindReleasable(state, at.At, Rest, [])], Rest, []),
                 6 or 7 or 8 => new ReleaseAddresses(at, Endpoint(random.Next(60))),
                 _ => Ask(at, Endpoint(random.Next(60)), random.Next(3) == 0 ? Prefix.Single(address) : subnet.Prefix),
             };
-            if (command is AllocateAddresses { Wishes: [{ IsSingle: false }] } asked)
+            if (command is AllocateAddresses { RequestedAddresses: [{ IsSingle: false }] } asked)
             {
                 Assert.Equal(
                     Best(subnet, asked, state),
-                    AddressChoice.Choose(subnet.Prefix, asked, state).Address is { } chosen
+                    AddressSelector.Choose(subnet.Prefix, asked, state).Address is { } chosen
                         ? Freed(chosen, asked, state)
                         : null
                 );
@@ -70,11 +70,11 @@ public class OpenBlocksTests
             state = events.Aggregate(state, HostNetworkDecider.Evolve);
             accepted++;
             foreach (var each in spec.Subnets)
-                Assert.Equal(Found(each, state), state.OpenIn(each).Select(b => b.Key));
+                Assert.Equal(Found(each, state), state.GetAvailableBlocks(each).Select(b => b.Key));
             foreach (var (holder, held) in state.Holders)
             {
                 Assert.All(held.Addresses, a =>
-                    Assert.Equal(holder, state.BlockOf(a) is { } own ? own.Value.Used.GetValueOrDefault(a) : holder)
+                    Assert.Equal(holder, state.FindBlock(a) is { } own ? own.Value.Used.GetValueOrDefault(a) : holder)
                 );
             }
         }
@@ -100,7 +100,7 @@ public class OpenBlocksTests
                 Enumerable
                     .Range(0, 1 << b.HostBits)
                     .Select(n => b.First.Offset((ulong)n))
-                    .Where(a => state.BlockOf(a)!.Value.Key == b && IsFree(a, state.Blocks[b], subnet))
+                    .Where(a => state.FindBlock(a)!.Value.Key == b && IsFree(a, state.Blocks[b], subnet))
             )
             .Order()
             .Select(a => Freed(a, c, state))
@@ -115,16 +115,16 @@ public class OpenBlocksTests
     /// </returns>
     private static (Ip? Address, DateTimeOffset Since) Freed(Ip address, AllocateAddresses c, HostNetworkState state)
     {
-        var since = state.BlockOf(address)!.Value.Value.CoolingDown.GetValueOrDefault(address);
+        var since = state.FindBlock(address)!.Value.Value.CoolingDown.GetValueOrDefault(address);
         return since + c.Cooldown <= c.Stamp.At ? (address, default) : (null, since);
     }
 
     private static bool IsFree(Ip address, OwnBlock block, SubnetSpec subnet)
     {
-        var (from, to) = BlockPlan.DynamicRange(subnet);
+        var (from, to) = BlockPlan.GetDynamicRange(subnet);
         return address >= from
             && address <= to
-            && subnet.ReservedFor(address) is null
+            && subnet.DescribeReservation(address) is null
             && !block.Used.ContainsKey(address)
             && !block.Lent.ContainsKey(address);
     }

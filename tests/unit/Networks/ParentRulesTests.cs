@@ -222,7 +222,13 @@ public class ParentRulesTests
         };
         foreach (var options in new[] { "parent=eth0", "parent=auto" })
         {
-            var (_, why) = ParentRules.Choose(Network('1'), Spec("10.1.0.0/16", options), "h1", Link("eth0"), observed);
+            var (_, why) = ParentRules.Resolve(
+                Network('1'),
+                Spec("10.1.0.0/16", options),
+                "h1",
+                Link("eth0"),
+                observed
+            );
             Refused(RefusalCodes.ParentInUse, why, "parent eth0", $"{kind} link mac0", "take another parent");
         }
     }
@@ -238,7 +244,7 @@ public class ParentRulesTests
         var eth0 = observed.Link(Link("eth0"))!;
         var master = eth0 with { Index = 99, Name = Link(name), Kind = kind };
         observed = observed with { Links = [.. observed.Links.Replace(eth0, eth0 with { MasterIndex = 99 }), master] };
-        var (link, why) = ParentRules.Choose(Network('1'), Spec("10.1.0.0/16", "parent=eth0"), "h1", null, observed);
+        var (link, why) = ParentRules.Resolve(Network('1'), Spec("10.1.0.0/16", "parent=eth0"), "h1", null, observed);
         if (wayOut is null)
             Assert.Equal(ParentLink.Given(Link("eth0")), link);
         else
@@ -252,11 +258,11 @@ public class ParentRulesTests
         var observed = Observed();
         var eth0 = observed.Link(Link("eth0"))!;
         observed = observed with { Links = observed.Links.Replace(eth0, eth0 with { AltNames = $"other {name}" }) };
-        Assert.Equal(ParentLink.Given(Link("eth0")), ParentRules.ChooseNamed(name, observed).Link);
+        Assert.Equal(ParentLink.Given(Link("eth0")), ParentRules.ResolveByName(name, observed).Link);
         // The VLAN gets the same name whichever name of the base link is used.
         Assert.Equal(
             ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)),
-            ParentRules.ChooseNamed($"{name}.10", observed).Link
+            ParentRules.ResolveByName($"{name}.10", observed).Link
         );
     }
 
@@ -341,7 +347,7 @@ public class ParentRulesTests
     }
 
     private (ParentLink? Link, Refusal? Refusal) Choose(NetworkSpec spec) =>
-        ParentRules.Choose(Network('1'), spec, "h1", _auto, Observed());
+        ParentRules.Resolve(Network('1'), spec, "h1", _auto, Observed());
 
     private ObservedKernel Observed() => _kernel.Observe([]);
 }

@@ -29,7 +29,7 @@ public class RegistryDeciderTests
         Assert.Empty(Do(new RegisterHost(At(2), "h1", 2)));
         Assert.Equal([new HostRegistered(At(3), HostA, "h1", 4)], Do(new RegisterHost(At(3), "h1", 4)));
         Assert.Equal([new HostRegistered(At(4), HostA, "h9", 4)], Do(new RegisterHost(At(4), "h9", 1)));
-        Assert.Equal((4, 0), (_state.IncarnationOf(HostA), _state.IncarnationOf(HostB)));
+        Assert.Equal((4, 0), (_state.GetIncarnation(HostA), _state.GetIncarnation(HostB)));
     }
 
     [Fact]
@@ -173,8 +173,8 @@ public class RegistryDeciderTests
     public void A_network_is_found_by_its_exact_name()
     {
         Do(Reserve('1', Spec("10.1.0.0/16", name: "web")));
-        Assert.Equal(Network('1'), _state.Named("web"));
-        Assert.Null(_state.Named("Web"));
+        Assert.Equal(Network('1'), _state.FindByName("web"));
+        Assert.Null(_state.FindByName("Web"));
     }
 
     private string DefaultOf(char network, string subnets, params Prefix[] avoid)

@@ -26,7 +26,7 @@ public class ReservationTests
             [new AddressAllocated(At(), I("2001:db8::2"), Endpoint('9'), "web-9", AddressKind.Reserved)],
             _scene.Do(Reservation('9', IpFamily.V6))
         );
-        Assert.Equal(Endpoint('8'), _scene.State.ReservationOf(I("10.1.0.2")));
+        Assert.Equal(Endpoint('8'), _scene.State.FindReservation(I("10.1.0.2")));
 
         Assert.Equal(
             [
@@ -38,7 +38,7 @@ public class ReservationTests
             _scene.Do(TakingOver('1', "10.1.0.2", "2001:db8::2"))
         );
         Assert.Equal([Endpoint('1')], _scene.State.Holders.Keys);
-        Assert.Null(_scene.State.ReservationOf(I("10.1.0.2")));
+        Assert.Null(_scene.State.FindReservation(I("10.1.0.2")));
         Assert.Empty(_scene.Do(TakingOver('1', "10.1.0.2", "2001:db8::2")));
     }
 
@@ -66,7 +66,7 @@ public class ReservationTests
     public void Takeover_accepts_an_unreserved_address_of_a_single_family()
     {
         _scene.Do(TakingOver('1', "10.1.0.9"));
-        Assert.Equal(["10.1.0.9/24"], _scene.State.AddressesOf(Endpoint('1')).Select(a => a.ToString()));
+        Assert.Equal(["10.1.0.9/24"], _scene.State.GetAddresses(Endpoint('1')).Select(a => a.ToString()));
     }
 
     [Fact]
@@ -104,14 +104,14 @@ public class ReservationTests
     private AllocateAddresses Reservation(char id, IpFamily family, string wanted = "") =>
         _scene.Asked(id) with
         {
-            Wishes = [RequestedAddresses.Of(family, wanted.Length > 0 ? I(wanted) : null)],
+            RequestedAddresses = [RequestedAddresses.ForFamily(family, wanted.Length > 0 ? I(wanted) : null)],
             IsReservation = true,
         };
 
     private AllocateAddresses TakingOver(char endpoint, params string[] wanted) =>
         _scene.Asked(endpoint) with
         {
-            Wishes = [.. wanted.Select(w => Prefix.Single(I(w)))],
-            TakesOver = true,
+            RequestedAddresses = [.. wanted.Select(w => Prefix.Single(I(w)))],
+            ConsumesReservation = true,
         };
 }

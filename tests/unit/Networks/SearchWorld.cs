@@ -76,13 +76,13 @@ internal sealed class SearchWorld
         if (host.Membership == 0)
         {
             var facts = Facts(host);
-            host.Search = host.Search.Promise(facts, Now);
+            host.Search = host.Search.CastVote(facts, Now);
             var step = host.Search.Next(facts, Now);
-            if (step.Forms)
+            if (step.ShouldForm)
                 Form(host);
             else if (step.Join is { } address)
                 Tell(int.Parse(address, CultureInfo.InvariantCulture), member => LetIn(member, host));
-            else if (step.Silent is { } silent && host.GivenUp.Add(silent))
+            else if (step.UnresponsivePeer is { } silent && host.GivenUp.Add(silent))
                 host.Search = new(Now); // reconnect
         }
 
@@ -104,8 +104,12 @@ internal sealed class SearchWorld
     private void Hear(Host host, int from, MembershipReport report, TimeSpan? asked)
     {
         if (host.Membership == 0)
-            host.Search = host.Search.Hear($"{from}", report, asked, Now).Promise(Facts(host), Now);
-        else if (report.IsMember && report.Eldest != Report(host).Eldest && Report(host).GivesWayTo(report))
+            host.Search = host.Search.RecordReport($"{from}", report, asked, Now).CastVote(Facts(host), Now);
+        else if (
+            report.IsMember
+            && report.OldestMember != Report(host).OldestMember
+            && Report(host).ShouldYieldTo(report)
+        )
             (host.Membership, host.Search) = (0, new(Now)); // restart the cluster connection
     }
 
@@ -145,7 +149,7 @@ internal sealed class SearchWorld
         new(Report(host), [.. _hosts.Where(h => h != host).Select(h => $"{h.Number}")], MayForm: true)
         {
             TieBreaker = _hosts[0].Id,
-            TakesConnections = _hosts
+            AcceptingSince = _hosts
                 .Where(h => h != host)
                 .ToImmutableDictionary(
                     h => $"{h.Number}",
@@ -158,11 +162,11 @@ internal sealed class SearchWorld
         var members = _hosts.Where(h => host.Membership > 0 && h.Membership == host.Membership).ToList();
         return new(host.Id, new(1, 0, 0, new byte[8]), 1, 7)
         {
-            Known = [.. _hosts.Select(h => h.Id)],
-            Reached = members.Count,
+            KnownHosts = [.. _hosts.Select(h => h.Id)],
+            ReachableCount = members.Count,
             Registry = members.Exists(m => m.Number == 0) ? _hosts[0].Id : default,
-            Eldest = members.Count > 0 ? $"{host.Membership}" : "",
-            Promise = host.Search.PromisedAt(Now),
+            OldestMember = members.Count > 0 ? $"{host.Membership}" : "",
+            Promise = host.Search.GetVote(Now),
         };
     }
 

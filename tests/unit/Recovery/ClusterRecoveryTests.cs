@@ -206,7 +206,9 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
         _two.Restore(backup);
         await _two.Start();
 
-        Assert.Empty(_two.Kernel.Observe([_two.Kernel.Identify("/run/netns/old").Sandbox!]).Sandboxes.Single().Slaves);
+        Assert.Empty(
+            _two.Kernel.Observe([_two.Kernel.ResolveSandbox("/run/netns/old").Sandbox!]).Sandboxes.Single().Slaves
+        );
         await Eventually.True(
             () => !_two.ReadModels.IsFenced && _two.View.Endpoints.Values.All(e => e.Name != "old"),
             "the stale endpoint is removed"
@@ -272,7 +274,7 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
         Eventually.Nothing(
             () =>
                 new[] { _one, _two }
-                    .Select(h => "problems: " + string.Join(' ', NodeProblems.Of(h.ReadModels)))
+                    .Select(h => "problems: " + string.Join(' ', NodeProblems.List(h.ReadModels)))
                     .Where(p => !p.Contains(text, StringComparison.Ordinal)),
             seconds: 60
         );

@@ -26,7 +26,7 @@ public sealed class MergeCheckTests
         var check = Joiner with
         {
             Seeds = [.. seeds.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
-            Other = Joiner.Other with { Known = hasPeers ? [One, new(Guid.NewGuid())] : [One] },
+            Other = Joiner.Other with { KnownHosts = hasPeers ? [One, new(Guid.NewGuid())] : [One] },
         };
         Assert.Equal(expected, check.IsAutomatic);
         Assert.False((check with { Own = check.Own with { IsAlone = false } }).IsAutomatic);
@@ -59,7 +59,7 @@ public sealed class MergeCheckTests
         Refuses(RefusalCodes.RegistryUnreachable, noRegistry with { Own = Joiner.Own with { IsAlone = false } });
         Refuses(RefusalCodes.ConfigurationInvalid, noRegistry with { Seeds = [] });
         Refuses(RefusalCodes.ConfigurationInvalid, Joiner with { Incompatibility = "the journals differ." });
-        Refuses(RefusalCodes.NotReady, Joiner with { Other = Joiner.Other with { Reached = 0 } });
+        Refuses(RefusalCodes.NotReady, Joiner with { Other = Joiner.Other with { ReachableCount = 0 } });
         Refuses(RefusalCodes.NotReady, Joiner with { Other = Joiner.Other with { Registry = new(Guid.NewGuid()) } });
         Refuses(RefusalCodes.NotReady, Joiner with { Target = [Report(One) with { Catalogue = Catalogue.Empty }] });
 
@@ -71,9 +71,9 @@ public sealed class MergeCheckTests
     public void Standalone_data_needs_a_merge_even_if_a_cluster_id_is_missing()
     {
         var unnamed = Joiner.Own with { Cluster = default };
-        Assert.False(ClusterSearch.Fits(unnamed, Joiner.Other));
-        Assert.False(ClusterSearch.Fits(Joiner.Own, Joiner.Other with { Cluster = default }));
-        Assert.True(ClusterSearch.Fits(unnamed with { IsAlone = false }, Joiner.Other));
+        Assert.False(ClusterSearch.CanJoin(unnamed, Joiner.Other));
+        Assert.False(ClusterSearch.CanJoin(Joiner.Own, Joiner.Other with { Cluster = default }));
+        Assert.True(ClusterSearch.CanJoin(unnamed with { IsAlone = false }, Joiner.Other));
     }
 
     private static HostReport Report(HostId host, params Tombstone[] tombstones) =>
@@ -83,7 +83,7 @@ public sealed class MergeCheckTests
             {
                 Version = 1,
                 Cluster = host.Value,
-                Tombstones = Tombstones.Of(tombstones),
+                Tombstones = Tombstones.Create(tombstones),
             },
             SortedMap<NetworkId, Holding>.Empty
         );
@@ -91,7 +91,7 @@ public sealed class MergeCheckTests
     private static MembershipReport Member(HostId host) =>
         new(host, host.Value, 1, 1)
         {
-            Reached = 1,
+            ReachableCount = 1,
             Registry = host,
             IsAlone = true,
         };

@@ -179,13 +179,13 @@ internal sealed class RecoveryWorld
     private void Remove(SimCluster cluster, NetworkId id)
     {
         if (cluster.Remove(id))
-            _removedByUser.UnionWith(cluster.Catalogue.IdsOf(id));
+            _removedByUser.UnionWith(cluster.Catalogue.GetIds(id));
     }
 
     /// <param name="isForced">Skips the preview, as if the conflict had arisen just after it.</param>
     private void Merge(SimCluster joining, SimCluster target, bool isForced)
     {
-        var preview = MergePreview.Of(
+        var preview = MergePreview.Compute(
             target.RegistryHost.Now,
             target.Hosts.ConvertAll(h => h.Report()),
             joining.Hosts.ConvertAll(h => h.Report())
@@ -263,13 +263,13 @@ internal sealed class RecoveryWorld
             );
 
             // A link marked with another ID of a unified network keeps its address, but cannot be adopted.
-            var network = catalogue.KeyOf(container.Network);
+            var network = catalogue.GetKey(container.Network);
             Assert.True(
                 network != container.Network || !host.Strays.Contains(container),
                 $"{address} on {host.Name} was not adopted"
             );
             Assert.True(
-                catalogue.Networks.GetValueOrDefault(network)?.OwnerOf(address)?.Host == host.Id,
+                catalogue.Networks.GetValueOrDefault(network)?.FindOwner(address)?.Host == host.Id,
                 $"{address} on {host.Name} has no route"
             );
         }

@@ -108,7 +108,7 @@ public class RegistryMergeTests
             {
                 world.Do(step);
                 var next = world.Hosts[0].Disk.Catalogue;
-                copy = CatalogueItems.Apply(copy, next.Version, CatalogueItems.Changes(copy, next));
+                copy = CatalogueItems.Apply(copy, next.Version, CatalogueItems.Diff(copy, next));
                 Assert.Equal(next, copy);
             }
         }

@@ -53,13 +53,13 @@ public sealed class ReleasedDataTests : IDisposable
     /// <summary>Returns the host's report after a round trip through the wire format.</summary>
     private static HostReport Report(string journal, bool isUpgraded)
     {
-        var report = HostReport.Of(
+        var report = HostReport.Create(
             HostJournal.LoadView(journal),
             StoredJournal.CatalogueIn(journal),
-            StrayLinks.None.ByNetwork
+            OrphanedLinks.None.ByNetwork
         );
         var parts = isUpgraded ? HostReportParts.Split(report) : HostReportParts.Split(report.Host, report.ToLegacy());
-        return HostReportParts.Whole(
+        return HostReportParts.Assemble(
             report.Host,
             new(0, 0, report.Catalogue.Version, [.. parts.SelectMany(p => p.Part.Changes)])
         );

@@ -58,9 +58,9 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
     {
         DropReports();
         _registered.Clear();
-        Try(new FoundCluster(RegistryHost.Now, Id, 0, Id));
+        Try(new InitializeCluster(RegistryHost.Now, Id, 0, Id));
         if (isDoubted)
-            Try(new DoubtRegistry(RegistryHost.Now, "test", Registry.Version));
+            Try(new BeginRegistryRecovery(RegistryHost.Now, "test", Registry.Version));
     }
 
     public void DropReports()
@@ -80,10 +80,10 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         if (
             State.IsDoubted
             || isNew
-            || State.EarlierIdentities(host.Id).Any()
+            || State.GetEarlierIdentities(host.Id).Any()
             || !host.Accept(Catalogue, isMerged: false)
             || IsParty(host.Id)
-            || CatalogueCheck.Unexplained(host.Disk.Catalogue, host.Disk.View, host.Unjournaled).Any()
+            || CatalogueCheck.FindInconsistentNetworks(host.Disk.Catalogue, host.Disk.View, host.Unjournaled).Any()
         )
         {
             if (!State.IsDoubted || !_reports.ContainsKey(host.Id))
@@ -142,21 +142,27 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
 
     public Claim? Claim(SimHost host, NetworkId network, BlockNeed need)
     {
-        var claim = new ClaimBlock(host.Now, need.Subnet, need.Wanted, TimeSpan.Zero, host.Networks[network].LastEpoch)
+        var claim = new ClaimBlock(
+            host.Now,
+            need.Subnet,
+            need.RequestedAddress,
+            TimeSpan.Zero,
+            host.Networks[network].LastEpoch
+        )
         {
             Conflicts = State.Conflicts,
         };
-        if (!Serves(host) || claim.Seen > StateOf(network).Granted.GetValueOrDefault(host.Id))
+        if (!Serves(host) || claim.LastSeenEpoch > StateOf(network).Granted.GetValueOrDefault(host.Id))
             return null;
-        if (StateOf(network).LenderFor(claim) is not { } lender)
-            return Try(network, claim) ? StateOf(network).GrantFor(claim) : null;
+        if (StateOf(network).FindLender(claim) is not { } lender)
+            return Try(network, claim) ? StateOf(network).FindGrant(claim) : null;
 
         Try(network, new OfferAddress(claim.Stamp, claim));
-        var loan = StateOf(network).Loans[need.Wanted!.Value];
+        var loan = StateOf(network).Loans[need.RequestedAddress!.Value];
         var agrees =
             Find(lender) is { IsFenced: false } owner
             && owner.Try(
-                owner.Disk.Catalogue.KeyOf(State.Tombstones.Resolve(network)),
+                owner.Disk.Catalogue.GetKey(State.Tombstones.Resolve(network)),
                 new LendOutAddress(
                     owner.Now,
                     loan.Address,
@@ -172,16 +178,16 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
                 : new ReturnAddress(claim.Stamp, loan.Address, loan.Epoch)
         );
         sim.Count(agrees ? "Loan" : "RefusedLoan");
-        return agrees ? StateOf(network).GrantFor(claim) : null;
+        return agrees ? StateOf(network).FindGrant(claim) : null;
     }
 
     public bool Remove(NetworkId id)
     {
-        var claimants = StateOf(id).Claimants().ToList();
+        var claimants = StateOf(id).GetClaimants().ToList();
         if (!StateOf(id).Exists || !claimants.TrueForAll(Surrenders))
             return false;
         foreach (var host in claimants)
-            Try(id, new ReleaseBlocks(sim.Now(host), [.. StateOf(id).OwnedBy(host)]));
+            Try(id, new ReleaseBlocks(sim.Now(host), [.. StateOf(id).GetClaims(host)]));
         Assert.True(Try(id, new RemoveNetwork(RegistryHost.Now)));
         Try(new FreeNetworkName(RegistryHost.Now, id, Registry.Journal(id).Events));
         if (!State.Conflicts.IsEmpty)
@@ -192,7 +198,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
             Find(claimant) is { } host
             && host.Disk.Catalogue.Cluster == Id
             && !host.UnjournaledIn(id).Any()
-            && host.Try(host.Disk.Catalogue.KeyOf(id), new SurrenderBlocks(host.Now));
+            && host.Try(host.Disk.Catalogue.GetKey(id), new SurrenderBlocks(host.Now));
     }
 
     public NetworkState StateOf(NetworkId network) => Registry.Journal(State.Tombstones.Resolve(network)).State;
@@ -230,7 +236,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
             {
                 Catalogue = seen with
                 {
-                    Tombstones = Tombstones.Of(absent.Select(n => new RemovedNetwork(n.Key, n.Value.Name, Noon))),
+                    Tombstones = Tombstones.Create(absent.Select(n => new RemovedNetwork(n.Key, n.Value.Name, Noon))),
                 },
             };
         }
@@ -238,7 +244,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         if (sim.Bug != Bug.RecreatedNetworkSkipped)
             return report;
         var recreated = seen.Networks.Where(n =>
-            State.Named(n.Value.Spec.Name) is { } old && seen.Tombstones.IsRemoved(old)
+            State.FindByName(n.Value.Spec.Name) is { } old && seen.Tombstones.IsRemoved(old)
         );
         return report with
         {

@@ -66,9 +66,10 @@ internal sealed class SimHost
 
     public Stamp Now => _sim.Now(Id);
 
-    public IEnumerable<Ip> UnjournaledIn(NetworkId id) => CatalogueCheck.UnjournaledIn(Disk.Catalogue, id, Unjournaled);
+    public IEnumerable<Ip> UnjournaledIn(NetworkId id) =>
+        CatalogueCheck.GetUnjournaled(Disk.Catalogue, id, Unjournaled);
 
-    public HostReport Report() => HostReport.Of(Disk.View, Disk.Catalogue, Unjournaled);
+    public HostReport Report() => HostReport.Create(Disk.View, Disk.Catalogue, Unjournaled);
 
     public Disk EmptyDisk() =>
         new(
@@ -126,7 +127,7 @@ internal sealed class SimHost
             Now,
             endpoint,
             endpoint.Value,
-            RequestedAddresses.OfEachFamily(wanted, null),
+            RequestedAddresses.OnePerFamily(wanted, null),
             [.. Strays.Where(c => c.Endpoint != endpoint).Select(c => c.Address)],
             [],
             TimeSpan.Zero
@@ -134,7 +135,7 @@ internal sealed class SimHost
         {
             Conflicts = Disk.Catalogue.Conflicts,
         };
-        if (AddressChoice.Need(command, Networks[network]) is { } need)
+        if (AddressSelector.FindBlockToClaim(command, Networks[network]) is { } need)
         {
             if (Cluster.Claim(this, network, need) is not { } granted || losesGrant)
                 return null;
@@ -185,7 +186,7 @@ internal sealed class SimHost
         if (command is LoseBlock)
         {
             Containers
-                .FindAll(c => state.Holders.ContainsKey(c.Endpoint) && state.BlockOf(c.Address) is null)
+                .FindAll(c => state.Holders.ContainsKey(c.Endpoint) && state.FindBlock(c.Address) is null)
                 .ForEach(Stop);
         }
 
@@ -194,12 +195,12 @@ internal sealed class SimHost
 
     private void Compare(NetworkId id, CatalogueEntry entry)
     {
-        var blocks = _compared.GetValueOrDefault(id, ComparedBlocks.Never).Doubtful(Networks[id], entry);
-        _compared[id] = ComparedBlocks.After(Id, Networks[id], entry, blocks);
+        var blocks = _compared.GetValueOrDefault(id, ComparedBlocks.Empty).GetBlocksToCheck(Networks[id], entry);
+        _compared[id] = ComparedBlocks.Create(Id, Networks[id], entry, blocks);
         if (blocks.IsEmpty)
             return;
         var strays = UnjournaledIn(id);
-        foreach (var command in BlockCheck.Of(Now, Networks[id], entry, blocks, strays))
+        foreach (var command in BlockCheck.GetCommands(Now, Networks[id], entry, blocks, strays))
         {
             if (
                 (_sim.Bug, command)
@@ -221,7 +222,11 @@ internal sealed class SimHost
                 id,
                 new ReleaseBlocks(
                     Now,
-                    [.. BlockCheck.Unheld(Id, Networks[id], entry, blocks).Where(c => !strays.Any(c.Block.Contains))]
+                    [
+                        .. BlockCheck
+                            .FindOrphanedClaims(Id, Networks[id], entry, blocks)
+                            .Where(c => !strays.Any(c.Block.Contains)),
+                    ]
                 )
             );
         }

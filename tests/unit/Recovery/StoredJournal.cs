@@ -11,15 +11,15 @@ internal static class StoredJournal
 {
     public static Catalogue CatalogueIn(string path)
     {
-        using var journal = SqliteJournalMoment.Open(path);
-        return journal.Snapshot(PersistenceIds.Catalogue) is { } row
+        using var journal = SqliteJournalView.Open(path);
+        return journal.LoadSnapshot(PersistenceIds.Catalogue) is { } row
             ? SnapshotSerializer.ReadCatalogue(row.Payload)
             : Catalogue.Empty;
     }
 
     public static RegistrySnapshot RegistryIn(string path)
     {
-        using var journal = SqliteJournalMoment.Open(path);
+        using var journal = SqliteJournalView.Open(path);
         var registry = Events(PersistenceIds.Registry)
             .Cast<RegistryEvent>()
             .Aggregate(RegistrySnapshot.Empty, (r, e) => r.Apply(e));
@@ -33,6 +33,6 @@ internal static class StoredJournal
         return registry;
 
         IEnumerable<object> Events(string id) =>
-            journal.Events(id, 1).Select(r => JournalEvents.Read(r.Manifest, r.Payload));
+            journal.ReadEvents(id, 1).Select(r => JournalEvents.Read(r.Manifest, r.Payload));
     }
 }

@@ -13,30 +13,30 @@ public class HostAddressesTests
     [Fact]
     public void Member_address_and_next_hops_map_to_their_host()
     {
-        _hosts.See([(HostA, I("10.0.0.1")), (HostB, I("10.0.0.2"))]);
-        _hosts.Hear(HostB, [Hop('1', IpFamily.V4, "10.0.0.2"), Hop('1', IpFamily.V6, "2001:db8::2")]);
+        _hosts.UpdateMembers([(HostA, I("10.0.0.1")), (HostB, I("10.0.0.2"))]);
+        _hosts.Update(HostB, [Hop('1', IpFamily.V4, "10.0.0.2"), Hop('1', IpFamily.V6, "2001:db8::2")]);
         Assert.Equal(
             [HostA, HostB, HostB],
             new[] { "10.0.0.1", "10.0.0.2", "2001:db8::2" }.Select(ip => _hosts.All[I(ip)])
         );
         var before = _hosts.All;
-        _hosts.See([(HostA, I("10.0.0.1"))]);
+        _hosts.UpdateMembers([(HostA, I("10.0.0.1"))]);
         Assert.Same(before, _hosts.All);
     }
 
     [Fact]
     public void Last_address_of_a_former_member_is_kept_until_the_host_is_removed()
     {
-        _hosts.See([(HostB, I("10.0.0.2"))]);
-        _hosts.See([]);
-        _hosts.Keep(_ => true);
+        _hosts.UpdateMembers([(HostB, I("10.0.0.2"))]);
+        _hosts.UpdateMembers([]);
+        _hosts.Retain(_ => true);
         Assert.Equal([I("10.0.0.2")], _hosts.All.Keys);
-        _hosts.See([(HostB, I("10.0.0.9"))]);
+        _hosts.UpdateMembers([(HostB, I("10.0.0.9"))]);
         Assert.Equal([I("10.0.0.9")], _hosts.All.Keys);
-        _hosts.Keep(host => host != HostB);
+        _hosts.Retain(host => host != HostB);
         Assert.Empty(_hosts.All);
     }
 
-    private static HopAd Hop(char network, IpFamily family, string address) =>
+    private static HopAdvertisement Hop(char network, IpFamily family, string address) =>
         new(Network(network), family, I(address));
 }

@@ -17,8 +17,8 @@ public class PeerWatchTests
     public void Dead_host_is_detected_within_seven_ticks()
     {
         var scene = new Scene { Daemon = false, Kernel = false };
-        var ticks = scene.Until(w => w.Dead.Contains(Hop));
-        Assert.InRange(ticks, Count + 1, PeerWatch.TicksPerTurn + Count);
+        var ticks = scene.Until(w => w.DeadHops.Contains(Hop));
+        Assert.InRange(ticks, Count + 1, PeerLivenessTracker.MaxProbeIntervalTicks + Count);
     }
 
     [Fact]
@@ -26,11 +26,11 @@ public class PeerWatchTests
     {
         var scene = new Scene { Daemon = false };
         scene.Run(1000);
-        Assert.Empty(scene.Watch.Dead);
+        Assert.Empty(scene.Watch.DeadHops);
         // The host is probed at the normal rate, not on every tick.
         var before = scene.Questions;
         scene.Run(100);
-        Assert.Equal(100 / PeerWatch.TicksPerTurn, scene.Questions - before);
+        Assert.Equal(100 / PeerLivenessTracker.MaxProbeIntervalTicks, scene.Questions - before);
     }
 
     [Fact]
@@ -39,7 +39,7 @@ public class PeerWatchTests
         var scene = new Scene { Daemon = false };
         scene.Run(100);
         scene.Kernel = false;
-        scene.Until(w => w.Dead.Contains(Hop));
+        scene.Until(w => w.DeadHops.Contains(Hop));
     }
 
     [Theory]
@@ -50,9 +50,9 @@ public class PeerWatchTests
     {
         var scene = new Scene { Daemon = false, Kernel = false };
         scene.Run(100);
-        Assert.Contains(Hop, scene.Watch.Dead);
+        Assert.Contains(Hop, scene.Watch.DeadHops);
         (scene.Daemon, scene.Kernel) = (daemon, kernel);
-        Assert.InRange(scene.Until(w => w.Dead.IsEmpty), 1, PeerWatch.TicksPerTurn + 1);
+        Assert.InRange(scene.Until(w => w.DeadHops.IsEmpty), 1, PeerLivenessTracker.MaxProbeIntervalTicks + 1);
     }
 
     [Theory]
@@ -61,30 +61,34 @@ public class PeerWatchTests
     [InlineData(100, 100)]
     public void Healthy_hops_need_no_neighbour_lookups_and_fewer_probes_as_their_number_grows(int hops, int questions)
     {
-        var watch = PeerWatch
-            .Of(Count)
-            .Watch(Enumerable.Range(1, hops).Select(n => Hop with { Address = I($"10.0.0.{n}") }).ToHashSet());
+        var watch = PeerLivenessTracker
+            .Create(Count)
+            .WithHops(Enumerable.Range(1, hops).Select(n => Hop with { Address = I($"10.0.0.{n}") }).ToHashSet());
         var asked = 0;
         for (var tick = 0; tick < 400; tick++)
         {
             (watch, var ask, var look) = watch.Tick(tick);
             Assert.Empty(look);
             asked += ask.Length;
-            watch = ask.Aggregate(watch, (w, hop) => w.Answered(hop));
+            watch = ask.Aggregate(watch, (w, hop) => w.OnProbeReply(hop));
         }
 
         Assert.Equal(questions * hops, asked);
     }
 
     [Theory]
-    [InlineData(NeighbourState.Unproven)]
-    [InlineData(NeighbourState.Fixed)]
+    [InlineData(NeighbourState.Unconfirmed)]
+    [InlineData(NeighbourState.Permanent)]
     [InlineData(NeighbourState.Reachable)]
     public void Lost_probes_do_not_mark_a_hop_dead_unless_the_kernel_confirms_it(NeighbourState neighbour)
     {
-        var health = HopHealth.Fresh with { Lost = 100, Awaiting = true };
+        var health = HopHealth.Healthy with { LostProbes = 100, IsProbePending = true };
         Assert.False(
-            health.Seen(NeighbourState.Failed, Count).Seen(neighbour, Count).Seen(NeighbourState.Failed, Count).IsDead
+            health
+                .OnNeighbourState(NeighbourState.Failed, Count)
+                .OnNeighbourState(neighbour, Count)
+                .OnNeighbourState(NeighbourState.Failed, Count)
+                .IsDead
         );
     }
 
@@ -93,18 +97,18 @@ public class PeerWatchTests
     {
         var scene = new Scene { Daemon = false, Kernel = false };
         scene.Run(20);
-        var watch = scene.Watch.Watch(new HashSet<Hop> { Hop, Other });
-        Assert.Equal([Hop], watch.Dead);
-        watch = watch.Watch(new HashSet<Hop> { Other });
-        Assert.Empty(watch.Dead);
-        Assert.Equal(HopHealth.Fresh, Assert.Single(watch.Watch(new HashSet<Hop> { Hop }).Hops).Value);
-        Assert.Equal(watch, watch.Answered(Hop).Seen(Hop, NeighbourState.Failed));
+        var watch = scene.Watch.WithHops(new HashSet<Hop> { Hop, Other });
+        Assert.Equal([Hop], watch.DeadHops);
+        watch = watch.WithHops(new HashSet<Hop> { Other });
+        Assert.Empty(watch.DeadHops);
+        Assert.Equal(HopHealth.Healthy, Assert.Single(watch.WithHops(new HashSet<Hop> { Hop }).Hops).Value);
+        Assert.Equal(watch, watch.OnProbeReply(Hop).OnNeighbourState(Hop, NeighbourState.Failed));
     }
 
     [Fact]
     public void Unreachable_peer_becomes_suspect_then_stale_and_recovers_immediately()
     {
-        var watch = PeerWatch.Of(Count);
+        var watch = PeerLivenessTracker.Create(Count);
         var states = new List<PeerState>();
         foreach (
             var (second, reachable) in new (int, bool?)[]
@@ -122,7 +126,7 @@ public class PeerWatchTests
         )
         {
             var members = reachable is { } r ? new Dictionary<HostId, bool> { [HostB] = r } : [];
-            watch = watch.Members(members, _ => true, Noon.AddSeconds(second));
+            watch = watch.WithMembers(members, _ => true, Noon.AddSeconds(second));
             states.Add(watch.Peers[HostB].State);
         }
 
@@ -146,11 +150,11 @@ public class PeerWatchTests
     [Fact]
     public void A_peer_that_is_neither_a_member_nor_a_host_of_the_cluster_is_dropped()
     {
-        var watch = PeerWatch
-            .Of(Count)
-            .Members(new Dictionary<HostId, bool> { [HostA] = true, [HostB] = true }, _ => false, Noon);
+        var watch = PeerLivenessTracker
+            .Create(Count)
+            .WithMembers(new Dictionary<HostId, bool> { [HostA] = true, [HostB] = true }, _ => false, Noon);
         Assert.Equal(2, watch.Peers.Count);
-        watch = watch.Members(new Dictionary<HostId, bool>(), host => host == HostB, Noon);
+        watch = watch.WithMembers(new Dictionary<HostId, bool>(), host => host == HostB, Noon);
         Assert.Equal(HostB, Assert.Single(watch.Peers).Key);
     }
 
@@ -168,8 +172,8 @@ public class PeerWatchTests
                 }
 
                 (scene.Daemon, scene.Kernel) = (true, true);
-                scene.Run(PeerWatch.TicksPerTurn + 1);
-                Assert.Empty(scene.Watch.Dead);
+                scene.Run(PeerLivenessTracker.MaxProbeIntervalTicks + 1);
+                Assert.Empty(scene.Watch.DeadHops);
             });
 
     /// <summary>
@@ -177,9 +181,10 @@ public class PeerWatchTests
     /// </summary>
     private sealed class Scene
     {
-        private NeighbourState _neighbour = NeighbourState.Unproven;
+        private NeighbourState _neighbour = NeighbourState.Unconfirmed;
 
-        public PeerWatch Watch { get; private set; } = PeerWatch.Of(Count).Watch(new HashSet<Hop> { Hop });
+        public PeerLivenessTracker Watch { get; private set; } =
+            PeerLivenessTracker.Create(Count).WithHops(new HashSet<Hop> { Hop });
 
         public bool Daemon { get; set; } = true;
 
@@ -196,7 +201,7 @@ public class PeerWatchTests
 
         private long Now { get; set; }
 
-        public int Until(Func<PeerWatch, bool> end)
+        public int Until(Func<PeerLivenessTracker, bool> end)
         {
             for (var ticks = 1; ticks < 100; ticks++)
             {
@@ -217,9 +222,9 @@ public class PeerWatchTests
 
         private void Step()
         {
-            if (Kernel && _neighbour is NeighbourState.Asked or NeighbourState.Failed)
+            if (Kernel && _neighbour is NeighbourState.Probing or NeighbourState.Failed)
                 _neighbour = NeighbourState.Reachable;
-            Watch = Watch.Members(
+            Watch = Watch.WithMembers(
                 Member is { } m ? new Dictionary<HostId, bool> { [HostB] = m } : [],
                 _ => true,
                 Noon.AddSeconds(Now)
@@ -236,9 +241,9 @@ public class PeerWatchTests
         private void Look(Hop hop)
         {
             Looks++;
-            var dead = Watch.Dead.Contains(hop);
-            Watch = Watch.Seen(hop, _neighbour);
-            if (!dead && Watch.Dead.Contains(hop))
+            var dead = Watch.DeadHops.Contains(hop);
+            Watch = Watch.OnNeighbourState(hop, _neighbour);
+            if (!dead && Watch.DeadHops.Contains(hop))
             {
                 Assert.True(
                     !Kernel && Unanswered >= Count,
@@ -248,15 +253,15 @@ public class PeerWatchTests
 
             _neighbour =
                 Kernel ? NeighbourState.Reachable
-                : _neighbour == NeighbourState.Asked ? NeighbourState.Failed
-                : NeighbourState.Asked;
+                : _neighbour == NeighbourState.Probing ? NeighbourState.Failed
+                : NeighbourState.Probing;
         }
 
         private void Ask(Hop hop)
         {
             (Questions, Unanswered) = (Questions + 1, Daemon ? 0 : Unanswered + 1);
             if (Daemon)
-                Watch = Watch.Answered(hop);
+                Watch = Watch.OnProbeReply(hop);
         }
     }
 }

@@ -37,5 +37,5 @@ public class RouteGapsTests
         Assert.Empty(Gaps());
     }
 
-    private string[] Gaps() => [.. RouteGaps.Of(_scene.View, _scene.Kernel.Observe([]))];
+    private string[] Gaps() => [.. MissingNextHops.Find(_scene.View, _scene.Kernel.Observe([]))];
 }

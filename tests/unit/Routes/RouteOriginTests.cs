@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Unit.Routes;
 
 public class RouteOriginTests
 {
-    private static readonly HopAd[] Own = [RouteScene.Hop("10.0.0.1"), RouteScene.Hop("2001:db8:1::1")];
+    private static readonly HopAdvertisement[] Own = [RouteScene.Hop("10.0.0.1"), RouteScene.Hop("2001:db8:1::1")];
 
     [Theory]
     [InlineData("parent=eth0 ipvlan_mode=l3", true)]
@@ -64,15 +64,15 @@ public class RouteOriginTests
     {
         var scene = new RouteScene();
         scene.Hold('1', "10.1.0.2");
-        var hops = new OwnHops();
-        Assert.Equal(Own, hops.Follow(scene.View, scene.Kernel.Observe([])).Told);
+        var hops = new LocalHopTracker();
+        Assert.Equal(Own, hops.Update(scene.View, scene.Kernel.Observe([])).Told);
         // The kernel may list the floating address first.
         scene.Kernel.RemoveAddress("eth0", own);
         scene.Kernel.AddAddress("eth0", shared);
         scene.Kernel.AddAddress("eth0", own);
-        Assert.Empty(hops.Follow(scene.View, scene.Kernel.Observe([])).Told);
+        Assert.Empty(hops.Update(scene.View, scene.Kernel.Observe([])).Told);
         scene.Kernel.RemoveAddress("eth0", shared);
-        Assert.Empty(hops.Follow(scene.View, scene.Kernel.Observe([])).Told);
+        Assert.Empty(hops.Update(scene.View, scene.Kernel.Observe([])).Told);
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public class RouteOriginTests
         {
             Addresses = [.. kernel.Addresses.Select(a => a with { Secondary = a.Address.Address == I("10.0.0.1") })],
         };
-        Assert.Contains(RouteScene.Hop("10.0.0.3"), new OwnHops().Follow(scene.View, kernel).Told);
+        Assert.Contains(RouteScene.Hop("10.0.0.3"), new LocalHopTracker().Update(scene.View, kernel).Told);
     }
 
     [Fact]
@@ -103,7 +103,7 @@ public class RouteOriginTests
         scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
         var kernel = scene.Kernel.Observe([]);
         kernel = kernel with { Addresses = [.. kernel.Addresses.Select(a => a with { Tentative = true })] };
-        Assert.Empty(new OwnHops().Follow(scene.View, kernel).Told);
+        Assert.Empty(new LocalHopTracker().Update(scene.View, kernel).Told);
     }
 
     [Fact]
@@ -116,5 +116,6 @@ public class RouteOriginTests
         Assert.Empty(Of(scene));
     }
 
-    private static HopAd[] Of(RouteScene scene) => [.. new OwnHops().Follow(scene.View, scene.Kernel.Observe([])).Told];
+    private static HopAdvertisement[] Of(RouteScene scene) =>
+        [.. new LocalHopTracker().Update(scene.View, scene.Kernel.Observe([])).Told];
 }

@@ -47,14 +47,14 @@ internal sealed class RouteScene
     public Catalogue Catalogue { get; private set; }
 
     /// <summary>An advertisement with next hop 10.0.0.2.</summary>
-    public static HopAd Ad => Hop("10.0.0.2");
+    public static HopAdvertisement Ad => Hop("10.0.0.2");
 
     /// <summary>The fabric settings. By default, the local tunnel endpoint is 10.0.0.1.</summary>
     public Fabric Fabric { get; init; } = new(BetweenRacks.Tunnel, new(I("10.0.0.1"), 4055));
 
     public RouteBasis Basis => new(Catalogue, View, Kernel.Observe([])) { Fabric = Fabric };
 
-    public static HopAd Hop(string address, IpFamily? family = null) =>
+    public static HopAdvertisement Hop(string address, IpFamily? family = null) =>
         new(Network('1'), family ?? I(address).Family, I(address));
 
     public void Tell(params HostNetworkEvent[] events) =>
@@ -69,14 +69,14 @@ internal sealed class RouteScene
         Tell(new AddressAllocated(At(), I(address), Endpoint(endpoint), $"web-{endpoint}", AddressKind.Dynamic));
 
     /// <summary>Returns host A's verdicts on host B's blocks after B has advertised the given hops.</summary>
-    public Dictionary<Prefix, RouteVerdict> Judge(params HopAd[] ads) =>
+    public Dictionary<Prefix, RouteVerdict> Judge(params HopAdvertisement[] ads) =>
         Heard(ads).Verdicts.GetValueOrDefault(HostB)?.ToDictionary() ?? [];
 
-    public RouteTable Heard(params HopAd[] ads)
+    public RouteTable Heard(params HopAdvertisement[] ads)
     {
         var table = new RouteTable(Basis);
         table.Rebase(Basis);
-        table.Hear(HostB, whole: true, ads, []);
+        table.ApplyPeerUpdate(HostB, isFullUpdate: true, ads, []);
         return table;
     }
 

@@ -20,7 +20,7 @@ public class RouteTableTests
     public void Route_is_added_as_soon_as_the_catalogue_lists_the_block_owner()
     {
         var table = Started();
-        Assert.Equal(There, Assert.Single(table.Hear(HostB, whole: true, [RouteScene.Ad], []).Adds));
+        Assert.Equal(There, Assert.Single(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []).Adds));
         var next = P("10.1.0.128/26");
         _scene.Own(next, HostB, 5);
         Assert.Equal(There with { Destination = next }, Assert.Single(table.Rebase(_scene.Basis).Adds));
@@ -33,9 +33,9 @@ public class RouteTableTests
     public void Replacement_network_takes_over_the_routes_of_its_predecessor()
     {
         var table = Started();
-        table.Hear(
+        table.ApplyPeerUpdate(
             HostB,
-            whole: true,
+            isFullUpdate: true,
             [
                 RouteScene.Ad,
                 RouteScene.Ad with
@@ -76,7 +76,7 @@ public class RouteTableTests
         _scene.Kernel.AddRoute(There);
         var table = Started();
         Assert.Equal([There], table.Desired.Values);
-        Assert.Equal([There], table.StillKept);
+        Assert.Equal([There], table.RetainedRoutes);
     }
 
     [Fact]
@@ -84,10 +84,10 @@ public class RouteTableTests
     {
         _scene.Kernel.AddRoute(There);
         var table = Started();
-        Assert.False(table.Hear(Host('c'), whole: true, [], []).AffectKernel);
-        Assert.Equal(There, Assert.Single(table.Hear(HostB, whole: true, [], []).Removes));
+        Assert.False(table.ApplyPeerUpdate(Host('c'), isFullUpdate: true, [], []).AffectKernel);
+        Assert.Equal(There, Assert.Single(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [], []).Removes));
         Assert.Empty(table.Desired);
-        Assert.Empty(table.StillKept);
+        Assert.Empty(table.RetainedRoutes);
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public class RouteTableTests
         _scene.Kernel.AddRoute(There);
         var kept = new RouteBasis(Catalogue.Empty with { Version = 1 }, _scene.View, _scene.Kernel.Observe([]))
         {
-            IsKept = true,
+            IsCatalogueCached = true,
         };
         var table = new RouteTable(kept);
         Assert.Empty(table.Rebase(kept).Removes);
@@ -125,10 +125,10 @@ public class RouteTableTests
         _scene.Kernel.AddRoute(There);
         var (old, kernel) = (Catalogue.Empty with { Version = 1 }, _scene.Kernel.Observe([]));
         var table = new RouteTable(new(Catalogue.Empty, _scene.View, kernel));
-        var kept = new RouteBasis(old, _scene.View, kernel) { IsKept = true };
+        var kept = new RouteBasis(old, _scene.View, kernel) { IsCatalogueCached = true };
         table.Rebase(kept);
         Assert.Equal([There], table.Desired.Values);
-        Assert.Equal(There, Assert.Single(table.Rebase(kept with { IsKept = false }).Removes));
+        Assert.Equal(There, Assert.Single(table.Rebase(kept with { IsCatalogueCached = false }).Removes));
     }
 
     /// <summary>The block changed owner after the catalogue was cached, so the kernel's route is more recent.</summary>
@@ -137,15 +137,15 @@ public class RouteTableTests
     {
         var later = There with { NextHop = I("10.0.0.3") };
         _scene.Kernel.AddRoute(later);
-        var table = new RouteTable(_scene.Basis with { IsKept = true });
+        var table = new RouteTable(_scene.Basis with { IsCatalogueCached = true });
         table.Rebase(table.Basis);
-        table.Hear(HostB, whole: true, [RouteScene.Ad], []);
+        table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []);
         Assert.Equal([later], table.Desired.Values);
         _scene.Own(RouteScene.PeerBlock, Host('c'), 9);
-        table.Hear(Host('c'), whole: true, [RouteScene.Hop("10.0.0.3")], []);
+        table.ApplyPeerUpdate(Host('c'), isFullUpdate: true, [RouteScene.Hop("10.0.0.3")], []);
         Assert.False(table.Rebase(_scene.Basis).AffectKernel);
         Assert.Equal([later], table.Desired.Values);
-        Assert.Empty(table.StillKept);
+        Assert.Empty(table.RetainedRoutes);
     }
 
     [Fact]
@@ -153,7 +153,7 @@ public class RouteTableTests
     {
         var old = There with { NextHop = I("10.0.0.9") };
         _scene.Kernel.AddRoute(old);
-        var changes = Started().Hear(HostB, whole: true, [RouteScene.Ad], []);
+        var changes = Started().ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []);
         Assert.Equal((old, There), (Assert.Single(changes.Removes), Assert.Single(changes.Adds)));
     }
 
@@ -168,11 +168,14 @@ public class RouteTableTests
     public void Repeated_advertisement_changes_nothing()
     {
         var table = Started();
-        Assert.True(table.Hear(HostB, whole: true, [RouteScene.Ad], []).AffectKernel);
-        Assert.False(table.Hear(HostB, whole: true, [RouteScene.Ad], []).AffectKernel);
+        Assert.True(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []).AffectKernel);
+        Assert.False(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []).AffectKernel);
         Assert.False(table.Rebase(_scene.Basis).AffectKernel);
-        Assert.Equal(There, Assert.Single(table.Hear(HostB, whole: false, [], [RouteScene.Ad.Key]).Removes));
-        Assert.All(table.Verdicts[HostB].Values, v => Assert.False(v.IsTold));
+        Assert.Equal(
+            There,
+            Assert.Single(table.ApplyPeerUpdate(HostB, isFullUpdate: false, [], [RouteScene.Ad.Key]).Removes)
+        );
+        Assert.All(table.Verdicts[HostB].Values, v => Assert.False(v.IsAdvertised));
     }
 
     [Fact]
@@ -181,16 +184,18 @@ public class RouteTableTests
         var table = Started();
         Assert.Equal(
             RejectCodes.NextHop,
-            Assert.Single(table.Hear(HostB, whole: true, [RouteScene.Hop("10.9.0.2")], []).Rejected).Why.Code
+            Assert
+                .Single(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Hop("10.9.0.2")], []).Rejected)
+                .Why.Code
         );
-        Assert.Empty(table.Hear(HostB, whole: true, [RouteScene.Hop("10.9.0.2")], []).Rejected);
+        Assert.Empty(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Hop("10.9.0.2")], []).Rejected);
         _scene.Kernel.AddLink("eth1", "10.7.0.1/24"); // forces revalidation of all routes
         Assert.Empty(table.Rebase(_scene.Basis).Rejected);
         _scene.Tell(new BlockReceived(At(), RouteScene.PeerBlock, 1));
         table.Rebase(_scene.Basis);
         Assert.Equal(
             RejectCodes.OwnBlock,
-            Assert.Single(table.Hear(HostB, whole: false, [RouteScene.Ad], []).Rejected).Why.Code
+            Assert.Single(table.ApplyPeerUpdate(HostB, isFullUpdate: false, [RouteScene.Ad], []).Rejected).Why.Code
         );
         _scene.Tell(new BlockSurrendered(At(), RouteScene.PeerBlock, 1));
         Assert.Empty(table.Rebase(_scene.Basis).Rejected);
@@ -221,7 +226,7 @@ public class RouteTableTests
                     var scene = new RouteScene();
                     var (table, told) = (
                         new RouteTable(scene.Basis),
-                        new Dictionary<HostId, Dictionary<HopKey, HopAd>>()
+                        new Dictionary<HostId, Dictionary<HopKey, HopAdvertisement>>()
                     );
                     var kernel = new HashSet<Route>();
                     foreach (var (what, host, ads, prefix, epoch) in steps)
@@ -230,7 +235,7 @@ public class RouteTableTests
 
                     var whole = new RouteTable(scene.Basis);
                     foreach (var (host, ads) in told)
-                        whole.Hear(host, whole: true, ads.Values, []);
+                        whole.ApplyPeerUpdate(host, isFullUpdate: true, ads.Values, []);
                     whole.Rebase(scene.Basis);
                     Assert.Equal(whole.Desired.OrderBy(d => d.Key), table.Desired.OrderBy(d => d.Key));
                     Assert.True(kernel.SetEquals(table.Desired.Values));
@@ -248,8 +253,8 @@ public class RouteTableTests
     private static RouteChanges Step(
         RouteScene scene,
         RouteTable table,
-        Dictionary<HostId, Dictionary<HopKey, HopAd>> told,
-        (int What, HostId Host, HopAd[] Ads, Prefix Block, long Epoch) step
+        Dictionary<HostId, Dictionary<HopKey, HopAdvertisement>> told,
+        (int What, HostId Host, HopAdvertisement[] Ads, Prefix Block, long Epoch) step
     )
     {
         var held = told.TryGetValue(step.Host, out var ads) ? ads : told[step.Host] = [];
@@ -258,16 +263,16 @@ public class RouteTableTests
             case 0 or 1 or 2:
                 foreach (var ad in step.Ads)
                     held[ad.Key] = ad;
-                return table.Hear(step.Host, whole: false, step.Ads, []);
+                return table.ApplyPeerUpdate(step.Host, isFullUpdate: false, step.Ads, []);
             case 3:
                 held.Clear();
                 foreach (var ad in step.Ads)
                     held[ad.Key] = ad;
-                return table.Hear(step.Host, whole: true, step.Ads, []);
+                return table.ApplyPeerUpdate(step.Host, isFullUpdate: true, step.Ads, []);
             case 4:
                 foreach (var ad in step.Ads)
                     held.Remove(ad.Key);
-                return table.Hear(step.Host, whole: false, [], [.. step.Ads.Select(a => a.Key)]);
+                return table.ApplyPeerUpdate(step.Host, isFullUpdate: false, [], [.. step.Ads.Select(a => a.Key)]);
             case 5 or 6:
                 scene.Own(step.Block, step.Host, step.Epoch, isOffered: step.Epoch == 3);
                 break;

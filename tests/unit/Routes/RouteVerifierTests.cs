@@ -21,7 +21,7 @@ public class RouteVerifierTests
         );
         Assert.Equal(
             (false, false),
-            (verdicts[RouteScene.PeerBlock6].IsTold, verdicts[RouteScene.PeerBlock6].IsAccepted)
+            (verdicts[RouteScene.PeerBlock6].IsAdvertised, verdicts[RouteScene.PeerBlock6].IsAccepted)
         );
         Assert.Equal(
             "2001:db8::40/122 via 2001:db8:1::2 dev eth0 proto 213 metric 4213",
@@ -34,7 +34,7 @@ public class RouteVerifierTests
     {
         _scene.Own(P("10.1.0.128/26"), Host('c'), 4);
         Assert.Equal([RouteScene.PeerBlock, RouteScene.PeerBlock6], _scene.Judge(RouteScene.Ad).Keys.Order());
-        Assert.DoesNotContain(_scene.Judge(RouteScene.Ad with { Network = Network('2') }).Values, v => v.IsTold);
+        Assert.DoesNotContain(_scene.Judge(RouteScene.Ad with { Network = Network('2') }).Values, v => v.IsAdvertised);
     }
 
     [Theory]
@@ -82,7 +82,7 @@ public class RouteVerifierTests
     {
         _scene.Tell(new NetworkDetached(At()));
         Rejected(RejectCodes.NotAttached, "the network is not attached here", RouteScene.Ad);
-        Assert.True(RejectCodes.MayCome(RejectCodes.NotAttached));
+        Assert.True(RejectCodes.HasGracePeriod(RejectCodes.NotAttached));
     }
 
     [Theory]
@@ -105,7 +105,7 @@ public class RouteVerifierTests
         _scene.Own(address, HostB, 4, isOffered: true);
         Assert.DoesNotContain(address, _scene.Judge(RouteScene.Ad).Keys);
         _scene.Own(address, HostB, 4);
-        Assert.Equal(RejectCodes.OwnBlock, _scene.Judge(RouteScene.Ad)[address].Why?.Code);
+        Assert.Equal(RejectCodes.OwnBlock, _scene.Judge(RouteScene.Ad)[address].Rejection?.Code);
         _scene.Tell(new AddressLentOut(At(), address.First, HostB, 4));
         Assert.True(_scene.Judge(RouteScene.Ad)[address].IsAccepted);
     }
@@ -142,10 +142,10 @@ public class RouteVerifierTests
         Rejected(RejectCodes.NextHop, "the parent link eth0 is missing or down", RouteScene.Ad);
     }
 
-    private void Rejected(string code, string reason, HopAd ad)
+    private void Rejected(string code, string reason, HopAdvertisement ad)
     {
         var verdict = _scene.Judge(ad)[RouteScene.PeerBlock];
-        Assert.Equal((code, null, ad.NextHop), (verdict.Why?.Code, verdict.Route, verdict.NextHop));
-        Assert.Contains(reason, verdict.Why!.Reason, StringComparison.Ordinal);
+        Assert.Equal((code, null, ad.NextHop), (verdict.Rejection?.Code, verdict.Route, verdict.NextHop));
+        Assert.Contains(reason, verdict.Rejection!.Reason, StringComparison.Ordinal);
     }
 }

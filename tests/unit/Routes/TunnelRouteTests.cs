@@ -10,8 +10,8 @@ namespace IpvlanActors.Tests.Unit.Routes;
 /// <summary>Host B is on a different segment from host A, and its tunnel endpoint is 10.2.0.3.</summary>
 public class TunnelRouteTests
 {
-    private static readonly HopAd Beyond = RouteScene.Hop("10.2.0.3") with { Tunnel = I("10.2.0.3") };
-    private static readonly HopAd Beyond6 = RouteScene.Hop("2001:db8:9::3") with { Tunnel = I("10.2.0.3") };
+    private static readonly HopAdvertisement Beyond = RouteScene.Hop("10.2.0.3") with { Tunnel = I("10.2.0.3") };
+    private static readonly HopAdvertisement Beyond6 = RouteScene.Hop("2001:db8:9::3") with { Tunnel = I("10.2.0.3") };
 
     [Fact]
     public void A_host_beyond_a_router_is_reached_by_tunnel()
@@ -26,7 +26,7 @@ public class TunnelRouteTests
             verdicts[RouteScene.PeerBlock6].Route?.ToString()
         );
         Assert.All(verdicts.Values, v => Assert.Equal((I("10.2.0.3"), I("10.2.0.3")), (v.Route?.Tunnel, v.NextHop)));
-        Assert.Equal("10.2.0.3 (tunnel)", Hop.Of(verdicts[RouteScene.PeerBlock].Route)!.Value.ToString());
+        Assert.Equal("10.2.0.3 (tunnel)", Hop.FromRoute(verdicts[RouteScene.PeerBlock].Route)!.Value.ToString());
     }
 
     [Fact]
@@ -66,9 +66,9 @@ public class TunnelRouteTests
         var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 between_racks=routed");
         var table = scene.Heard(Beyond);
         var verdict = table.Verdicts[HostB].GetValueOrDefault(RouteScene.PeerBlock);
-        Assert.Equal((true, false), (verdict.IsRouters, verdict.IsAccepted));
+        Assert.Equal((true, false), (verdict.IsViaRouter, verdict.IsAccepted));
         Assert.Empty(table.Desired);
-        Assert.Equal(BetweenRacks.Routed, scene.Fabric.Of(scene.Spec));
+        Assert.Equal(BetweenRacks.Routed, scene.Fabric.GetMode(scene.Spec));
     }
 
     /// <summary>
@@ -82,11 +82,11 @@ public class TunnelRouteTests
         var table = scene.Heard(ad);
         Assert.Null(table.Desired[RouteScene.PeerBlock].Tunnel);
 
-        var native = Hop.Of(table.Desired[RouteScene.PeerBlock])!.Value;
-        var changes = table.Lose(new HashSet<Hop> { native });
+        var native = Hop.FromRoute(table.Desired[RouteScene.PeerBlock])!.Value;
+        var changes = table.OnHopsDown(new HashSet<Hop> { native });
         Assert.Equal([I("10.2.0.3")], changes.Adds.Select(r => r.Tunnel));
         Assert.Equal([(Ip?)null], changes.Removes.Select(r => r.Tunnel));
-        Assert.False(table.Lose(new HashSet<Hop> { native }).AffectKernel);
+        Assert.False(table.OnHopsDown(new HashSet<Hop> { native }).AffectKernel);
 
         // After a restart, the choice is recovered from the installed route.
         scene.Kernel.AddRoute(table.Desired[RouteScene.PeerBlock]);
@@ -106,8 +106,13 @@ public class TunnelRouteTests
     public void A_silent_host_on_the_segment_gets_no_tunnel()
     {
         var table = new RouteScene().Heard(RouteScene.Hop("fe80::3", IpFamily.V4) with { Tunnel = I("10.0.0.3") });
-        Assert.False(table.Lose(new HashSet<Hop> { Hop.Of(table.Desired[RouteScene.PeerBlock])!.Value }).AffectKernel);
+        Assert.False(
+            table
+                .OnHopsDown(new HashSet<Hop> { Hop.FromRoute(table.Desired[RouteScene.PeerBlock])!.Value })
+                .AffectKernel
+        );
     }
 
-    private static string Reason(RouteScene scene, HopAd ad) => scene.Judge(ad)[RouteScene.PeerBlock].Why!.Reason;
+    private static string Reason(RouteScene scene, HopAdvertisement ad) =>
+        scene.Judge(ad)[RouteScene.PeerBlock].Rejection!.Reason;
 }

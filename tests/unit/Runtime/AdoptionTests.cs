@@ -56,7 +56,7 @@ public sealed class AdoptionTests : IAsyncLifetime
         await Eventually.True(
             () =>
                 !NodeProblems
-                    .Of(_node.Context.ReadModels)
+                    .List(_node.Context.ReadModels)
                     .Any(p => p.Contains("journal does not know", StringComparison.Ordinal)),
             "nothing is left to tell"
         );
@@ -123,7 +123,7 @@ public sealed class AdoptionTests : IAsyncLifetime
         Assert.Equal(RefusalCodes.AddressInUse, refusal.Code);
         Assert.Contains("/run/netns/c1", refusal.Text, StringComparison.Ordinal);
         Assert.Equal(link, _host.Kernel.Observe(_host.Sandboxes).Sandboxes[0].Slaves.Single().Link);
-        var problem = Assert.Single(NodeProblems.Of(_node.Context.ReadModels), p =>
+        var problem = Assert.Single(NodeProblems.List(_node.Context.ReadModels), p =>
             p.Contains("/run/netns/c1", StringComparison.Ordinal)
         );
         Assert.Contains("ip -n c1 link del eth0", problem, StringComparison.Ordinal);

@@ -101,17 +101,17 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         KillSwitch.Silent[Port] = Silent ?? [];
         _context = new(host, name, BootId, Clock, new(new HostViewStore(view)), TimeSpan.Zero, static _ => { })
         {
-            Journal = $"{Journal} copy {SqliteJournalFile.CopyNumber(Journal)}",
+            Journal = $"{Journal} copy {SqliteJournalFile.GetBackupId(Journal)}",
             Machine = Machine,
-            FindNetworks = isKnown => Task.FromResult(Database is null ? JournaledNetworks.In(Journal, isKnown) : []),
-            Remembered = endpoints => HostJournal.Remembered(Journal, endpoints),
+            FindNetworks = isKnown => Task.FromResult(Database is null ? JournaledNetworks.Find(Journal, isKnown) : []),
+            FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(Journal, endpoints),
         };
         var persistence = SqlitePersistence.ConfigFor(Journal);
         _system = ActorSystem.Create(
             "host",
             Quiet.WithFallback(persistence).WithFallback(HoconFiles.Host).WithFallback(JournalSerializer.Config)
         );
-        var monitor = RegistryJournal.Monitor(_context.ReadModels);
+        var monitor = RegistryJournal.CreateMonitor(_context.ReadModels);
         Func<ImmutableArray<Prefix>> surroundings = static () => [];
         var machine = new NodeMachine(
             () => new KernelGate(Kernel).Open(),
@@ -188,7 +188,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
 
     public Task<object> TryJoin(string network, string container, string? ip = null)
     {
-        if (Kernel.Identify("/run/netns/" + container).Sandbox is null)
+        if (Kernel.ResolveSandbox("/run/netns/" + container).Sandbox is null)
             Kernel.AddSandbox("/run/netns/" + container);
         return Ask(TestNode.Joining(network, container, ip: ip));
     }
@@ -239,7 +239,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
                     ipvland.membership.auto-merge = {{(AutoMerge ? "on" : "off")}}
                     akka.cluster.seed-node-timeout = 500 ms
                     akka.cluster.allow-weakly-up-members = 200 ms
-                    akka.cluster.roles = [{{roles}}"{{MemberRoles.Speaks(registry.Kind)}}", "{{MemberRoles.Host(
+                    akka.cluster.roles = [{{roles}}"{{MemberRoles.ProtocolRole(registry.Kind)}}", "{{MemberRoles.Host(
                         host
                     )}}"]
                     akka.cluster.gossip-interval = 100 ms
@@ -251,7 +251,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             )
             .WithFallback(Credentials is null ? Config.Empty : HoconFiles.ClusterTls)
             .WithFallback(Quiet)
-            .WithFallback(Database is null ? persistence : registry.Persistence("", name))
+            .WithFallback(Database is null ? persistence : registry.GetPersistenceConfig("", name))
             .WithFallback(IsCandidate ? HoconFiles.ClusterSql : Config.Empty)
             .WithFallback(HoconFiles.Cluster)
             .WithFallback(JournalSerializer.Config)

@@ -41,10 +41,10 @@ public sealed class ClusterTests : IAsyncLifetime
             () => _one.ReadModels.Clock.Current.Offset is not null && _two.ReadModels.Clock.Current.Offset is not null,
             "both have heard the registry's clock"
         );
-        Assert.False(_one.ReadModels.Clock.Current.Offset!.IsBeyond(TimeSpan.FromSeconds(1)));
+        Assert.False(_one.ReadModels.Clock.Current.Offset!.Exceeds(TimeSpan.FromSeconds(1)));
         var offset = _two.ReadModels.Clock.Current.Offset!;
         Assert.False(
-            (offset with { Ahead = offset.Ahead + FastClock.Wrong }).IsBeyond(TimeSpan.FromSeconds(1)),
+            (offset with { Ahead = offset.Ahead + FastClock.Wrong }).Exceeds(TimeSpan.FromSeconds(1)),
             offset.ToString()
         );
     }
@@ -128,7 +128,7 @@ public sealed class ClusterTests : IAsyncLifetime
         await Eventually.True(
             () =>
                 _one.ReadModels.Cluster.Current.Members.Any(m =>
-                    m.Elder is not null && m.Address.EndsWith($":{copy.Port}", StringComparison.Ordinal)
+                    m.OlderDuplicate is not null && m.Address.EndsWith($":{copy.Port}", StringComparison.Ordinal)
                 ),
             "the first host sees the copy as one",
             seconds: 60

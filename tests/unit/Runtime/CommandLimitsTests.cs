@@ -94,7 +94,9 @@ public class CommandLimitsTests
                 "make several networks"
             );
             Assert.Single(NetworkSpecReader.Read(l).Refusals);
-            Assert.NotNull(CommandLimits.Check(TestNode.Joining("n", "c") with { Wish = new(l, Make: true) }));
+            Assert.NotNull(
+                CommandLimits.Check(TestNode.Joining("n", "c") with { Expected = new(l, CreateIfMissing: true) })
+            );
         });
         var unnamable = new CreateNetworkCommand(network with { Name = new('n', Huge) });
         Domains.Refused(RefusalCodes.NameInvalid, CommandLimits.Check(unnamable), $"{Huge} characters");

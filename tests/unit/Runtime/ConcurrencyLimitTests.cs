@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// <summary>Tests which requests run, are queued or are refused.</summary>
 public class ConcurrencyLimitTests
 {
-    private readonly ConcurrencyLimit _limit = new("tests", atOnce: 2, waiting: 2, most: 1);
+    private readonly ConcurrencyLimit _limit = new("tests", maxConcurrent: 2, maxQueued: 2, maxMemoryFraction: 1);
 
     [Fact]
     public async Task Excess_requests_queue_in_order_and_are_refused_when_the_queue_is_full()
@@ -21,12 +21,12 @@ public class ConcurrencyLimitTests
         Assert.Contains(Text, fifth!.Text, StringComparison.Ordinal);
 
         Assert.False(third.IsCompleted || fourth.IsCompleted);
-        _limit.Leave();
+        _limit.Release();
         Assert.Null(await third);
         Assert.False(fourth.IsCompleted);
-        _limit.Leave();
+        _limit.Release();
         Assert.Null(await fourth);
-        Assert.Equal(0, _limit.Waiting);
+        Assert.Equal(0, _limit.QueuedCount);
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public class ConcurrencyLimitTests
         var (third, fourth) = (_limit.Enter(gone.Token), _limit.Enter(CancellationToken.None));
         await gone.CancelAsync();
         Assert.Contains("has gone", (await third)?.Text, StringComparison.Ordinal);
-        _limit.Leave();
+        _limit.Release();
         Assert.Null(await fourth);
     }
 
@@ -49,13 +49,13 @@ public class ConcurrencyLimitTests
         Assert.Null(await _limit.Enter(CancellationToken.None));
         var third = await _limit.Enter(CancellationToken.None);
         Assert.Contains("has waited 10 s for its turn", third?.Text, StringComparison.Ordinal);
-        Assert.Equal(0, _limit.Waiting);
+        Assert.Equal(0, _limit.QueuedCount);
     }
 
     [Fact]
     public async Task Requests_are_refused_when_memory_is_low()
     {
-        var none = new ConcurrencyLimit("lists", 2, 2, most: 0);
+        var none = new ConcurrencyLimit("lists", 2, 2, maxMemoryFraction: 0);
         Assert.Contains("memory", (await none.Enter(CancellationToken.None))?.Text, StringComparison.Ordinal);
     }
 }

@@ -46,7 +46,7 @@ public sealed class DeadHopTests : TestKit
             static _ => { }
         );
         var lane = Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)new KernelGate(_kernel).Open));
-        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, new KernelLanes(lane, [lane])));
+        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, new NetlinkWorkerPool(lane, [lane])));
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class DeadHopTests : TestKit
         Assert.Equal(2, _node.ReadModels.Hops.Current.Count);
         var right = _kernel.ToString();
 
-        Dead(Hop.Of(Peer)!.Value);
+        Dead(Hop.FromRoute(Peer)!.Value);
         await Pass();
         Assert.DoesNotContain(Peer.ToString(), _kernel.ToString(), StringComparison.Ordinal);
         Assert.Contains(Other.ToString(), _kernel.ToString(), StringComparison.Ordinal);
@@ -71,7 +71,7 @@ public sealed class DeadHopTests : TestKit
     public async Task New_route_via_a_dead_hop_is_installed_only_after_it_recovers()
     {
         Want([Other], []);
-        Dead(Hop.Of(Peer)!.Value);
+        Dead(Hop.FromRoute(Peer)!.Value);
         await Pass();
         var right = _kernel.ToString();
         Want([Other, Peer], [Peer]);
@@ -85,7 +85,9 @@ public sealed class DeadHopTests : TestKit
 
     private void Want(Route[] all, ImmutableArray<Route> adds) =>
         _reconciler.Tell(
-            adds.IsEmpty ? new PeerRoutes(IsWhole: true, [.. all], []) : new PeerRoutes(IsWhole: false, adds, [])
+            adds.IsEmpty
+                ? new PeerRoutes(IsFullTable: true, [.. all], [])
+                : new PeerRoutes(IsFullTable: false, adds, [])
         );
 
     private void Dead(params Hop[] hops)

@@ -45,7 +45,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         {
             Assert.Equal(
                 EndpointStage.Removed,
-                Assert.IsType<EndpointState>((await ExpectMsgAsync<EndpointEnded>(Patience)).Answer).Stage
+                Assert.IsType<EndpointState>((await ExpectMsgAsync<EndpointEnded>(Patience)).Reply).Stage
             );
         }
         else
@@ -95,7 +95,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         await Handle<UnplugEndpoint>(kernel);
 
         Assert.Equal(RefusalCodes.OutcomeUnknown, (await asker.ExpectMsgAsync<Refusal>(Patience)).Code);
-        await kernel.ExpectMsgAsync<KeepEndpoint>(Patience);
+        await kernel.ExpectMsgAsync<CancelUnplug>(Patience);
     }
 
     /// <summary>If the join were journaled as failed, the reconciler would delete a running container's link.</summary>
@@ -112,7 +112,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         if (isHandedOver)
         {
             endpoint.Tell(
-                new CreateAt(
+                new CreateWithAddresses(
                     new(At(), Endpoint('1'), Network('1'), "web", [InterfaceAddress.Parse("10.1.0.2/16")], null)
                 ),
                 asker
@@ -142,7 +142,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
 
         Assert.Equal(
             RefusalCodes.RouteInvalid,
-            Assert.IsType<Refusal>((await ExpectMsgAsync<EndpointEnded>(Patience)).Answer).Code
+            Assert.IsType<Refusal>((await ExpectMsgAsync<EndpointEnded>(Patience)).Reply).Code
         );
         Assert.Equal(RefusalCodes.EndpointUnknown, (await asker.ExpectMsgAsync<Refusal>(Patience)).Code);
         Assert.False((await asker.ExpectMsgAsync<EndpointState>(Patience)).Exists);
@@ -166,7 +166,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         Assert.True(node.View.Current.Endpoints[Endpoint('1')].IsJoined);
     }
 
-    private static JoinAt Joining(GivenRoutes? routes = null) =>
+    private static JoinWithAddresses Joining(GivenRoutes? routes = null) =>
         new(
             new(
                 At(),

@@ -88,7 +88,7 @@ public sealed class FaultTests : IAsyncLifetime
             new BindNetworkCommand(
                 "web",
                 "docker-1",
-                IsMaker: false,
+                IsCreator: false,
                 new([], ImmutableSortedDictionary<string, string>.Empty, Internal: false)
             ),
             node => node.View.Networks.Values.Any(n => n.Binding?.Key == "docker-1"),

@@ -25,7 +25,7 @@ public class FaultsTests()
                 ]
         )
         {
-            Assert.Equal(RefusalCodes.NotReady, Faults.Refuse(Sys.Log, late, "GET /", changes: false).Code);
+            Assert.Equal(RefusalCodes.NotReady, Faults.ToRefusal(Sys.Log, late, "GET /", isMutating: false).Code);
         }
     }
 
@@ -33,7 +33,7 @@ public class FaultsTests()
     [Fact]
     public void Command_timeout_is_reported_as_an_unknown_outcome()
     {
-        var refusal = Faults.Refuse(Sys.Log, new AskTimeoutException("50 s"), "POST /v1/networks", changes: true);
+        var refusal = Faults.ToRefusal(Sys.Log, new AskTimeoutException("50 s"), "POST /v1/networks", isMutating: true);
         Assert.Equal(RefusalCodes.OutcomeUnknown, refusal.Code);
         const string Text =
             "POST /v1/networks was not finished in time (50 s), and may have taken effect: look, and ask";
@@ -47,7 +47,7 @@ public class FaultsTests()
             .ExpectOne(() =>
                 Assert.Equal(
                     RefusalCodes.InternalError,
-                    Faults.Refuse(Sys.Log, new InvalidCastException("no"), "GET /", changes: false).Code
+                    Faults.ToRefusal(Sys.Log, new InvalidCastException("no"), "GET /", isMutating: false).Code
                 )
             );
 

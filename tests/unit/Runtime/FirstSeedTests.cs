@@ -43,10 +43,14 @@ public sealed class FirstSeedTests
 
     private static async Task AssertWaits(ClusterHost host, string advice)
     {
-        await Eventually.True(() => host.ReadModels.Cluster.Current.Trouble is not null, "it is searching");
-        for (var waited = Stopwatch.StartNew(); waited.Elapsed < ClusterSearch.Patience * 1.6; await Task.Delay(50))
+        await Eventually.True(() => host.ReadModels.Cluster.Current.Problem is not null, "it is searching");
+        for (
+            var waited = Stopwatch.StartNew();
+            waited.Elapsed < ClusterSearch.ResponseTimeout * 1.6;
+            await Task.Delay(50)
+        )
             Assert.Empty(host.ReadModels.Cluster.Current.Members);
-        Assert.Contains(advice, host.ReadModels.Cluster.Current.Trouble, StringComparison.Ordinal);
+        Assert.Contains(advice, host.ReadModels.Cluster.Current.Problem, StringComparison.Ordinal);
     }
 
     private async Task RestartWithSeeds(ClusterHost host)

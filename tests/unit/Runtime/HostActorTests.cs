@@ -30,7 +30,7 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
         var host = Sys.ActorOf(HostActor.Supervised(node));
         Assert.IsType<HostState>(await host.Ask<object>(HostActor.Start.Instance, Patience));
         node.ReadModels.Compared.Current = new CatalogueCompared(7);
-        var known = new HostKnown(self, Version: 7, Later: 5);
+        var known = new HostKnown(self, Version: 7, LaterIncarnation: 5);
 
         Gate.Of(Sys).Refused = typeof(HostConfirmed);
         host.Tell(known);

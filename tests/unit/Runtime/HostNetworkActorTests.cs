@@ -82,7 +82,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
     {
         var node = Node();
         // Until the kernel has been surveyed, an unknown container could be using the block.
-        node.ReadModels.Kernel.Current = KernelReport.Empty with { IsSurveyed = true };
+        node.ReadModels.Kernel.Current = KernelReport.Empty with { IsScanComplete = true };
         var blocks = PrefixMap<BlockOwner>.Empty.Add(P("10.1.0.0/26"), new(HostA, 1));
         node.ReadModels.Catalogue.Current = Catalogue.Empty with
         {
@@ -106,14 +106,14 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         var network = await Start(node, others, Attached);
         var reserved = network.Ask<InterfaceAddress>(new Reserve(Network('1'), IpFamily.V4, null), Patience);
         await others.FishForMessageAsync(m => m is ClaimBlockRequest, Patience);
-        others.Reply(new BlockGranted(Network('1'), P("10.1.0.0/28"), 1) { Before = HostB });
-        var asked = (AskForAddresses)await others.FishForMessageAsync(m => m is AskForAddresses, Patience);
+        others.Reply(new BlockGranted(Network('1'), P("10.1.0.0/28"), 1) { PreviousOwner = HostB });
+        var asked = (AddressProbeRequest)await others.FishForMessageAsync(m => m is AddressProbeRequest, Patience);
         Assert.Equal(15, asked.Addresses.Length);
         others.Reply(Answers("10.1.0.1", "10.1.0.2")); // the gateway (.1) is allowed to respond
 
         Assert.Equal(I("10.1.0.3"), (await reserved).Address);
         Assert.Equal([I("10.1.0.2")], node.View.Current.Networks[Network('1')].Blocks.Values.Single().Lent.Keys);
-        Assert.Contains(NodeProblems.Of(node.ReadModels), p =>
+        Assert.Contains(NodeProblems.List(node.ReadModels), p =>
             p.Contains("02:00:00:00:00:09", StringComparison.Ordinal)
             && p.Contains("10.1.0.2", StringComparison.Ordinal)
         );
@@ -134,15 +134,15 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         var free = await network.Ask<InterfaceAddress>(new Reserve(Network('1'), IpFamily.V4, I("10.1.0.2")), Patience);
         Assert.Equal(I("10.1.0.2"), free.Address);
 
-        string Problems() => string.Join('\n', NodeProblems.Of(node.ReadModels));
+        string Problems() => string.Join('\n', NodeProblems.List(node.ReadModels));
 
         async Task AnswersNow(string? mac)
         {
             network.Tell(PeriodicCheck.Instance);
-            asked = (AskForAddresses)await others.FishForMessageAsync(m => m is AskForAddresses, Patience);
+            asked = (AddressProbeRequest)await others.FishForMessageAsync(m => m is AddressProbeRequest, Patience);
             Assert.Equal(I("10.1.0.2"), Assert.Single(asked.Addresses));
             ImmutableDictionary<Ip, string> answers = [];
-            others.Reply(new AddressesAnswered(mac is null ? answers : answers.Add(I("10.1.0.2"), mac)));
+            others.Reply(new AddressProbeResult(mac is null ? answers : answers.Add(I("10.1.0.2"), mac)));
         }
     }
 
@@ -153,8 +153,8 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         var network = await Start(node, others, Attached);
         var reserved = network.Ask<object>(new Reserve(Network('1'), IpFamily.V4, null), Patience);
         await others.FishForMessageAsync(m => m is ClaimBlockRequest, Patience);
-        others.Reply(new BlockGranted(Network('1'), P("10.1.0.0/28"), 1) { Before = HostB });
-        await others.FishForMessageAsync(m => m is AskForAddresses, Patience);
+        others.Reply(new BlockGranted(Network('1'), P("10.1.0.0/28"), 1) { PreviousOwner = HostB });
+        await others.FishForMessageAsync(m => m is AddressProbeRequest, Patience);
         others.Reply(new Status.Failure(new IOException("not permitted")));
 
         Assert.Contains("not permitted", Assert.IsType<Refusal>(await reserved).Text, StringComparison.Ordinal);
@@ -167,15 +167,15 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
             Networks = Catalogue.Empty.Networks.Add(Network('1'), new(Attached.Spec, Noon, blocks, LastEpoch: 1)),
         };
         network.Tell(PeriodicCheck.Instance);
-        await others.FishForMessageAsync(m => m is AskForAddresses, Patience);
+        await others.FishForMessageAsync(m => m is AddressProbeRequest, Patience);
         others.Reply(Answers());
         await Eventually.True(() => !IsReported(), "the error clears");
         Assert.Empty(node.View.Current.Networks[Network('1')].Blocks);
 
-        bool IsReported() => NodeHealth.Of(node.ReadModels).Any(c => c.Code == HealthCodes.AddressProbeFailed);
+        bool IsReported() => NodeHealth.Evaluate(node.ReadModels).Any(c => c.Code == HealthCodes.AddressProbeFailed);
     }
 
-    private static AddressesAnswered Answers(params string[] addresses) =>
+    private static AddressProbeResult Answers(params string[] addresses) =>
         new(addresses.ToImmutableDictionary(I, _ => "02:00:00:00:00:09"));
 
     private static NetworkAttached Attached =>
@@ -194,7 +194,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
             Props.Create<HostNetworkActor>(
                 node,
                 Network('1'),
-                new NetworkServices(new KernelLanes(others, [others]), others, others, others, static () => null)
+                new NetworkServices(new NetlinkWorkerPool(others, [others]), others, others, others, static () => null)
             )
         );
     }

@@ -93,13 +93,13 @@ public sealed class IdentityTests : IAsyncLifetime
     public async Task A_host_that_is_fenced_while_it_runs_lists_no_routes_of_its_own()
     {
         var models = _node.Context.ReadModels;
-        var follower = new Follower(new() { State = WatchCommand.Now, Kinds = [ShownKind.Route] });
+        var follower = new Follower(new() { State = WatchCommand.Now, Kinds = [StateItemKind.Route] });
         await follower.Until(_node, () => follower.State.Count == 1, "the route to this host's block");
 
         models.Cluster.Current = Self("10.0.0.2:4053");
         Assert.NotNull(models.Fence);
         Assert.Empty(models.OwnRoutes);
-        Assert.Empty(ShownRoutes.Of(_node.Context));
+        Assert.Empty(RouteListBuilder.Build(_node.Context));
         await follower.Until(_node, () => follower.State.Count == 0, "that the route is gone");
 
         models.Cluster.Current = Self(null);
@@ -112,36 +112,36 @@ public sealed class IdentityTests : IAsyncLifetime
     {
         var sure = new HostState(HostA, 5, "boot");
         var nothing = new RegistrationReadModel(null, 0);
-        Assert.Null(Fence.Of(sure, ClusterReadModel.Empty, nothing));
-        Assert.Null(Fence.Of(sure, Self(null), nothing));
-        Assert.Null(Fence.Of(sure, Self(null), new(new(RefusalCodes.RegistryUnreachable, "it is down"), 0)));
-        Assert.Null(Fence.Of(sure, Self(null), new(null, 4)));
+        Assert.Null(Fence.Evaluate(sure, ClusterReadModel.Empty, nothing));
+        Assert.Null(Fence.Evaluate(sure, Self(null), nothing));
+        Assert.Null(Fence.Evaluate(sure, Self(null), new(new(RefusalCodes.RegistryUnreachable, "it is down"), 0)));
+        Assert.Null(Fence.Evaluate(sure, Self(null), new(null, 4)));
 
         Refused(
             RefusalCodes.Fenced,
-            Fence.Of(sure, Self("10.0.0.2:4053"), nothing),
+            Fence.Evaluate(sure, Self("10.0.0.2:4053"), nothing),
             "the member at 10.0.0.2:4053",
             "stop one of the two"
         );
         Refused(
             RefusalCodes.Fenced,
-            Fence.Of(sure, Self(null), new(new(RefusalCodes.Fenced, "it is a copy"), 0)),
+            Fence.Evaluate(sure, Self(null), new(new(RefusalCodes.Fenced, "it is a copy"), 0)),
             "it is a copy"
         );
         Refused(
             RefusalCodes.Fenced,
-            Fence.Of(sure, Self(null), new(null, 5)),
+            Fence.Evaluate(sure, Self(null), new(null, 5)),
             "start 5 of this host on record",
             "at start 5"
         );
         Refused(
             RefusalCodes.Fenced,
-            Fence.Of(sure with { MustConfirm = true }, Self(null), nothing),
+            Fence.Evaluate(sure with { MustConfirm = true }, Self(null), nothing),
             "copied, moved or restored"
         );
         Refused(
             RefusalCodes.Fenced,
-            Fence.Of(
+            Fence.Evaluate(
                 sure with
                 {
                     MustConfirm = true,

@@ -52,26 +52,29 @@ internal sealed class KernelGate(FakeKernel kernel)
             return kernel.Observe(sandboxes);
         }
 
-        public ImmutableArray<ObservedSandbox> Survey(IReadOnlySet<ulong> but)
+        public ImmutableArray<ObservedSandbox> ScanNamespaces(IReadOnlySet<ulong> excludedInodes)
         {
             gate.Enter();
-            return kernel.Survey(but);
+            return kernel.ScanNamespaces(excludedInodes);
         }
 
-        public (Sandbox? Sandbox, KernelFault? Fault) Identify(string path) => kernel.Identify(path);
+        public (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path) => kernel.ResolveSandbox(path);
 
-        public ImmutableArray<NeighbourState> Neighbours(IReadOnlyList<Hop> hops)
+        public ImmutableArray<NeighbourState> CheckNeighbours(IReadOnlyList<Hop> hops)
         {
             gate.BeforeObserve();
-            return kernel.Neighbours(hops);
+            return kernel.CheckNeighbours(hops);
         }
 
-        public ImmutableDictionary<Ip, string> WhoHas(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses) =>
-            kernel.WhoHas(link, mode, addresses);
+        public ImmutableDictionary<Ip, string> ProbeAddresses(
+            LinkName link,
+            IpvlanMode mode,
+            ImmutableArray<Ip> addresses
+        ) => kernel.ProbeAddresses(link, mode, addresses);
 
-        public KernelAbilities Probe() => kernel.Probe();
+        public KernelFeatures Probe() => kernel.Probe();
 
-        public IDisposable Watch(Action<KernelChanges> changed) => kernel.Watch(changed);
+        public IDisposable Watch(Action<KernelChanges> onChanged) => kernel.Watch(onChanged);
 
         public void Dispose() { }
     }

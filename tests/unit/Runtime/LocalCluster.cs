@@ -12,7 +12,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// <param name="isAlone">Whether to simulate an unreachable registry.</param>
 internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActor, IWithTimers
 {
-    private readonly OwnReport _report = new(node);
+    private readonly HostReportProvider _report = new(node);
     private ClusterListeners? _listeners;
     private IActorRef _registry = ActorRefs.Nobody;
 
@@ -52,7 +52,7 @@ internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActo
                         answer as Refusal
                     )
                     {
-                        Claims = answer is BlocksGivenUp given ? given.Claims : [],
+                        Claims = answer is SurrenderResult given ? given.Claims : [],
                     });
                 break;
             case HostKnown:
@@ -66,7 +66,7 @@ internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActo
                 Register();
                 break;
             case HostReportRequest request:
-                Sender.Tell(_report.Part(request));
+                Sender.Tell(_report.GetPart(request));
                 break;
             case OwnRoutes or EndMembership or BlocksReleased:
                 break;
@@ -76,14 +76,14 @@ internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActo
         }
     }
 
-    private void Register() => _registry.Tell(_report.Registration(needsMerge: false));
+    private void Register() => _registry.Tell(_report.BuildRegistration(needsMerge: false));
 
     private sealed class Directory(HostId self, IActorRef mesh) : IHostDirectory
     {
         public ICanTell? Find(HostId host) => host == self ? mesh : null;
 
-        public Address? OtherOf(HostId host, Address asker, bool mustConfirm) => null;
+        public Address? FindDuplicate(HostId host, Address claimant, bool mustConfirm) => null;
 
-        public bool DownLost(HostId host, Address? but = null) => false;
+        public bool DownUnreachable(HostId host, Address? except = null) => false;
     }
 }

@@ -79,7 +79,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
         );
         Assert.Equal(
             _three.View.Host.Id,
-            _two.ReadModels.Catalogue.Current.Networks[network].OwnerOf(block)!.Value.Host
+            _two.ReadModels.Catalogue.Current.Networks[network].FindOwner(block)!.Value.Host
         );
         var taken = await _two.Join("web", "c2");
         Assert.False(block.Overlaps(taken));
@@ -93,7 +93,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
         );
         Assert.Equal(_two.ReadModels.Cluster.Current.Registry, _one.ReadModels.Cluster.Current.Registry);
         await Eventually.True(() => _one.ReadModels.Fence is null, "the registry has confirmed what it owns");
-        Assert.Contains(NodeProblems.Of(_one.ReadModels), p =>
+        Assert.Contains(NodeProblems.List(_one.ReadModels), p =>
             p.Contains("another host has taken the registry over", StringComparison.Ordinal)
         );
         var again = await _one.Join("web", "c4");
@@ -115,7 +115,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
             seconds: 90
         );
         await ForgetTheLostHost();
-        Assert.DoesNotContain(NodeProblems.Of(_two.ReadModels), p =>
+        Assert.DoesNotContain(NodeProblems.List(_two.ReadModels), p =>
             p.Contains("another host has taken the registry over", StringComparison.Ordinal)
         );
     }

@@ -86,7 +86,10 @@ public sealed class NetlinkActorTests : TestKit
     public async Task Deletes_are_spread_across_workers_and_results_keep_their_order()
     {
         var other = new KernelGate(_kernel);
-        var lanes = new KernelLanes(_lane, [_lane, Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)other.Open))]);
+        var lanes = new NetlinkWorkerPool(
+            _lane,
+            [_lane, Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)other.Open))]
+        );
         await Apply(Guard(0), Guard(2));
         ImmutableArray<KernelOp> deletes = [Unguard(0), Unguard(1), Unguard(2)];
 
@@ -106,7 +109,7 @@ public sealed class NetlinkActorTests : TestKit
     private static DeleteRoute Unguard(ulong n) => new(Blocked(n));
 
     private static Route Blocked(ulong n) =>
-        Route.Unreachable(Prefix.Parse("10.1.0.0/16").Nth(26, n), Ownership.BlockUnreachableMetric);
+        Route.Unreachable(Prefix.Parse("10.1.0.0/16").GetSubnet(26, n), Ownership.BlockUnreachableMetric);
 
     private static IEnumerable<FaultClass?> Classes(OpsApplied applied) => applied.Faults.Select(f => f?.Class);
 }

@@ -49,12 +49,12 @@ public sealed class NetworksActorTests : TestKit
             CheckBlocks = (now, own, entry, blocks, _) =>
             {
                 _compared.Enqueue(entry.Spec.Name);
-                return BlockCheck.Of(now, own, entry, blocks);
+                return BlockCheck.GetCommands(now, own, entry, blocks);
             },
         };
         var kernelGate = new KernelGate(_kernel);
         var lane = Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)kernelGate.Open));
-        var lanes = new KernelLanes(lane, [lane]);
+        var lanes = new NetlinkWorkerPool(lane, [lane]);
         _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, lanes));
         var others = CreateTestProbe();
         _networks = Sys.ActorOf(

@@ -345,7 +345,8 @@ public sealed class NodeTests : IAsyncLifetime
         await _node.Catalogue(); // let the registry's initial catalogue arrive first
         _node.Networks.Tell(new CatalogueUpdate(Catalogue.Empty with { Version = 99, Networks = networks }));
         await Eventually.Nothing(() =>
-            (_node.View.Networks.Count, _node.Context.ReadModels.Waiting.Current.Count) is var (attached, waiting)
+            (_node.View.Networks.Count, _node.Context.ReadModels.AttachFailures.Current.Count)
+                is var (attached, waiting)
             && attached + waiting == 2 * Parents
                 ? []
                 : [$"{attached} are attached and {waiting} wait"]

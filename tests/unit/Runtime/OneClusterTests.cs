@@ -111,7 +111,7 @@ public sealed class OneClusterTests : IAsyncLifetime
                 return others
                     .Select(h => h.ReadModels.Cluster.Current)
                     .Where(c => !c.Members.Any(m => IsFirst(m.Address)))
-                    .Select(c => $"not a member with the first: {string.Join(", ", c.Members)} {c.Trouble}");
+                    .Select(c => $"not a member with the first: {string.Join(", ", c.Members)} {c.Problem}");
             },
             seconds: 30
         );
@@ -131,7 +131,11 @@ public sealed class OneClusterTests : IAsyncLifetime
             "it says so"
         );
         Assert.True(Problems(_hosts[0]).Contains("h2 at 127.0.0.1:", StringComparison.Ordinal), Problems(_hosts[0]));
-        for (var waited = Stopwatch.StartNew(); waited.Elapsed < ClusterSearch.Patience * 2; await Task.Delay(50))
+        for (
+            var waited = Stopwatch.StartNew();
+            waited.Elapsed < ClusterSearch.ResponseTimeout * 2;
+            await Task.Delay(50)
+        )
             SeeWhoIsAlone();
         Assert.Empty(_alone);
 
@@ -143,7 +147,7 @@ public sealed class OneClusterTests : IAsyncLifetime
         );
     }
 
-    private static string Problems(ClusterHost host) => string.Join('\n', NodeProblems.Of(host.ReadModels));
+    private static string Problems(ClusterHost host) => string.Join('\n', NodeProblems.List(host.ReadModels));
 
     private Task AreOne(params ClusterHost[] hosts) =>
         Eventually.Nothing(
@@ -160,7 +164,7 @@ public sealed class OneClusterTests : IAsyncLifetime
                     .Select(h =>
                         $"h{Array.IndexOf(hosts, h) + 1}: "
                         + $"{string.Join(", ", h.ReadModels.Cluster.Current.Members)} "
-                        + $"{h.ReadModels.Cluster.Current.Trouble}"
+                        + $"{h.ReadModels.Cluster.Current.Problem}"
                     ),
             seconds: 20
         );

@@ -142,7 +142,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
             .IsType<NetworkReply>(await _one.Ask(TestNode.Creation("lan", "10.0.0.0/24", ("parent", "eth0.7"))))
             .Network;
         await _one.Join("lan", "c3");
-        Assert.Equal(["10.0.0.3/24"], _one.View.EndpointsOf(lan).Single().Addresses.Select(a => a.ToString()));
+        Assert.Equal(["10.0.0.3/24"], _one.View.GetEndpoints(lan).Single().Addresses.Select(a => a.ToString()));
         var refused = Assert.IsType<Refused>(await _one.TryJoin("lan", "c4", "10.0.0.2"));
         Assert.Contains(
             "10.0.0.2 is an address of host h2 itself",

@@ -39,8 +39,11 @@ public sealed class ParentTests : IAsyncLifetime
     public async Task Host_waits_for_a_missing_parent_and_then_installs_routes_through_it()
     {
         var network = await Create(("parent", "eth0"), ("parent@h2", "ens5"));
-        await Eventually.True(() => _two.ReadModels.Waiting.Current.ContainsKey(network), "h2 says what it waits for");
-        var why = _two.ReadModels.Waiting.Current[network];
+        await Eventually.True(
+            () => _two.ReadModels.AttachFailures.Current.ContainsKey(network),
+            "h2 says what it waits for"
+        );
+        var why = _two.ReadModels.AttachFailures.Current[network];
         Assert.Equal(RefusalCodes.ParentMissing, why.Code);
         Assert.Contains("ens5", why.Text, StringComparison.Ordinal);
         _two.Kernel.AddSandbox("/run/netns/c0");
@@ -51,7 +54,7 @@ public sealed class ParentTests : IAsyncLifetime
         _two.Kernel.AddLink("ens5", "10.0.0.3/24");
 
         await Eventually.True(
-            () => _two.View.Networks.ContainsKey(network) && _two.ReadModels.Waiting.Current.IsEmpty,
+            () => _two.View.Networks.ContainsKey(network) && _two.ReadModels.AttachFailures.Current.IsEmpty,
             "h2 has attached it"
         );
         var there = await _two.Join("web", "c2");

@@ -115,7 +115,7 @@ public sealed class PeerWatchActorTests : TestKit
     public async Task Peer_state_follows_membership_without_marking_hops_dead()
     {
         Start(null);
-        Assert.Equal(PeerState.Stale, _node.ReadModels.Peers.Current.StateOf(Peer));
+        Assert.Equal(PeerState.Stale, _node.ReadModels.Peers.Current.GetState(Peer));
         foreach (
             var (reachable, state) in new[]
             {
@@ -126,17 +126,17 @@ public sealed class PeerWatchActorTests : TestKit
         )
         {
             _node.ReadModels.Cluster.Current = new([new(Peer, "10.0.0.2:4053", "Up", reachable, false, false)], null);
-            await Becomes(b => b.StateOf(Peer) == state, state.ToString());
+            await Becomes(b => b.GetState(Peer) == state, state.ToString());
         }
 
         _node.ReadModels.Cluster.Current = ClusterReadModel.Empty;
-        await Becomes(b => b.StateOf(Peer) == PeerState.Stale, "stale");
+        await Becomes(b => b.GetState(Peer) == PeerState.Stale, "stale");
         Assert.Empty(_node.ReadModels.Peers.Current.Dead);
     }
 
     private void Start(Func<Action<ulong>, IEcho>? open)
     {
-        var lanes = new KernelLanes(Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)_kernelGate.Open)), []);
+        var lanes = new NetlinkWorkerPool(Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)_kernelGate.Open)), []);
         _node.ReadModels.Hops.Current = [Hop];
         Sys.ActorOf(
             Props.Create<PeerWatchActor>(_node, lanes, new ProbeSettings(TimeSpan.FromMilliseconds(10), 3, open))
@@ -167,11 +167,11 @@ public sealed class PeerWatchActorTests : TestKit
 
         public void Answer(ulong number) => _answered(number);
 
-        public void Ask(Ip address, int link, ulong number)
+        public void SendProbe(Ip address, int link, ulong nonce)
         {
             Asked.Enqueue((address, link));
             if (Answers)
-                _answered(number);
+                _answered(nonce);
         }
 
         public void Dispose() { }

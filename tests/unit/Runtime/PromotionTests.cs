@@ -180,7 +180,7 @@ public sealed class PromotionTests : IAsyncLifetime
         var winner = rivals.MinBy(h => h.View.Host.Id)!;
         Assert.IsType<PromotedReply>(replies[Array.IndexOf(rivals, winner)]);
         await AreHealthy(winner, All);
-        Assert.Single(_one.ReadModels.Cluster.Current.Members, m => m.MayRegistry);
+        Assert.Single(_one.ReadModels.Cluster.Current.Members, m => m.CanRunRegistry);
     }
 
     [Fact]
@@ -207,7 +207,7 @@ public sealed class PromotionTests : IAsyncLifetime
             () =>
                 from host in hosts
                 let cluster = host.ReadModels.Cluster.Current
-                let problems = string.Join(' ', NodeProblems.Of(host.ReadModels))
+                let problems = string.Join(' ', NodeProblems.List(host.ReadModels))
                 where
                     problems.Length > 0
                     || cluster.Registry != $"ipvland@127.0.0.1:{registry.Port}"

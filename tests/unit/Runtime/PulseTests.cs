@@ -29,7 +29,7 @@ public sealed class PulseTests : IAsyncLifetime
 
     public Task InitializeAsync()
     {
-        _system.ActorOf(Props.Create<PulseActor>((Action)(() => Interlocked.Increment(ref _beats))));
+        _system.ActorOf(Props.Create<WatchdogActor>((Action)(() => Interlocked.Increment(ref _beats))));
         return Task.CompletedTask;
     }
 

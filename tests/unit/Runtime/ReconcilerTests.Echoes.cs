@@ -45,7 +45,7 @@ public sealed partial class ReconcilerTests
         await Pass();
         Join();
         Assert.Null((await Plug(fresh: true)).Fault);
-        _reconciler.Tell(new OwnRoute(DesiredKernel.UnreachableRouteOf(Peer.Destination)));
+        _reconciler.Tell(new OwnRoute(DesiredKernel.GetUnreachableRoute(Peer.Destination)));
         await Processed();
         var looks = _kernel.Observations;
         _reconciler.Tell(new KernelChanged(KernelChanges.Slaves | KernelChanges.Routes));

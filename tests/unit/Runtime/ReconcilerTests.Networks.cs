@@ -81,7 +81,7 @@ public partial class ReconcilerTests
         Attach("eth0");
         _kernel.SetLink("eth0", up: false);
         Assert.False(await Follow());
-        Assert.Contains("eth0 is down", (await Pass()).Of(Network)?.Text, StringComparison.Ordinal);
+        Assert.Contains("eth0 is down", (await Pass()).GetNetworkProblem(Network)?.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -97,5 +97,5 @@ public partial class ReconcilerTests
     }
 
     private async Task<bool> Follow(HostNetworkState? gone = null) =>
-        (await _reconciler.Ask<NetworkFollowed>(new FollowNetwork(Network, gone), Patience)).IsDone;
+        (await _reconciler.Ask<NetworkSynced>(new SyncNetwork(Network, gone), Patience)).IsDone;
 }

@@ -149,7 +149,7 @@ public sealed partial class ReconcilerTests
     }
 
     /// <summary>
-    /// The caller may time out before the unplug runs, so KeepEndpoint can arrive while the unplug is still queued.
+    /// The caller may time out before the unplug runs, so CancelUnplug can arrive while the unplug is still queued.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -165,7 +165,7 @@ public sealed partial class ReconcilerTests
         await (isLate ? Processed() : pass);
         var unplug = Unplug();
         await (isLate ? Processed() : unplug);
-        _reconciler.Tell(new KeepEndpoint(Web));
+        _reconciler.Tell(new CancelUnplug(Web));
         held.Set();
         await pass;
         Assert.Null((await unplug).Fault);
@@ -176,7 +176,7 @@ public sealed partial class ReconcilerTests
         Assert.Equal(1, (await ExpectMsgAsync<KernelReport>(Patience)).Writes);
         Assert.Contains("ipvlan", _kernel.ToString(), StringComparison.Ordinal);
 
-        _reconciler.Tell(new KeepEndpoint(Web)); // nothing was deleted, so no scan is needed
+        _reconciler.Tell(new CancelUnplug(Web)); // nothing was deleted, so no scan is needed
         await Processed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
         await Processed();
@@ -215,7 +215,7 @@ public sealed partial class ReconcilerTests
 
     private Task<SlaveHandled> Plug(bool fresh) =>
         _reconciler.Ask<SlaveHandled>(
-            new PlugEndpoint(DesiredKernel.SlaveOf(_node.View.Current.Endpoints[Web], _node.View.Current)!, fresh),
+            new PlugEndpoint(DesiredKernel.GetSlave(_node.View.Current.Endpoints[Web], _node.View.Current)!, fresh),
             Patience
         );
 

@@ -47,14 +47,15 @@ public sealed partial class ReconcilerTests
     }
 
     private static Route ByTunnel(string block) =>
-        Route.ByTunnel(Prefix.Parse(block), Ip.Parse("10.2.0.3"), LinkName.Parse("eth0"));
+        Route.ViaTunnel(Prefix.Parse(block), Ip.Parse("10.2.0.3"), LinkName.Parse("eth0"));
 
     private async Task HasTunnels(params Route[] routes)
     {
         await Processed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
         await Eventually.True(
-            () => _kernel.Observe([]).Tunnels?.Hops.SetEquals(routes.Select(r => TunnelHop.Of(r)!.Value)) == true,
+            () =>
+                _kernel.Observe([]).Tunnels?.Hops.SetEquals(routes.Select(r => TunnelHop.FromRoute(r)!.Value)) == true,
             "the tunnels follow the routes"
         );
     }

@@ -40,7 +40,7 @@ public sealed partial class ReconcilerTests : TestKit
     private readonly FakeKernel _kernel = new();
     private readonly KernelGate _kernelGate;
     private readonly NodeContext _node;
-    private readonly KernelLanes _lanes;
+    private readonly NetlinkWorkerPool _lanes;
     private readonly IActorRef _reconciler;
     private readonly Sandbox _sandbox;
 
@@ -62,7 +62,7 @@ public sealed partial class ReconcilerTests : TestKit
         {
             Fabric = new(BetweenRacks.Tunnel, new(Ip.Parse("10.0.0.1"), 4055)),
         };
-        _lanes = new KernelLanes(Lane(), [Lane()]);
+        _lanes = new NetlinkWorkerPool(Lane(), [Lane()]);
         _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, _lanes));
     }
 
@@ -129,7 +129,7 @@ public sealed partial class ReconcilerTests : TestKit
 
         var other = Peer with { NextHop = Ip.Parse("10.0.0.3") };
         _reconciler.Tell(Routes([other]), TestActor); // after a restart, a delta arrives before the full set
-        await ExpectMsgAsync<AllPeerRoutes>(Patience);
+        await ExpectMsgAsync<ResendPeerRoutes>(Patience);
         Assert.Equal(0, (await Pass()).Writes);
         _reconciler.Tell(All(other));
         await Pass();
@@ -237,7 +237,7 @@ public sealed partial class ReconcilerTests : TestKit
         await Pass();
         _kernel.RemoveSandbox(_sandbox.Path);
         var report = await Pass();
-        Assert.Equal((Web, 0), (Assert.Single(report.Gone), report.Writes));
+        Assert.Equal((Web, 0), (Assert.Single(report.VanishedEndpoints), report.Writes));
     }
 
     /// <summary>
@@ -276,10 +276,10 @@ public sealed partial class ReconcilerTests : TestKit
         Assert.Contains("ipvlan", _kernel.ToString(), StringComparison.Ordinal);
     }
 
-    private static PeerRoutes All(params Route[] all) => new(IsWhole: true, [.. all], []);
+    private static PeerRoutes All(params Route[] all) => new(IsFullTable: true, [.. all], []);
 
     private static PeerRoutes Routes(Route[] adds, params Route[] removes) =>
-        new(IsWhole: false, [.. adds], [.. removes]);
+        new(IsFullTable: false, [.. adds], [.. removes]);
 
     private IActorRef Lane() => Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)_kernelGate.Open));
 

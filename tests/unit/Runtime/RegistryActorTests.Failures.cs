@@ -76,7 +76,7 @@ public sealed partial class RegistryActorTests
     {
         var two = CreateTestProbe();
         _hosts.Known[Two] = two;
-        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 20)));
+        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
         await two.ExpectMsgAsync<HostReportRequest>(Patience);
         Gate.Of(Sys).Refused = typeof(ClaimRecovered);
         _hosts.Known[One] = Sys.ActorOf(Props.Create<Willing>(One));
@@ -102,7 +102,7 @@ public sealed partial class RegistryActorTests
         _hosts.Known.Remove(One);
         Gate.Of(Sys).Refused = null;
         Start();
-        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 20)));
+        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
     }
 
     private async Task StartsAgain()

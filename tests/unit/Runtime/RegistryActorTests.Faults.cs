@@ -85,7 +85,7 @@ public sealed partial class RegistryActorTests
     {
         await Stop();
         _published = CreateTestProbe();
-        Sys.ActorOf(Props.Create<UndeliveredActor>(true));
+        Sys.ActorOf(Props.Create<DeadLetterReplyActor>(true));
         _registry = Sys.ActorOf(RegistryActor.Supervised(_node, _hosts, _published).Props);
         await Ask(new RegisterHostRequest(At(One), "h1"));
         await Ask(new RegisterHostRequest(At(Two), "h2"));

@@ -43,13 +43,13 @@ public sealed partial class RegistryActorTests
     {
         await Create(Id('a'), "web");
         var first = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
-        Assert.Null(first.Before);
+        Assert.Null(first.PreviousOwner);
         Assert.IsType<BlocksReleased>(
             await Ask(new ReleaseBlocksRequest(At(Two), Id('a'), [new(first.Block, first.Epoch)]))
         );
         var wanted = new ClaimBlockRequest(At(One), Id('a'), Subnet, first.Block.First.Offset(2));
-        Assert.Equal(Two, Assert.IsType<BlockGranted>(await Ask(wanted)).Before);
-        Assert.Equal(Two, Assert.IsType<BlockGranted>(await Ask(wanted)).Before); // retry after a lost reply
+        Assert.Equal(Two, Assert.IsType<BlockGranted>(await Ask(wanted)).PreviousOwner);
+        Assert.Equal(Two, Assert.IsType<BlockGranted>(await Ask(wanted)).PreviousOwner); // retry after a lost reply
     }
 
     [Fact]
@@ -163,7 +163,7 @@ public sealed partial class RegistryActorTests
         var lend = await two.ExpectMsgAsync<LendRequest>(Patience);
         Assert.Equal(
             new BlockOwner(One, lend.Epoch, IsOffered: true),
-            (await Catalogue()).Networks[Id('a')].OwnerOf(Prefix.Parse("10.1.0.9/32"))
+            (await Catalogue()).Networks[Id('a')].FindOwner(Prefix.Parse("10.1.0.9/32"))
         );
         two.Reply(new AddressLoan(Id('a'), lend.Address, lend.Epoch, null));
         Assert.Equal(new BlockGranted(Id('a'), Prefix.Parse("10.1.0.9/32"), lend.Epoch), await wanted);

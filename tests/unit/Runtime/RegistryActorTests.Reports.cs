@@ -21,7 +21,7 @@ public sealed partial class RegistryActorTests
         Assert.True(parts.Length > 3);
         Assert.All(parts, p => Assert.True(p.Part.Changes.Sum(c => c.Bytes) < 64_000));
 
-        Refused("grants nothing", await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 5_000)));
+        Refused("grants nothing", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
         await Wanted(0);
         two.Reply(HostReportParts.Split(Two, Seen(version: 4_999))[0]); // part of an older report
         await Wanted(1);
@@ -34,7 +34,7 @@ public sealed partial class RegistryActorTests
             if (n == 1)
             {
                 await Wanted(2); // dropped; the next registration requests it again
-                Refused("grants nothing", await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 5_000)));
+                Refused("grants nothing", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
             }
 
             if (n < parts.Length - 1)
@@ -45,7 +45,7 @@ public sealed partial class RegistryActorTests
         await one.ExpectMsgAsync<HostReportRequest>(Patience);
         one.Reply(HostReportParts.Split(One, Domain.Registry.Catalogue.Empty).Single());
         await Eventually.True(
-            async () => await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 5_000)) is HostKnown,
+            async () => await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)) is HostKnown,
             "the registry grants again"
         );
         Assert.Equal(Blocks, Assert.Single((await Catalogue()).Networks).Value.Blocks.Count);
@@ -80,7 +80,7 @@ public sealed partial class RegistryActorTests
         var subnet = Prefix.Parse("10.64.0.0/10");
         var blocks = Enumerable
             .Range(0, Blocks)
-            .ToPrefixMap(n => subnet.Nth(26, (ulong)n), n => new BlockOwner(Two, n + 1));
+            .ToPrefixMap(n => subnet.GetSubnet(26, (ulong)n), n => new BlockOwner(Two, n + 1));
         return Domain.Registry.Catalogue.Empty with
         {
             Version = version,

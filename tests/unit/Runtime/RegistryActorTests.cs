@@ -196,7 +196,7 @@ public sealed partial class RegistryActorTests : TestKit
                 await Ask(new RegisterHostRequest(At(Two), "h2", incarnation, 0, false, by))
             );
             Assert.Equal((await Catalogue()).Version, known.Version);
-            return known.Later;
+            return known.LaterIncarnation;
         }
     }
 
@@ -231,18 +231,19 @@ public sealed partial class RegistryActorTests : TestKit
             Domain.Registry.Catalogue.Empty.Networks.Add(Id('a'), new(spec, DateTimeOffset.UnixEpoch, owners, 6))
         );
 
-        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 20)));
+        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
         await two.ExpectMsgAsync<HostReportRequest>(Patience);
         Refused("grants nothing", await Ask(Creation(Id('b'), "new")));
         two.Reply(HostReportParts.Split(Two, seen).Single());
         await Eventually.True(
             async () =>
-                await Ask(new RegisterHostRequest(At(Two), "h2", 1, Seen: 20)) is RegistryRefused { Reason.Text: var t }
+                await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20))
+                    is RegistryRefused { Reason.Text: var t }
                 && t.Contains("waits for h1;", StringComparison.Ordinal),
             "the host that is only known by hearsay is waited for"
         );
 
-        Refused("waits for h1", await Ask(new RegisterHostRequest(At(One), "h1", 4, Seen: 19)));
+        Refused("waits for h1", await Ask(new RegisterHostRequest(At(One), "h1", 4, SeenVersion: 19)));
         await one.ExpectMsgAsync<HostReportRequest>(Patience);
         one.Reply(
             HostReportParts
@@ -261,7 +262,7 @@ public sealed partial class RegistryActorTests : TestKit
         );
 
         await Eventually.True(
-            async () => await Ask(new RegisterHostRequest(At(One), "h1", 4, Seen: 20)) is HostKnown,
+            async () => await Ask(new RegisterHostRequest(At(One), "h1", 4, SeenVersion: 20)) is HostKnown,
             "the registry grants again"
         );
         var catalogue = await Catalogue();
@@ -274,7 +275,7 @@ public sealed partial class RegistryActorTests : TestKit
             entry.Blocks.Select(b => (b.Key, b.Value))
         );
         var granted = Assert.IsType<BlockGranted>(
-            await Ask(new ClaimBlockRequest(At(Two), Id('a'), spec.Subnets[0].Prefix, null, Seen: 4))
+            await Ask(new ClaimBlockRequest(At(Two), Id('a'), spec.Subnets[0].Prefix, null, SeenEpoch: 4))
         );
         Assert.Equal(8, granted.Epoch);
 
@@ -368,15 +369,15 @@ public sealed partial class RegistryActorTests : TestKit
         /// </summary>
         public Dictionary<HostId, (Address At, bool OnlyUnconfirmed)> Others { get; } = [];
 
-        public Address? OtherOf(HostId host, Address asker, bool mustConfirm) =>
+        public Address? FindDuplicate(HostId host, Address claimant, bool mustConfirm) =>
             Others.TryGetValue(host, out var other) && (mustConfirm || !other.OnlyUnconfirmed) ? other.At : null;
 
         /// <summary>The hosts whose members were downed, each with the address that was exempt.</summary>
         public List<(HostId Host, Address? But)> Downed { get; } = [];
 
-        public bool DownLost(HostId host, Address? but = null)
+        public bool DownUnreachable(HostId host, Address? except = null)
         {
-            Downed.Add((host, but));
+            Downed.Add((host, except));
             return false;
         }
     }

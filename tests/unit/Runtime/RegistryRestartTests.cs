@@ -35,7 +35,7 @@ public sealed class RegistryRestartTests
         await using var one = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports);
         await using var two = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports);
         await two.Start();
-        await Eventually.True(() => two.ReadModels.Cluster.Current.Trouble is not null, "it is searching");
+        await Eventually.True(() => two.ReadModels.Cluster.Current.Problem is not null, "it is searching");
         Assert.Equal(RefusalCodes.RegistryUnreachable, await JoinError());
 
         await one.Start();

@@ -90,7 +90,7 @@ public sealed class RouteTableTests : TestKit
         var told = await Told();
         Assert.Equal(
             (Incarnation, 2, ad, ad),
-            (told.Incarnation, told.Version, Assert.Single(told.Told), Assert.Single(told.All))
+            (told.Incarnation, told.Version, Assert.Single(told.Advertised), Assert.Single(told.All))
         );
 
         _table.Tell(OwnRoutesChanged.Instance); // no change, so the version must not advance
@@ -138,7 +138,7 @@ public sealed class RouteTableTests : TestKit
         Catalogue(Theirs);
 
         Assert.Equal(Route.ToPeer(Theirs, Ip.Parse("10.0.0.2"), LinkName.Parse("eth0")), Assert.Single(await Wanted()));
-        Assert.True(Assert.Single(_node.ReadModels.Routes.Current.Told).Verdict.IsAccepted);
+        Assert.True(Assert.Single(_node.ReadModels.Routes.Current.Advertised).Verdict.IsAccepted);
     }
 
     [Theory]
@@ -153,7 +153,7 @@ public sealed class RouteTableTests : TestKit
         await _reconciler.ExpectNoMsgAsync(TimeSpan.Zero);
         Assert.Contains(
             why,
-            Assert.Single(_node.ReadModels.Routes.Current.Told).Verdict.Why!.Reason,
+            Assert.Single(_node.ReadModels.Routes.Current.Advertised).Verdict.Rejection!.Reason,
             StringComparison.Ordinal
         );
     }
@@ -168,13 +168,13 @@ public sealed class RouteTableTests : TestKit
         Assert.Single((await Changed()).Adds);
         Catalogue(Theirs, next);
         var changed = await Changed();
-        Assert.Equal((false, next), (changed.IsWhole, Assert.Single(changed.Adds).Destination));
+        Assert.Equal((false, next), (changed.IsFullTable, Assert.Single(changed.Adds).Destination));
         Catalogue(next);
         changed = await Changed();
-        Assert.Equal((false, Theirs), (changed.IsWhole, Assert.Single(changed.Removes).Destination));
-        _table.Tell(AllPeerRoutes.Instance, _reconciler.Ref); // simulates a reconciler restart
+        Assert.Equal((false, Theirs), (changed.IsFullTable, Assert.Single(changed.Removes).Destination));
+        _table.Tell(ResendPeerRoutes.Instance, _reconciler.Ref); // simulates a reconciler restart
         changed = await Changed();
-        Assert.Equal((true, next), (changed.IsWhole, Assert.Single(changed.Adds).Destination));
+        Assert.Equal((true, next), (changed.IsFullTable, Assert.Single(changed.Adds).Destination));
         Sys.EventStream.Publish(_node.ReadModels.Kernel.Current); // no change that affects routes
         await Processed();
         await _reconciler.ExpectNoMsgAsync(TimeSpan.Zero);
@@ -190,7 +190,7 @@ public sealed class RouteTableTests : TestKit
         Hear(lie);
         Assert.Equal(
             (Theirs.ToString(), RejectCodes.NextHop),
-            await ExpectMsgAsync<RouteRejected>(Patience) is var e ? (e.What, e.Code) : default
+            await ExpectMsgAsync<RouteRejected>(Patience) is var e ? (e.Subject, e.Code) : default
         );
         _table.Tell(
             new FeedRefused(FeedId.Routes(Other), new(1, 9), FeedOutcome.Unproven, "akka.tcp://ipvland@10.0.0.9:4053")
@@ -241,14 +241,14 @@ public sealed class RouteTableTests : TestKit
         _kernel.AddRoute(own);
         Look();
         Assert.Equal(("installed", "native", ""), Shown());
-        Assert.DoesNotContain(NodeProblems.Of(_node.ReadModels), p => p.Contains("BIRD", StringComparison.Ordinal));
+        Assert.DoesNotContain(NodeProblems.List(_node.ReadModels), p => p.Contains("BIRD", StringComparison.Ordinal));
 
         Route[] ours = [theirs, own];
         _node.ReadModels.Kernel.Current = _node.ReadModels.Kernel.Current with
         {
-            Overruled = ours.ToImmutableDictionary(
+            ShadowedRoutes = ours.ToImmutableDictionary(
                 r => r.Destination,
-                r => new RouteOverruled(r, theirs with { Destination = r.Destination, Protocol = 12, Metric = 32 })
+                r => new ShadowedRoute(r, theirs with { Destination = r.Destination, Protocol = 12, Metric = 32 })
             ),
         };
         Assert.Equal(
@@ -259,7 +259,7 @@ public sealed class RouteTableTests : TestKit
             ),
             Shown()
         );
-        Assert.Contains(NodeProblems.Of(_node.ReadModels), p =>
+        Assert.Contains(NodeProblems.List(_node.ReadModels), p =>
             p.StartsWith(
                 "block 10.1.0.0/26 is this host's, but a route by BIRD leads elsewhere",
                 StringComparison.Ordinal
@@ -268,14 +268,15 @@ public sealed class RouteTableTests : TestKit
 
         (string, string, string) Shown()
         {
-            var shown = Assert.Single(ShownRoutes.Of(_node), r => r.Prefix == Theirs);
+            var shown = Assert.Single(RouteListBuilder.Build(_node), r => r.Prefix == Theirs);
             return (shown.Kernel, shown.Path, shown.Reason);
         }
     }
 
-    private static HopAd Hop(string address) => new(Network, IpFamily.V4, Ip.Parse(address));
+    private static HopAdvertisement Hop(string address) => new(Network, IpFamily.V4, Ip.Parse(address));
 
-    private void Hear(params HopAd[] ads) => _table.Tell(new HopsHeard(Other, ads.Length == 0, [.. ads], [], []));
+    private void Hear(params HopAdvertisement[] ads) =>
+        _table.Tell(new PeerHopsUpdate(Other, ads.Length == 0, [.. ads], [], []));
 
     private void Happened(params HostNetworkEvent[] events)
     {

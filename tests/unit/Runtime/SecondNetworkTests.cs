@@ -174,7 +174,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
         await _node.Granted<EndpointReply>(Second("two"));
         Assert.Equal(
             "default via 2001:db8:2::1 dev eth1 proto 3 metric 1024",
-            Assert.Single(Showing.RoutesOf(Named("second"), _node.Context.ReadModels)).ToString()
+            Assert.Single(StateItems.GetRoutes(Named("second"), _node.Context.ReadModels)).ToString()
         );
         await _node.Agrees();
     }
@@ -197,20 +197,20 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     public async Task Endpoint_is_degraded_but_stays_joined_while_its_parent_is_missing()
     {
         await _node.Join("one", "c1");
-        Assert.Equal("joined", Showing.Endpoint(Named("c1"), _node.Context.ReadModels).Word);
-        Assert.NotEqual(0, Showing.LinkOf(Named("c1"), _node.Context.ReadModels)?.Mtu);
+        Assert.Equal("joined", StateItems.GetEndpoint(Named("c1"), _node.Context.ReadModels).DisplayState);
+        Assert.NotEqual(0, StateItems.GetLink(Named("c1"), _node.Context.ReadModels)?.Mtu);
 
         _host.Kernel.RemoveLink("eth0");
         await _node.Reconcile();
-        var shown = Assert.Single(Showing.Endpoints(_node.Context.ReadModels));
-        Assert.Equal("degraded", shown.Word);
+        var shown = Assert.Single(StateItems.ListEndpoints(_node.Context.ReadModels));
+        Assert.Equal("degraded", shown.DisplayState);
         Assert.Contains("eth0", shown.Reason, StringComparison.Ordinal);
         Assert.True(shown.State.IsJoined);
 
         _host.Kernel.AddLink("eth0", "10.0.0.1/24");
         await _node.Reconcile();
         await Eventually.True(
-            () => Showing.Endpoint(Named("c1"), _node.Context.ReadModels).Word == "joined",
+            () => StateItems.GetEndpoint(Named("c1"), _node.Context.ReadModels).DisplayState == "joined",
             "its link is back"
         );
     }
@@ -238,5 +238,5 @@ public sealed class SecondNetworkTests : IAsyncLifetime
             .Select(l => l[l.IndexOf("default", StringComparison.Ordinal)..]);
 
     private int Routes(string name) =>
-        Showing.RoutesOf(Named(name), _node.Context.ReadModels).Count(r => r.Destination.IsDefault);
+        StateItems.GetRoutes(Named(name), _node.Context.ReadModels).Count(r => r.Destination.IsDefault);
 }

@@ -38,7 +38,7 @@ internal sealed class TallyActor(string id) : DeciderActor<TallyDecider, Take, T
 {
     private int _happened;
 
-    protected override void Happened(Taken @event) => _happened += @event.Count;
+    protected override void OnEventPersisted(Taken @event) => _happened += @event.Count;
 
     protected override void OnCommand(object message)
     {
@@ -49,7 +49,7 @@ internal sealed class TallyActor(string id) : DeciderActor<TallyDecider, Take, T
                 break;
             case TakeTogether together:
                 var asker = Sender;
-                Together(() =>
+                PersistAsBatch(() =>
                 {
                     foreach (var count in together.Counts)
                         Take(count, asker);

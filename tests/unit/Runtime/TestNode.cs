@@ -66,8 +66,8 @@ internal sealed class TestNode
         )
         {
             Journal = host.Identity,
-            Remembered = endpoints => HostJournal.Remembered(host.Journal, endpoints),
-            FindNetworks = isKnown => Task.Run(() => JournaledNetworks.In(host.Journal, isKnown)),
+            FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(host.Journal, endpoints),
+            FindNetworks = isKnown => Task.Run(() => JournaledNetworks.Find(host.Journal, isKnown)),
         };
         _system = ActorSystem.Create(
             "host",
@@ -192,13 +192,13 @@ internal sealed class TestNode
 
     private async Task StartActors()
     {
-        _system.ActorOf(Props.Create<UndeliveredActor>(false), "undelivered");
+        _system.ActorOf(Props.Create<DeadLetterReplyActor>(false), "undelivered");
         await _system
-            .ActorOf(Props.Create<CatalogueKeeperActor>(Context), "catalogue")
-            .Ask<Done>(CatalogueKeeperActor.Load.Instance, Patience);
+            .ActorOf(Props.Create<CatalogueCacheActor>(Context), "catalogue")
+            .Ask<Done>(CatalogueCacheActor.Load.Instance, Patience);
         var self = _system.ActorOf(HostActor.Supervised(Context), "host");
         Assert.IsType<HostState>(await self.Ask<object>(HostActor.Start.Instance, Patience));
-        var lanes = new KernelLanes(Lane("netlink"), [Lane("netlink-delete-1"), Lane("netlink-delete-2")]);
+        var lanes = new NetlinkWorkerPool(Lane("netlink"), [Lane("netlink-delete-1"), Lane("netlink-delete-2")]);
         Reconciler = _system.ActorOf(ReconcilerActor.Supervised(Context, lanes).Props, "kernel");
         Cluster = _system.ActorOf(Props.Create<LocalCluster>(Context, _host.IsAlone), "cluster");
         var routes = _system.ActorOf(Props.Create<RouteTableActor>(Context, Reconciler, Cluster), "routes");
@@ -256,7 +256,7 @@ internal sealed class TestNode
         var desired = DesiredKernel.From(stored, []);
         var delta = KernelDelta.Between(desired, _host.Kernel.Observe(_host.Sandboxes));
         foreach (var op in delta.Ops)
-            yield return "the kernel lacks: " + KernelText.Of(op);
+            yield return "the kernel lacks: " + KernelText.Format(op);
         foreach (var gone in delta.Gone)
             yield return $"endpoint {gone} has no namespace";
         var catalogue = Context.ReadModels.Catalogue.Current;
@@ -293,9 +293,9 @@ internal sealed class TestNode
             }
         }
 
-        foreach (var endpoint in stored.EndpointsOf(id))
+        foreach (var endpoint in stored.GetEndpoints(id))
         {
-            if (!network.AddressesOf(endpoint.Endpoint).SequenceEqual(endpoint.Addresses))
+            if (!network.GetAddresses(endpoint.Endpoint).SequenceEqual(endpoint.Addresses))
             {
                 yield return $"endpoint {endpoint.Name} has {string.Join(", ", endpoint.Addresses)}, which it "
                     + "does not hold";

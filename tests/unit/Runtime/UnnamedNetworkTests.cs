@@ -65,7 +65,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
         node = await _host.Start();
         await Eventually.True(() => node.Context.ReadModels.Conflicts.Any(c => c.Network == web), "it is known");
 
-        Assert.Contains(NodeProblems.Of(node.Context.ReadModels), p =>
+        Assert.Contains(NodeProblems.List(node.Context.ReadModels), p =>
             p.Contains($"ipvlanctl network rm {web}", StringComparison.Ordinal)
         );
         Assert.Equal(

@@ -51,7 +51,7 @@ public sealed class OutputEscapingTests
     public void Cni_result_escapes_control_characters_and_keeps_the_value()
     {
         using var output = new MemoryStream();
-        cni::IpvlanActors.Cni.Results.Write(output, json => json.WriteString("msg", Label));
+        cni::IpvlanActors.Cni.CniResultWriter.Write(output, json => json.WriteString("msg", Label));
         AssertEscaped(Encoding.UTF8.GetString(output.ToArray()));
         using var result = JsonDocument.Parse(output.ToArray());
         Assert.Equal(Label, result.RootElement.GetProperty("msg").GetString());

@@ -49,7 +49,7 @@ public sealed class RevocationListTests : IAsyncLifetime
         else
             _second.Host.Restore(_backup);
         await _second.Start();
-        var watch = RevocationListWatch.Run(_second.Facts, CancellationToken.None);
+        var watch = RevocationListMonitor.Run(_second.Facts, CancellationToken.None);
         var conditions = _second.Host.ReadModels.Reported;
 
         await using (
@@ -62,11 +62,11 @@ public sealed class RevocationListTests : IAsyncLifetime
             await Assert.ThrowsAsync<TimeoutException>(() => request);
         }
 
-        Assert.Single(conditions.Of(HealthCodes.RevocationListMissing));
+        Assert.Single(conditions.Get(HealthCodes.RevocationListMissing));
 
         await _first.Start();
         await watch.WaitAsync(TimeSpan.FromSeconds(90));
-        Assert.Empty(conditions.Of(HealthCodes.RevocationListMissing));
+        Assert.Empty(conditions.Get(HealthCodes.RevocationListMissing));
         await EnforcesTheList(_second);
     }
 

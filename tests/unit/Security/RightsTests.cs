@@ -107,12 +107,12 @@ public sealed class RightsTests : IAsyncLifetime
             .Where(t => Table.All(r => r.Command?.GetType() != t))
             .Append(typeof(FutureCommand))
             .Select(t => new Row(Admin, null, (INodeCommand)RuntimeHelpers.GetUninitializedObject(t)));
-        var rights = new AskerRights(_host.Host.ReadModels);
+        var rights = new CommandAuthorizer(_host.Host.ReadModels);
         foreach (var row in Table.Where(r => r.Command is not null).Concat(unlisted))
         {
             foreach (var role in Enum.GetValues<CallerRole>())
             {
-                var (caller, command) = (new Asker("caller") { Role = role }, row.Command!);
+                var (caller, command) = (new Principal("caller") { Role = role }, row.Command!);
                 var refusal = rights.Check(command, caller);
                 Assert.True((refusal is null) == (role >= row.Required), $"{role}: {command.GetType().Name}");
                 if (refusal is not null)

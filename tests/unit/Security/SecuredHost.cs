@@ -39,7 +39,7 @@ internal sealed class SecuredHost : IAsyncDisposable
 
     public ClusterHost Host { get; }
 
-    public NodeFacts Facts { get; private set; } = null!;
+    public DaemonContext Facts { get; private set; } = null!;
 
     public WebApplication App => _api!.App!;
 
@@ -68,7 +68,7 @@ internal sealed class SecuredHost : IAsyncDisposable
     public HttpClient Http(Token token)
     {
         using var output = new StringWriter();
-        Assert.Equal(0, TokenCommand.Make(token, Tokens, output, TextWriter.Null));
+        Assert.Equal(0, TokenCommand.Create(token, Tokens, output, TextWriter.Null));
         var http = Http(certificate: null);
         http.DefaultRequestHeaders.Authorization = new("Bearer", output.ToString().Trim());
         return http;
@@ -78,7 +78,7 @@ internal sealed class SecuredHost : IAsyncDisposable
     {
         var handler = new SocketsHttpHandler { UseProxy = false };
         handler.SslOptions.RemoteCertificateValidationCallback = (_, server, _, _) =>
-            Trusted.Signed((X509Certificate2)server!);
+            Trusted.IsTrusted((X509Certificate2)server!);
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
         return new(handler) { BaseAddress = new(App.Urls.Single()) };
     }

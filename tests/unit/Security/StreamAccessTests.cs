@@ -36,7 +36,7 @@ public sealed class StreamAccessTests : IAsyncLifetime
         using var http =
             kind == "token"
                 ? _host.Http(
-                    new Token("eve", TokenRole.Read) { Until = DateOnly.FromDateTime(DateTime.UtcNow).AddDays(1) }
+                    new Token("eve", TokenRole.Read) { ValidUntil = DateOnly.FromDateTime(DateTime.UtcNow).AddDays(1) }
                 )
                 : _host.Http(SecuredHost.Authority.Of(CertificateRole.Reader, "eve").Certificate);
         using var unaffected = await OpenStream(other);

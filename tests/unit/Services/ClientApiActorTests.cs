@@ -58,8 +58,8 @@ public sealed class ClientApiActorTests : IAsyncLifetime
         {
             Cluster = new()
             {
-                Self = ClientReplies.Of(
-                    new IpvlanActors.Runtime.Watching.NodeShown(
+                Self = ClientReplies.ToProto(
+                    new IpvlanActors.Runtime.Watching.NodeStateItem(
                         "h1",
                         _node.Context.Host,
                         1,

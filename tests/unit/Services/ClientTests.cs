@@ -271,7 +271,7 @@ public sealed class ClientTests : ServedCluster
         await Hosts[1].Stop();
         await Hosts[1].Start(); // the older service member must not prevent the host from rejoining
         await Eventually.True(
-            () => Hosts[1].ReadModels.Cluster.Current is { Trouble: null, Members.Length: >= 4 },
+            () => Hosts[1].ReadModels.Cluster.Current is { Problem: null, Members.Length: >= 4 },
             "a host that is younger than the service is a member again",
             seconds: 60
         );

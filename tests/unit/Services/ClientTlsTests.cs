@@ -58,7 +58,7 @@ public sealed class ClientTlsTests
         await using var client = Client(port, Of(Ours.Of(CertificateRole.Client, "ci")), 60);
         Assert.Equal("web", (await client.CreateNetwork(new("web") { Subnets = ["10.1.0.0/24"] })).Name);
         var created = JournalReader.Read(host.Backup()).Single(e => e.Event is NetworkCreated);
-        Assert.Equal("certificate ci", created.Asker);
+        Assert.Equal("certificate ci", created.Principal);
 
         await using var reader = Client(port, Of(Ours.Of(CertificateRole.Reader, "eve")), 60);
         Assert.Equal("web", Assert.Single(await reader.Networks()).Name);

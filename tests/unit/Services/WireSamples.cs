@@ -47,7 +47,7 @@ internal static class WireSamples
 
     public static object[] All { get; } =
     [
-        ToWire.Of(
+        ToWire.Convert(
             new CreateNetwork("web")
             {
                 Subnets = ["10.1.0.0/16", "fd00::/64"],
@@ -61,14 +61,14 @@ internal static class WireSamples
                 Key = "once",
             }
         ),
-        ToWire.Of(new CreateNetwork("least")),
+        ToWire.Convert(new CreateNetwork("least")),
         new Wire.Request
         {
             Host = "h2",
             Needs = 1,
             RemoveNetwork = new() { Network = "web" },
         },
-        ToWire.Of(
+        ToWire.Convert(
             new JoinEndpoint("web", "pid:7")
             {
                 Name = "c1",
@@ -97,7 +97,7 @@ internal static class WireSamples
             },
         },
         new Wire.Request { Cluster = new() },
-        ToWire.Of(
+        ToWire.Convert(
             new FollowFrom
             {
                 Events = "7-0badcafe",
@@ -108,7 +108,7 @@ internal static class WireSamples
             },
             TimeSpan.FromSeconds(5)
         ),
-        ToWire.Of(new FollowFrom { Events = FollowFrom.Now, State = null }, TimeSpan.Zero),
+        ToWire.Convert(new FollowFrom { Events = FollowFrom.Now, State = null }, TimeSpan.Zero),
         new Wire.Reply
         {
             Refused = new()
@@ -278,9 +278,9 @@ internal static class WireSamples
             Traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
             RemoveEndpoint = new() { Endpoint = "c1" },
         },
-        ToWire.Of(new JoinEndpoint("web", "c1") { Addresses = ["10.1.0.2", "10.2.0.0/16", "::/0"] }),
-        ToWire.Of(new JoinEndpoint("web", "c1") { DefaultRoute = false }),
-        ToWire.Of(
+        ToWire.Convert(new JoinEndpoint("web", "c1") { Addresses = ["10.1.0.2", "10.2.0.0/16", "::/0"] }),
+        ToWire.Convert(new JoinEndpoint("web", "c1") { DefaultRoute = false }),
+        ToWire.Convert(
             new JoinEndpoint("web", "c1")
             {
                 IngressRate = 100_000_000,

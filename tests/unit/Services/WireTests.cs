@@ -127,7 +127,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
             "eth0",
             Assert
                 .IsType<IpvlanActors.Runtime.JoinEndpointCommand>(
-                    ClientCommands.Of(new Wire.Request { JoinEndpoint = new() })
+                    ClientCommands.FromProto(new Wire.Request { JoinEndpoint = new() })
                 )
                 .Interface
         );
@@ -168,18 +168,18 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
         switch (Serializer().FromBinary(bytes, manifest))
         {
             case Wire.Request { AskCase: Wire.Request.AskOneofCase.Follow } request:
-                Assert.InRange(ClientCommands.Of(request.Follow).Limit, 1, 100);
+                Assert.InRange(ClientCommands.FromProto(request.Follow).Limit, 1, 100);
                 break;
             case Wire.Request request:
-                _ = ClientCommands.Of(request);
+                _ = ClientCommands.FromProto(request);
                 break;
             case Wire.Reply reply:
                 _ = reply.News is null ? null : FromWire.News(reply.News, new());
                 _ = reply.Network is null ? null : FromWire.Detail(reply.Network);
                 _ = reply.Page?.Items.Select(FromWire.Item).ToList();
                 break;
-            case Unreadable unreadable:
-                Assert.NotEmpty(unreadable.Why);
+            case UnreadableMessage unreadable:
+                Assert.NotEmpty(unreadable.Reason);
                 break;
             case var other:
                 Assert.Fail($"{other}");
@@ -203,7 +203,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     }
 
     private string Unreadable(string manifest, params byte[] bytes) =>
-        Assert.IsType<Unreadable>(Serializer().FromBinary(bytes, manifest)).Why;
+        Assert.IsType<UnreadableMessage>(Serializer().FromBinary(bytes, manifest)).Reason;
 
     private ClientSerializer Serializer() => new((ExtendedActorSystem)Sys);
 }

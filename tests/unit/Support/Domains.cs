@@ -34,7 +34,7 @@ internal static class Domains
     );
 
     public static readonly Gen<Prefix> AnyPrefix = Gen.Select(AnyIp, Gen.Int[0, 128])
-        .Select((ip, length) => Prefix.Of(ip, length % (ip.BitWidth + 1)));
+        .Select((ip, length) => Prefix.Create(ip, length % (ip.BitWidth + 1)));
 
     public static Gen<T> OneOf<T>(params T[] values) => Gen.Int[0, values.Length - 1].Select(n => values[n]);
 
@@ -90,7 +90,7 @@ internal static class Domains
 
     public static TEvent[] Accepted<TEvent>(Decision<TEvent> decision) =>
         decision is Decision<TEvent>.Refused refused
-            ? throw new Xunit.Sdk.XunitException($"refused: {refused.Why}")
+            ? throw new Xunit.Sdk.XunitException($"refused: {refused.Reason}")
             : [.. ((Decision<TEvent>.Accepted)decision).Events];
 
     /// <summary>
@@ -98,7 +98,7 @@ internal static class Domains
     /// </summary>
     public static Refusal Refused<TEvent>(string code, Decision<TEvent> decision, params string[] words)
     {
-        var why = Assert.IsType<Decision<TEvent>.Refused>(decision).Why;
+        var why = Assert.IsType<Decision<TEvent>.Refused>(decision).Reason;
         return Refused(code, why, words);
     }
 

@@ -11,7 +11,7 @@ public sealed partial class FakeKernel
     private KernelFault? Create(CreateDummy op)
     {
         if (Find(op.Name) is not null)
-            return Errno.Fault(Errno.EEXIST, KernelText.Of(op));
+            return Errno.Fault(Errno.EEXIST, KernelText.Format(op));
         _links.Add(
             new(_nextIndex++, op.Name.Value)
             {
@@ -20,20 +20,20 @@ public sealed partial class FakeKernel
                 Up = true,
             }
         );
-        Change(KernelChanges.Links, KernelText.Of(op));
+        Change(KernelChanges.Links, KernelText.Format(op));
         return null;
     }
 
     private KernelFault? Create(CreateVlan op)
     {
         if (Find(op.Base) is not { } baseLink)
-            return Errno.Fault(Errno.ENODEV, KernelText.Of(op), $"there is no link {op.Base}");
+            return Errno.Fault(Errno.ENODEV, KernelText.Format(op), $"there is no link {op.Base}");
         if (Find(op.Name) is not null)
-            return Errno.Fault(Errno.EEXIST, KernelText.Of(op));
+            return Errno.Fault(Errno.EEXIST, KernelText.Format(op));
         if (baseLink.IsLoopback)
-            return Errno.Fault(Errno.EOPNOTSUPP, KernelText.Of(op), "8021q: VLANs not supported on device.");
+            return Errno.Fault(Errno.EOPNOTSUPP, KernelText.Format(op), "8021q: VLANs not supported on device.");
         if (_links.Exists(l => l.ParentIndex == baseLink.Index && l.Vlan == op.Id))
-            return Errno.Fault(Errno.EEXIST, KernelText.Of(op), "8021q: VLAN device already exists.");
+            return Errno.Fault(Errno.EEXIST, KernelText.Format(op), "8021q: VLAN device already exists.");
         if (!baseLink.Up)
             return Errno.Fault(Errno.ENETDOWN, $"ip link set {op.Name} up");
         _links.Add(
@@ -48,14 +48,14 @@ public sealed partial class FakeKernel
                 Running = baseLink.Running,
             }
         );
-        Change(KernelChanges.Links, KernelText.Of(op));
+        Change(KernelChanges.Links, KernelText.Format(op));
         return null;
     }
 
     private KernelFault? Create(CreateRuntimeLink op)
     {
         if (Find(op.Slave.Parent) is not { } parent)
-            return Errno.Fault(Errno.ENODEV, KernelText.Of(op), $"there is no link {op.Slave.Parent}");
+            return Errno.Fault(Errno.ENODEV, KernelText.Format(op), $"there is no link {op.Slave.Parent}");
         if (Find(op.Slave.Name) is { } there)
         {
             there.Alias = op.Slave.Alias;
@@ -73,36 +73,36 @@ public sealed partial class FakeKernel
                 Flag = op.Slave.Flag,
             }
         );
-        Change(KernelChanges.Links, KernelText.Of(op));
+        Change(KernelChanges.Links, KernelText.Format(op));
         return null;
     }
 
     private KernelFault? SetUp(SetLinkUp op)
     {
         if (Find(op.Name) is not { } link)
-            return Errno.Fault(Errno.ENODEV, KernelText.Of(op));
+            return Errno.Fault(Errno.ENODEV, KernelText.Format(op));
         if (link.Kind == "vlan" && _links.Find(l => l.Index == link.ParentIndex) is { Up: false })
-            return Errno.Fault(Errno.ENETDOWN, KernelText.Of(op));
+            return Errno.Fault(Errno.ENETDOWN, KernelText.Format(op));
         link.Up = true;
-        Change(KernelChanges.Links, KernelText.Of(op));
+        Change(KernelChanges.Links, KernelText.Format(op));
         return null;
     }
 
     private KernelFault? Set(SetTunnels op)
     {
         _tunnels = op.Tunnels;
-        Change(KernelChanges.Links, KernelText.Of(op));
+        Change(KernelChanges.Links, KernelText.Format(op));
         return null;
     }
 
     private KernelFault? SetMtu(SetLinkMtu op)
     {
         if (Find(op.Name) is not { } link)
-            return Errno.Fault(Errno.ENODEV, KernelText.Of(op));
+            return Errno.Fault(Errno.ENODEV, KernelText.Format(op));
         if (link.Kind == "vlan" && _links.Find(l => l.Index == link.ParentIndex)?.Mtu < op.Mtu)
-            return Errno.Fault(Errno.ERANGE, KernelText.Of(op));
+            return Errno.Fault(Errno.ERANGE, KernelText.Format(op));
         SetMtu(link, op.Mtu);
-        Change(KernelChanges.Links, KernelText.Of(op));
+        Change(KernelChanges.Links, KernelText.Format(op));
         return null;
     }
 
@@ -121,28 +121,33 @@ public sealed partial class FakeKernel
     private KernelFault? Delete(DeleteLink op)
     {
         if (Find(op.Name) is not { } link)
-            return Errno.Fault(Errno.ENODEV, KernelText.Of(op));
+            return Errno.Fault(Errno.ENODEV, KernelText.Format(op));
         if (link.Alias != op.Alias)
         {
             return Errno.Fault(
                 Errno.EEXIST,
-                KernelText.Of(op),
+                KernelText.Format(op),
                 $"it is not ours: its alias is '{link.Alias}', not '{op.Alias}'"
             );
         }
 
         Destroy(link);
-        Change(KernelChanges.Links, KernelText.Of(op));
+        Change(KernelChanges.Links, KernelText.Format(op));
         return null;
     }
 
     private KernelFault? Add(AddRoute op)
     {
-        var fault = Check(op.Route, op.Route.Device is { } device ? Find(device) : null, _routes, KernelText.Of(op));
+        var fault = Check(
+            op.Route,
+            op.Route.Device is { } device ? Find(device) : null,
+            _routes,
+            KernelText.Format(op)
+        );
         if (fault is not null)
             return fault;
         _routes.Add(op.Route);
-        Change(KernelChanges.Routes, KernelText.Of(op));
+        Change(KernelChanges.Routes, KernelText.Format(op));
         return null;
     }
 
@@ -152,9 +157,9 @@ public sealed partial class FakeKernel
             r.Key == op.Route.Key && r.Protocol == op.Route.Protocol && r.Kind == op.Route.Kind
         );
         if (index < 0)
-            return Errno.Fault(Errno.ESRCH, KernelText.Of(op));
+            return Errno.Fault(Errno.ESRCH, KernelText.Format(op));
         _routes.RemoveAt(index);
-        Change(KernelChanges.Routes, KernelText.Of(op));
+        Change(KernelChanges.Routes, KernelText.Format(op));
         return null;
     }
 

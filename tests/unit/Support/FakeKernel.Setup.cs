@@ -72,7 +72,7 @@ public sealed partial class FakeKernel
             Change(KernelChanges.Addresses);
         });
 
-    /// <summary>Sets the state that <see cref="Neighbours"/> reports for a hop. The default is reachable.</summary>
+    /// <summary>Sets the state that <see cref="CheckNeighbours"/> reports for a hop. The default is reachable.</summary>
     public void SetNeighbour(Hop hop, NeighbourState state)
     {
         lock (_lock)

@@ -16,7 +16,7 @@ public sealed partial class FakeKernel
             is not { } parent
         )
         {
-            return Errno.Fault(Errno.ENODEV, words, KernelText.NoParent(slave));
+            return Errno.Fault(Errno.ENODEV, words, KernelText.ParentNotFound(slave));
         }
 
         if (parent.IsLoopback)
@@ -84,17 +84,17 @@ public sealed partial class FakeKernel
     private KernelFault? Unplug(UnplugSlave op)
     {
         if (FindAnywhere(op.Sandbox) is not { } sandbox)
-            return Gone(op.Sandbox, KernelText.Of(op));
+            return Gone(op.Sandbox, KernelText.Format(op));
         if (Ours(sandbox, op.Alias, op.TemporaryName) is not { } link)
-            return Errno.Fault(Errno.ENODEV, KernelText.Of(op));
+            return Errno.Fault(Errno.ENODEV, KernelText.Format(op));
         Forget(sandbox, link);
-        Change(KernelChanges.Slaves, $"ip -n {KernelText.NameOf(op.Sandbox)} link del {link.Name}");
+        Change(KernelChanges.Slaves, $"ip -n {KernelText.GetNamespaceName(op.Sandbox)} link del {link.Name}");
         return null;
     }
 
     private KernelFault? Complete(Slave slave, FakeSandbox sandbox, FakeLink link, List<string> lines)
     {
-        if (slave.Bandwidth?.IsKeptBy(link.Bandwidth) == false)
+        if (slave.Bandwidth?.IsEnforcedBy(link.Bandwidth) == false)
         {
             link.Bandwidth = slave.Bandwidth;
             lines.Add($"tc dev {slave.Name} {slave.Bandwidth}");
@@ -112,7 +112,7 @@ public sealed partial class FakeKernel
         if (!link.Up)
             lines.Add(KernelText.SlaveUp(slave));
         link.Up = true;
-        foreach (var route in slave.Displaced.Where(sandbox.Routes.Remove))
+        foreach (var route in slave.DisplacedRoutes.Where(sandbox.Routes.Remove))
             lines.Add(KernelText.DeleteRoute(route, slave.Sandbox));
         foreach (var route in slave.Routes.Except(sandbox.Routes).ToArray())
         {
@@ -121,7 +121,7 @@ public sealed partial class FakeKernel
             if (Check(route, device, sandbox.Routes, words) is { } fault)
             {
                 return fault.Errno == Errno.EEXIST
-                    ? KernelText.IsTaken(route, sandbox.Routes.Find(r => r.Key == route.Key), slave.Sandbox)
+                    ? KernelText.RouteExistsFault(route, sandbox.Routes.Find(r => r.Key == route.Key), slave.Sandbox)
                     : fault;
             }
 

@@ -17,7 +17,7 @@ public sealed partial class FakeKernel
             Write(text, "", _routes);
             foreach (var (path, sandbox) in _sandboxes.OrderBy(s => s.Key, StringComparer.Ordinal))
             {
-                var into = $" -n {KernelText.NameOf(sandbox.Identity)}";
+                var into = $" -n {KernelText.GetNamespaceName(sandbox.Identity)}";
                 text.Append(CultureInfo.InvariantCulture, $"# {path}\n");
                 foreach (var link in sandbox.Links.Where(l => !l.IsLoopback).OrderBy(l => l.Name))
                     Write(text, into, link);
@@ -50,7 +50,7 @@ public sealed partial class FakeKernel
         if (link.Vlan is { } id)
             text.Append(CultureInfo.InvariantCulture, $" id {id}");
         if (link is { Mode: { } mode, Flag: { } flag })
-            text.Append(CultureInfo.InvariantCulture, $" mode {KernelText.Of(mode)} {KernelText.Of(flag)}");
+            text.Append(CultureInfo.InvariantCulture, $" mode {KernelText.Format(mode)} {KernelText.Format(flag)}");
         text.Append('\n');
         if (link.Bandwidth is { } limits)
             text.Append(CultureInfo.InvariantCulture, $"tc{into} dev {link.Name} {limits}\n");

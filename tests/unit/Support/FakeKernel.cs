@@ -80,7 +80,7 @@ public sealed partial class FakeKernel : IKernel
     public bool IsDisposed { get; private set; }
 
     /// <summary>The result of <see cref="Probe"/>.</summary>
-    public KernelAbilities Abilities { get; set; } = new(true, true, true, []);
+    public KernelFeatures Abilities { get; set; } = new(true, true, true, []);
 
     /// <summary>Fails the next matching operation without applying it. Several faults can be queued.</summary>
     public void FailNext(Func<KernelOp, bool> which, KernelFault fault)
@@ -126,7 +126,7 @@ public sealed partial class FakeKernel : IKernel
         }
     }
 
-    public ImmutableArray<ObservedSandbox> Survey(IReadOnlySet<ulong> but)
+    public ImmutableArray<ObservedSandbox> ScanNamespaces(IReadOnlySet<ulong> excludedInodes)
     {
         if (SurveyFailure is { } failure)
             throw new IOException(failure);
@@ -137,14 +137,14 @@ public sealed partial class FakeKernel : IKernel
                 .. _sandboxes
                     .Select(s => s.Value.Identity with { Path = s.Key })
                     .DistinctBy(s => s.Inode)
-                    .Where(s => !but.Contains(s.Inode))
+                    .Where(s => !excludedInodes.Contains(s.Inode))
                     .Select(Observe)
                     .Where(s => !s.Slaves.IsEmpty),
             ];
         }
     }
 
-    public (Sandbox? Sandbox, KernelFault? Fault) Identify(string path)
+    public (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path)
     {
         lock (_lock)
         {
@@ -154,31 +154,31 @@ public sealed partial class FakeKernel : IKernel
         }
     }
 
-    public ImmutableArray<NeighbourState> Neighbours(IReadOnlyList<Hop> hops)
+    public ImmutableArray<NeighbourState> CheckNeighbours(IReadOnlyList<Hop> hops)
     {
         lock (_lock)
             return [.. hops.Select(h => _neighbours.GetValueOrDefault(h, NeighbourState.Reachable))];
     }
 
-    public ImmutableDictionary<Ip, string> WhoHas(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses)
+    public ImmutableDictionary<Ip, string> ProbeAddresses(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses)
     {
         lock (_lock)
             return addresses.Where(_others.ContainsKey).ToImmutableDictionary(a => a, a => _others[a]);
     }
 
-    /// <summary>If set, <see cref="Survey"/> fails with this message.</summary>
+    /// <summary>If set, <see cref="ScanNamespaces"/> fails with this message.</summary>
     public string? SurveyFailure { get; set; }
 
-    public KernelAbilities Probe() => Abilities;
+    public KernelFeatures Probe() => Abilities;
 
     /// <summary>
     /// Calls back on the thread that made the change, once per <see cref="IKernel.Apply"/> or set-up call.
     /// </summary>
-    public IDisposable Watch(Action<KernelChanges> changed)
+    public IDisposable Watch(Action<KernelChanges> onChanged)
     {
         lock (_lock)
-            _watchers.Add(changed);
-        return new Watcher(this, changed);
+            _watchers.Add(onChanged);
+        return new Watcher(this, onChanged);
     }
 
     public void Dispose() => IsDisposed = true;
@@ -188,7 +188,7 @@ public sealed partial class FakeKernel : IKernel
             ? new(sandbox, Find(sandbox) is not null, [.. found.Links.Where(IsOurs).Select(l => Observe(found, l))])
             {
                 Path = Find(sandbox) is null ? _sandboxes.First(s => s.Value == found).Key : sandbox.Path,
-                Others = [.. found.Links.Where(IsOthers).Select(l => l.Observed())],
+                UnmanagedLinks = [.. found.Links.Where(IsOthers).Select(l => l.Observed())],
                 DefaultLink = found
                     .Routes.FindAll(r =>
                         r.Destination.IsDefault && found.Links.Exists(l => IsOthers(l) && l.Name == r.Device)

@@ -11,7 +11,7 @@ internal sealed class Follower(WatchCommand command)
 
     public List<JournalChange> Events { get; } = [];
 
-    public Dictionary<(ShownKind, string), Shown> State { get; } = [];
+    public Dictionary<(StateItemKind, string), StateItem> State { get; } = [];
 
     public int Resets { get; private set; }
 

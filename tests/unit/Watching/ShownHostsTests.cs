@@ -49,7 +49,7 @@ public class ShownHostsTests
         var route = Route.ToPeer(P("10.9.0.0/26"), I("10.0.0.2"), Link("eth0"));
         var told = new[] { route }.ToHashMap(r => r.Destination, r => new RouteVerdict(Network('9'), r, null));
         _models.Routes.Current = RouteReadModel.Empty with { Peers = RouteReadModel.Empty.Peers.Add(HostB, told) };
-        _models.Peers.Current = _models.Peers.Current with { Dead = [Hop.Of(route)!.Value] };
+        _models.Peers.Current = _models.Peers.Current with { Dead = [Hop.FromRoute(route)!.Value] };
         Assert.Equal(
             (
                 "withdrawn",
@@ -62,11 +62,11 @@ public class ShownHostsTests
     [Fact]
     public void Registered_non_member_is_listed_as_gone()
     {
-        var gone = ShownHosts.Of(_models).Single(h => h.Name == "h3");
+        var gone = HostListBuilder.Build(_models).Single(h => h.Name == "h3");
         Assert.Equal(("gone", "stale", Host('c').ToString()), (gone.Status, gone.State, gone.Key));
         Assert.Equal(
             "it has been no member since this node started; its routes stay while its next hops answer",
-            gone.Why
+            gone.Reason
         );
     }
 
@@ -92,5 +92,5 @@ public class ShownHostsTests
         };
 
     private (string State, string Why) Shown(string name) =>
-        ShownHosts.Of(_models).Where(h => h.Name == name).Select(h => (h.State, h.Why)).Single();
+        HostListBuilder.Build(_models).Where(h => h.Name == name).Select(h => (h.State, h.Reason)).Single();
 }

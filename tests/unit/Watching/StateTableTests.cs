@@ -24,20 +24,20 @@ public class StateTableTests
                 (states, asks, limit, gone) =>
                 {
                     var table = new StateTable(7, gone);
-                    var (held, mark) = (new Dictionary<string, Shown>(), (StateMark?)null);
-                    var last = new Dictionary<string, Shown>();
+                    var (held, mark) = (new Dictionary<string, StateItem>(), (StateMark?)null);
+                    var last = new Dictionary<string, StateItem>();
                     for (var n = 0; n < states.Length; n++)
                     {
                         last = states[n]
                             .Select(s => Block(s.Item1, s.Item2))
                             .DistinctBy(b => b.Key)
-                            .ToDictionary(b => b.Key, b => (Shown)b);
-                        table.Put(ShownKind.Block, last);
+                            .ToDictionary(b => b.Key, b => (StateItem)b);
+                        table.ReplaceAll(StateItemKind.Block, last);
                         if (asks[n % asks.Length])
                             mark = Ask(table, mark, limit, held).Mark;
                     }
 
-                    StateNews news;
+                    StateDelta news;
                     var questions = 0;
                     do
                     {
@@ -57,23 +57,23 @@ public class StateTableTests
     public void Unchanged_items_are_not_sent_again()
     {
         var table = new StateTable(7);
-        table.Put(ShownKind.Block, Of(Block(1, 0), Block(2, 0)));
-        var mark = table.Since(null, 10, _ => true).Mark;
-        table.Put(ShownKind.Block, Of(Block(1, 0), Block(2, 1)));
-        var news = table.Since(mark, 10, _ => true);
+        table.ReplaceAll(StateItemKind.Block, Of(Block(1, 0), Block(2, 0)));
+        var mark = table.GetChangesSince(null, 10, _ => true).Mark;
+        table.ReplaceAll(StateItemKind.Block, Of(Block(1, 0), Block(2, 1)));
+        var news = table.GetChangesSince(mark, 10, _ => true);
         Assert.Equal(Block(2, 1), Assert.Single(news.Changes).Value);
         Assert.False(news.Reset);
-        Assert.Empty(table.Since(news.Mark, 10, _ => true).Changes);
+        Assert.Empty(table.GetChangesSince(news.Mark, 10, _ => true).Changes);
     }
 
     [Fact]
     public void Mark_from_another_instance_causes_a_reset()
     {
         var table = new StateTable(7);
-        table.Put(ShownKind.Block, Of(Block(1, 0)));
-        Assert.True(table.Since(new(8, 0, 1), 10, _ => true).Reset);
-        Assert.True(table.Since(new(7, 0, 9), 10, _ => true).Reset);
-        Assert.False(table.Since(new(7, 0, 1), 10, _ => true).Reset);
+        table.ReplaceAll(StateItemKind.Block, Of(Block(1, 0)));
+        Assert.True(table.GetChangesSince(new(8, 0, 1), 10, _ => true).Reset);
+        Assert.True(table.GetChangesSince(new(7, 0, 9), 10, _ => true).Reset);
+        Assert.False(table.GetChangesSince(new(7, 0, 1), 10, _ => true).Reset);
     }
 
     [Fact]
@@ -93,9 +93,9 @@ public class StateTableTests
         }
     }
 
-    private static StateNews Ask(StateTable table, StateMark? mark, int limit, Dictionary<string, Shown> held)
+    private static StateDelta Ask(StateTable table, StateMark? mark, int limit, Dictionary<string, StateItem> held)
     {
-        var news = table.Since(mark, limit, _ => true);
+        var news = table.GetChangesSince(mark, limit, _ => true);
         if (news.Reset)
             held.Clear();
         Assert.True(news.Changes.Length <= limit);
@@ -110,8 +110,8 @@ public class StateTableTests
         return news;
     }
 
-    private static Dictionary<string, Shown> Of(params Shown[] shown) => shown.ToDictionary(s => s.Key);
+    private static Dictionary<string, StateItem> Of(params StateItem[] shown) => shown.ToDictionary(s => s.Key);
 
-    private static BlockShown Block(int n, int shape) =>
-        new(Network, "web", Prefix.Of(Ip.Parse("10.0.0.0").Offset((ulong)(n * 64)), 26), Host, "h1", shape, null);
+    private static BlockStateItem Block(int n, int shape) =>
+        new(Network, "web", Prefix.Create(Ip.Parse("10.0.0.0").Offset((ulong)(n * 64)), 26), Host, "h1", shape, null);
 }

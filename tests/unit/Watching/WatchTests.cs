@@ -154,12 +154,15 @@ public sealed class WatchTests : IAsyncLifetime
             ],
             network.Names
         );
-        Assert.All(network.State.Values, s => Assert.Equal(one, s.OfNetwork));
+        Assert.All(network.State.Values, s => Assert.Equal(one, s.RelatedNetwork));
         Assert.Superset(
-            new HashSet<ShownKind> { ShownKind.Network, ShownKind.Block, ShownKind.Endpoint },
+            new HashSet<StateItemKind> { StateItemKind.Network, StateItemKind.Block, StateItemKind.Endpoint },
             network.State.Keys.Select(k => k.Item1).ToHashSet()
         );
-        Assert.Equal(first.Endpoint, Assert.IsType<EndpointShown>(Assert.Single(endpoint.State.Values)).State.Endpoint);
+        Assert.Equal(
+            first.Endpoint,
+            Assert.IsType<EndpointStateItem>(Assert.Single(endpoint.State.Values)).State.Endpoint
+        );
     }
 
     [Fact]
@@ -170,12 +173,12 @@ public sealed class WatchTests : IAsyncLifetime
         var follower = new Follower(new() { State = WatchCommand.Now, Limit = 1 });
         await follower.CatchUp(_node);
         Assert.Equal(1, follower.Resets);
-        Assert.Equal("10.1.0.2/24", Shown<EndpointShown>(follower).State.Addresses.Single().ToString());
+        Assert.Equal("10.1.0.2/24", Shown<EndpointStateItem>(follower).State.Addresses.Single().ToString());
 
         await _node.Join("web", _host.Container("c2"));
         await follower.Until(
             _node,
-            () => follower.State.Values.OfType<NetworkShown>().SingleOrDefault()?.Endpoints == 2,
+            () => follower.State.Values.OfType<NetworkStateItem>().SingleOrDefault()?.Endpoints == 2,
             "two endpoints"
         );
         await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c1"));
@@ -183,7 +186,7 @@ public sealed class WatchTests : IAsyncLifetime
         await _node.Granted<NetworkReply>(new RemoveNetworkCommand("web"));
         await follower.Until(
             _node,
-            () => follower.State.Keys.All(k => k.Item1 is ShownKind.Node or ShownKind.Host),
+            () => follower.State.Keys.All(k => k.Item1 is StateItemKind.Node or StateItemKind.Host),
             "nothing left"
         );
         Assert.Equal(1, follower.Resets);
@@ -195,14 +198,14 @@ public sealed class WatchTests : IAsyncLifetime
         await _node.Create("web", "10.1.0.0/24", L3);
         var follower = new Follower(new() { State = WatchCommand.Now });
         await follower.CatchUp(_node);
-        var before = Shown<NodeShown>(follower).Incarnation;
+        var before = Shown<NodeStateItem>(follower).Incarnation;
 
         _node = await _host.Start();
         await follower.CatchUp(_node);
 
         Assert.Equal(2, follower.Resets);
-        Assert.Equal(before + 1, Shown<NodeShown>(follower).Incarnation);
-        Assert.Equal("web", Shown<NetworkShown>(follower).Name);
+        Assert.Equal(before + 1, Shown<NodeStateItem>(follower).Incarnation);
+        Assert.Equal("web", Shown<NetworkStateItem>(follower).Name);
     }
 
     [Fact]
@@ -219,7 +222,7 @@ public sealed class WatchTests : IAsyncLifetime
         var waiting = followers.ConvertAll(f =>
             f.Until(
                 _node,
-                () => f.Names.Contains("EndpointJoined") && f.State.Values.OfType<BlockShown>().Any(),
+                () => f.Names.Contains("EndpointJoined") && f.State.Values.OfType<BlockStateItem>().Any(),
                 "the join"
             )
         );
@@ -233,7 +236,7 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.All(followers, f =>
             Assert.Equal(followers[0].Events.Select(e => e.Cursor), f.Events.Select(e => e.Cursor))
         );
-        Assert.All(followers, f => Assert.Equal("web", Shown<BlockShown>(f).NetworkName));
+        Assert.All(followers, f => Assert.Equal("web", Shown<BlockStateItem>(f).NetworkName));
     }
 
     [Fact]
@@ -254,5 +257,5 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     private static T Shown<T>(Follower follower)
-        where T : Shown => Assert.Single(follower.State.Values.OfType<T>());
+        where T : StateItem => Assert.Single(follower.State.Values.OfType<T>());
 }

@@ -108,7 +108,7 @@ public sealed class InventedCluster : IAsyncLifetime
     private static Ip HopOf(int host) => Ip.Parse("10.0.0.0").Offset((ulong)host);
 
     private static Prefix BlockOf(int network, int host) =>
-        Prefix.Parse(Subnets[network]).Nth(BlockLength, (ulong)host - 1);
+        Prefix.Parse(Subnets[network]).GetSubnet(BlockLength, (ulong)host - 1);
 
     /// <summary>
     /// Builds a network spec. The last network has no parent, the one before it is L2, and the rest are L3.
@@ -222,11 +222,15 @@ public sealed class InventedCluster : IAsyncLifetime
             );
         models.Routes.Current = new(
             verdicts,
-            [.. Enumerable.Range(0, Subnets.Length - 2).Select(n => new HopAd(NetworkOf(n), IpFamily.V4, HopOf(1)))],
+            [
+                .. Enumerable
+                    .Range(0, Subnets.Length - 2)
+                    .Select(n => new HopAdvertisement(NetworkOf(n), IpFamily.V4, HopOf(1))),
+            ],
             ImmutableSortedDictionary<string, long>.Empty
         );
         var routes = models
-            .Routes.Current.Told.Where(t => t.Verdict.IsAccepted)
+            .Routes.Current.Advertised.Where(t => t.Verdict.IsAccepted)
             .ToLookup(t => t.Owner, t => t.Verdict.Route!);
         var conflicts = routes[HostOf(Trouble(7))]
             .Select(r => ((KernelOp)new AddRoute(r), new KernelFault(FaultClass.Exists, 17, "File exists")))

@@ -24,8 +24,8 @@ internal sealed class WebListener : IAsyncDisposable
         {
             Web = new(IPAddress.Loopback, _port),
         };
-        var facts = new NodeFacts(node, settings, 0, DateTimeOffset.UtcNow);
-        _telemetry = new(facts, scraped: true);
+        var facts = new DaemonContext(node, settings, 0, DateTimeOffset.UtcNow);
+        _telemetry = new(facts, enableScraping: true);
         _web = await WebServer.Start(facts, _telemetry)
             ?? throw new InvalidOperationException($"port {_port} is taken");
     }

@@ -14,39 +14,39 @@ namespace IpvlanActors.Runtime.Clustering.Mapping;
 /// </summary>
 internal static class CatalogueItems
 {
-    private const byte Host = (byte)'h';
-    private const byte Network = (byte)'n';
-    private const byte Block = (byte)'b';
-    private const byte Revoked = (byte)'r';
-    private const byte Granted = (byte)'g';
-    private const byte Tombstone = (byte)'t';
-    private const byte Header = (byte)'c';
+    private const byte HostTag = (byte)'h';
+    private const byte NetworkTag = (byte)'n';
+    private const byte BlockTag = (byte)'b';
+    private const byte RevokedTag = (byte)'r';
+    private const byte GrantedTag = (byte)'g';
+    private const byte TombstoneTag = (byte)'t';
+    private const byte HeaderTag = (byte)'c';
     private const int IdBytes = 16;
 
     /// <summary>Computes the delta between two catalogues, in time proportional to the changes.</summary>
-    public static ImmutableArray<FeedChange> Changes(Catalogue from, Catalogue to)
+    public static ImmutableArray<FeedChange> Diff(Catalogue from, Catalogue to)
     {
         var changes = ImmutableArray.CreateBuilder<FeedChange>();
         foreach (var id in to.Hosts.ChangedSince(from.Hosts))
         {
-            var now = to.Hosts.GetValueOrDefault(id);
-            changes.Add(new(Key(Host, id.ToBytes()), Write(now, h => StateMapping.ToProto(id, h))));
+            var current = to.Hosts.GetValueOrDefault(id);
+            changes.Add(new(BuildKey(HostTag, id.ToBytes()), Write(current, h => StateMapping.ToProto(id, h))));
         }
 
         foreach (var (holder, since) in to.Revoked.Except(from.Revoked))
-            changes.Add(new(Key(Revoked, ByteString.CopyFromUtf8(holder)), since.ToProto().ToOctets()));
+            changes.Add(new(BuildKey(RevokedTag, ByteString.CopyFromUtf8(holder)), since.ToProto().ToOctets()));
         foreach (var holder in from.Revoked.Keys.Except(to.Revoked.Keys))
-            changes.Add(new(Key(Revoked, ByteString.CopyFromUtf8(holder)), null));
+            changes.Add(new(BuildKey(RevokedTag, ByteString.CopyFromUtf8(holder)), null));
 
-        CompareRecovery(from, to, changes);
+        DiffRecoveryState(from, to, changes);
         foreach (var id in to.Networks.ChangedSince(from.Networks))
         {
             var (old, entry) = (from.Networks.GetValueOrDefault(id), to.Networks.GetValueOrDefault(id));
-            Compare(id, old?.Blocks ?? None, entry?.Blocks ?? None, changes);
-            CompareGranted(id, old?.Granted ?? NoGrants, entry?.Granted ?? NoGrants, changes);
-            var (before, now) = (WithoutBlocks(old), WithoutBlocks(entry));
-            if (before != now)
-                changes.Add(new(Key(Network, id.ToBytes()), Write(now, n => StateMapping.ToProto(id, n))));
+            DiffBlocks(id, old?.Blocks ?? NoBlocks, entry?.Blocks ?? NoBlocks, changes);
+            DiffGrants(id, old?.Granted ?? NoGrants, entry?.Granted ?? NoGrants, changes);
+            var (before, current) = (WithoutBlocks(old), WithoutBlocks(entry));
+            if (before != current)
+                changes.Add(new(BuildKey(NetworkTag, id.ToBytes()), Write(current, n => StateMapping.ToProto(id, n))));
         }
 
         return changes.ToImmutable();
@@ -62,57 +62,60 @@ internal static class CatalogueItems
         var (hosts, networks, revoked) = (catalogue.Hosts, catalogue.Networks, catalogue.Revoked);
         var blocks = new Dictionary<NetworkId, PrefixMap<BlockOwner>>();
         // Networks come before their blocks, and a tombstone is dropped before its successor is added.
-        foreach (var change in changes.OrderByDescending(c => (Kind(c.Key), c.Value is null)))
+        foreach (var change in changes.OrderByDescending(c => (ReadTag(c.Key), c.Value is null)))
         {
             var id =
                 change.Key.Length > IdBytes ? ByteString.CopyFrom(change.Key.Span[1..(1 + IdBytes)]) : ByteString.Empty;
-            var rest =
+            var suffix =
                 change.Key.Length > IdBytes ? ByteString.CopyFrom(change.Key.Span[(1 + IdBytes)..]) : ByteString.Empty;
-            switch (Kind(change.Key))
+            switch (ReadTag(change.Key))
             {
-                case Host when change.Value is { } value:
+                case HostTag when change.Value is { } value:
                     hosts = hosts.SetItem(id.ToHostId(), StateMapping.ToDomain(Parse(Wire.Host.Parser, value)));
                     break;
-                case Host:
+                case HostTag:
                     hosts = hosts.Remove(id.ToHostId());
                     break;
-                case Network when change.Value is { } value:
+                case NetworkTag when change.Value is { } value:
                     var entry = StateMapping.ToDomain(Parse(Wire.Network.Parser, value));
                     networks = networks.SetItem(
                         id.ToNetworkId(),
                         entry with
                         {
-                            Blocks = networks.GetValueOrDefault(id.ToNetworkId())?.Blocks ?? None,
+                            Blocks = networks.GetValueOrDefault(id.ToNetworkId())?.Blocks ?? NoBlocks,
                             Granted = entry.Granted is null
                                 ? null
                                 : networks.GetValueOrDefault(id.ToNetworkId())?.Granted ?? NoGrants,
                         }
                     );
                     break;
-                case Network:
+                case NetworkTag:
                     networks = networks.Remove(id.ToNetworkId());
                     break;
-                case Granted when networks.TryGetValue(id.ToNetworkId(), out var granting):
-                    networks = networks.SetItem(id.ToNetworkId(), WithGranted(granting, rest.ToHostId(), change.Value));
+                case GrantedTag when networks.TryGetValue(id.ToNetworkId(), out var granting):
+                    networks = networks.SetItem(
+                        id.ToNetworkId(),
+                        WithGranted(granting, suffix.ToHostId(), change.Value)
+                    );
                     break;
-                case Tombstone:
+                case TombstoneTag:
                     catalogue = catalogue with { Tombstones = WithTombstone(catalogue.Tombstones, change) };
                     break;
-                case Header:
+                case HeaderTag:
                     catalogue = WithHeader(catalogue, change.Value);
                     break;
-                case Revoked when change.Value is { } value:
-                    revoked = revoked.SetItem(Holder(change.Key), Parse(Wire.Stamp.Parser, value).ToDomain());
+                case RevokedTag when change.Value is { } value:
+                    revoked = revoked.SetItem(ReadHolder(change.Key), Parse(Wire.Stamp.Parser, value).ToDomain());
                     break;
-                case Revoked:
-                    revoked = revoked.Remove(Holder(change.Key));
+                case RevokedTag:
+                    revoked = revoked.Remove(ReadHolder(change.Key));
                     break;
-                case Block when change.Value is { } value:
-                    blocks[id.ToNetworkId()] = BlocksOf(id.ToNetworkId())
-                        .SetItem(rest.ToPrefix(), ToDomain(Parse(Wire.BlockItem.Parser, value)));
+                case BlockTag when change.Value is { } value:
+                    blocks[id.ToNetworkId()] = GetBlocks(id.ToNetworkId())
+                        .SetItem(suffix.ToPrefix(), ToDomain(Parse(Wire.BlockItem.Parser, value)));
                     break;
-                case Block:
-                    blocks[id.ToNetworkId()] = BlocksOf(id.ToNetworkId()).Remove(rest.ToPrefix());
+                case BlockTag:
+                    blocks[id.ToNetworkId()] = GetBlocks(id.ToNetworkId()).Remove(suffix.ToPrefix());
                     break;
             }
         }
@@ -133,20 +136,20 @@ internal static class CatalogueItems
             Revoked = revoked,
         };
 
-        PrefixMap<BlockOwner> BlocksOf(NetworkId id) =>
+        PrefixMap<BlockOwner> GetBlocks(NetworkId id) =>
             blocks.TryGetValue(id, out var changed)
                 ? changed
-                : (networks.GetValueOrDefault(id) ?? catalogue.Networks.GetValueOrDefault(id))?.Blocks ?? None;
+                : (networks.GetValueOrDefault(id) ?? catalogue.Networks.GetValueOrDefault(id))?.Blocks ?? NoBlocks;
     }
 
-    private static PrefixMap<BlockOwner> None => PrefixMap<BlockOwner>.Empty;
+    private static PrefixMap<BlockOwner> NoBlocks => PrefixMap<BlockOwner>.Empty;
 
     private static CatalogueEntry? WithoutBlocks(CatalogueEntry? entry) =>
-        entry is null ? null : entry with { Blocks = None, Granted = entry.Granted is null ? null : NoGrants };
+        entry is null ? null : entry with { Blocks = NoBlocks, Granted = entry.Granted is null ? null : NoGrants };
 
     private static SortedMap<HostId, long> NoGrants => SortedMap<HostId, long>.Empty;
 
-    private static Wire.CatalogueUpdate HeaderOf(Catalogue catalogue) =>
+    private static Wire.CatalogueUpdate BuildHeader(Catalogue catalogue) =>
         new()
         {
             Cluster = catalogue.Cluster.ToBytes(),
@@ -154,25 +157,25 @@ internal static class CatalogueItems
             Conflicts = { catalogue.Conflicts.Select(c => c.ToProto()) },
         };
 
-    private static void CompareRecovery(Catalogue from, Catalogue to, ImmutableArray<FeedChange>.Builder changes)
+    private static void DiffRecoveryState(Catalogue from, Catalogue to, ImmutableArray<FeedChange>.Builder changes)
     {
         if (
             (from.Cluster, from.RecordsRemovals) != (to.Cluster, to.RecordsRemovals)
             || !from.Conflicts.SequenceEqual(to.Conflicts)
         )
         {
-            changes.Add(new(Key(Header, ByteString.Empty), HeaderOf(to).ToOctets()));
+            changes.Add(new(BuildKey(HeaderTag, ByteString.Empty), BuildHeader(to).ToOctets()));
         }
 
         if (ReferenceEquals(from.Tombstones, to.Tombstones))
             return;
         foreach (var tombstone in from.Tombstones.All.Where(t => !to.Tombstones.All.Contains(t)))
-            changes.Add(new(Key(Tombstone, tombstone.ToProto().ToByteString()), null));
+            changes.Add(new(BuildKey(TombstoneTag, tombstone.ToProto().ToByteString()), null));
         foreach (var tombstone in to.Tombstones.All.Where(t => !from.Tombstones.All.Contains(t)))
-            changes.Add(new(Key(Tombstone, tombstone.ToProto().ToByteString()), Octets.Of([1])));
+            changes.Add(new(BuildKey(TombstoneTag, tombstone.ToProto().ToByteString()), Octets.CopyFrom([1])));
     }
 
-    private static void CompareGranted(
+    private static void DiffGrants(
         NetworkId network,
         SortedMap<HostId, long> from,
         SortedMap<HostId, long> to,
@@ -184,7 +187,7 @@ internal static class CatalogueItems
             Octets? value = to.TryGetValue(host, out var epoch)
                 ? new Wire.GrantedEpoch { Epoch = epoch }.ToOctets()
                 : null;
-            changes.Add(new(Key(Granted, network.ToBytes(), host.ToBytes()), value));
+            changes.Add(new(BuildKey(GrantedTag, network.ToBytes(), host.ToBytes()), value));
         }
     }
 
@@ -200,7 +203,7 @@ internal static class CatalogueItems
     }
 
     private static Tombstones WithTombstone(Tombstones tombstones, FeedChange change) =>
-        Parse(Wire.Tombstone.Parser, Octets.Of(change.Key.Span[1..])).ToDomain() is not { } tombstone ? tombstones
+        Parse(Wire.Tombstone.Parser, Octets.CopyFrom(change.Key.Span[1..])).ToDomain() is not { } tombstone ? tombstones
         : change.Value is null ? tombstones.Without(tombstone)
         : tombstones.With(tombstone);
 
@@ -216,7 +219,7 @@ internal static class CatalogueItems
     private static Octets? Write<T>(T? value, Func<T, IMessage> write)
         where T : class => value is null ? null : write(value).ToOctets();
 
-    private static void Compare(
+    private static void DiffBlocks(
         NetworkId network,
         PrefixMap<BlockOwner> from,
         PrefixMap<BlockOwner> to,
@@ -227,8 +230,8 @@ internal static class CatalogueItems
         {
             changes.Add(
                 new(
-                    Key(Block, network.ToBytes(), block.ToBytes()),
-                    to.TryGetValue(block, out var by) ? ToProto(by).ToOctets() : null
+                    BuildKey(BlockTag, network.ToBytes(), block.ToBytes()),
+                    to.TryGetValue(block, out var owner) ? ToProto(owner).ToOctets() : null
                 )
             );
         }
@@ -238,21 +241,21 @@ internal static class CatalogueItems
         new()
         {
             Host = owner.Host.ToBytes(),
-            Epoch = Counter(owner.Epoch, "epoch"),
+            Epoch = CheckCounter(owner.Epoch, "epoch"),
             Offered = owner.IsOffered,
         };
 
     private static BlockOwner ToDomain(Wire.BlockItem item) =>
-        new(item.Host.ToHostId(), Counter(item.Epoch, "epoch"), item.Offered);
+        new(item.Host.ToHostId(), CheckCounter(item.Epoch, "epoch"), item.Offered);
 
-    private static string Holder(Octets key) => Encoding.UTF8.GetString(key.Span[1..]);
+    private static string ReadHolder(Octets key) => Encoding.UTF8.GetString(key.Span[1..]);
 
-    private static byte Kind(Octets key) => key.Length > 0 ? key.Span[0] : (byte)0;
+    private static byte ReadTag(Octets key) => key.Length > 0 ? key.Span[0] : (byte)0;
 
-    private static Octets Key(byte kind, ByteString id, ByteString? rest = null) =>
-        Octets.Of([kind, .. id.Span, .. rest is null ? [] : rest.Span]);
+    private static Octets BuildKey(byte kind, ByteString id, ByteString? suffix = null) =>
+        Octets.CopyFrom([kind, .. id.Span, .. suffix is null ? [] : suffix.Span]);
 
-    private static Octets ToOctets(this IMessage message) => Octets.Of(message.ToByteArray());
+    private static Octets ToOctets(this IMessage message) => Octets.CopyFrom(message.ToByteArray());
 
     internal static T Parse<T>(MessageParser<T> parser, Octets value)
         where T : IMessage<T>

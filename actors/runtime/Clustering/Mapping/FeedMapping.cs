@@ -11,15 +11,15 @@ namespace IpvlanActors.Runtime.Clustering.Mapping;
 internal static class FeedMapping
 {
     private const int HashBytes = 32;
-    private const int MaxName = 100;
+    private const int MaxNameLength = 100;
 
-    public static Wire.FeedPart ToProto(FeedTold m)
+    public static Wire.FeedPart ToProto(FeedUpdate m)
     {
         var proto = new Wire.FeedPart
         {
-            Feed = Name(m.Part.Feed.Name),
+            Feed = CheckName(m.Part.Feed.Name),
             Digest = ToProto(m.Part.Digest),
-            From = Counter(m.Part.From, "from"),
+            From = CheckCounter(m.Part.From, "from"),
             Number = checked((uint)m.Part.Number),
             Count = checked((uint)m.Part.Count),
         };
@@ -34,7 +34,7 @@ internal static class FeedMapping
         return proto;
     }
 
-    public static FeedTold ToDomain(Wire.FeedPart p)
+    public static FeedUpdate ToDomain(Wire.FeedPart p)
     {
         if (p.Count is 0 or > int.MaxValue || p.Number >= p.Count)
             throw new SerializationException($"invalid part number {p.Number} of {p.Count}");
@@ -45,9 +45,9 @@ internal static class FeedMapping
             changes.Add(new(key.ToOctets(), null));
         return new(
             new FeedPart(
-                new(Name(p.Feed)),
+                new(CheckName(p.Feed)),
                 ToDomain(p.Digest),
-                Counter(p.From, "from"),
+                CheckCounter(p.From, "from"),
                 (int)p.Number,
                 (int)p.Count,
                 changes.MoveToImmutable()
@@ -57,18 +57,18 @@ internal static class FeedMapping
 
     public static Wire.FeedRequest ToProto(FeedRequest m)
     {
-        var (incarnation, version) = (Incarnation(m.Have.Incarnation), Counter(m.Have.Version, "version"));
+        var (incarnation, version) = (CheckIncarnation(m.Have.Incarnation), CheckCounter(m.Have.Version, "version"));
         var proto = new Wire.FeedRequest
         {
-            Feed = Name(m.Feed.Name),
+            Feed = CheckName(m.Feed.Name),
             Incarnation = incarnation,
             Version = version,
         };
         if (m.Seen is { } seen)
         {
             (proto.SeenIncarnation, proto.SeenVersion) = (
-                Incarnation(seen.Incarnation),
-                Counter(seen.Version, "version")
+                CheckIncarnation(seen.Incarnation),
+                CheckCounter(seen.Version, "version")
             );
         }
 
@@ -77,10 +77,10 @@ internal static class FeedMapping
 
     public static FeedRequest ToDomain(Wire.FeedRequest p) =>
         new(
-            new(Name(p.Feed)),
-            new(Incarnation(p.Incarnation), Counter(p.Version, "version")),
+            new(CheckName(p.Feed)),
+            new(CheckIncarnation(p.Incarnation), CheckCounter(p.Version, "version")),
             p is { HasSeenIncarnation: true, HasSeenVersion: true }
-                ? new(Incarnation(p.SeenIncarnation), Counter(p.SeenVersion, "version"))
+                ? new(CheckIncarnation(p.SeenIncarnation), CheckCounter(p.SeenVersion, "version"))
                 : null
         );
 
@@ -88,17 +88,17 @@ internal static class FeedMapping
 
     public static GossipedDigest ToGossip(Wire.FeedDigest p) => new(ToDomain(p));
 
-    public static Wire.FeedDigestKey ToProto(GossipedDigestKey m) => new() { Feed = Name(m.Feed.Name) };
+    public static Wire.FeedDigestKey ToProto(GossipedDigestKey m) => new() { Feed = CheckName(m.Feed.Name) };
 
-    public static GossipedDigestKey ToDomain(Wire.FeedDigestKey p) => new(Name(p.Feed));
+    public static GossipedDigestKey ToDomain(Wire.FeedDigestKey p) => new(CheckName(p.Feed));
 
     /// <summary>Avoids a copy where possible: each field of a parsed message has its own array.</summary>
     public static Octets ToOctets(this ByteString bytes) =>
         MemoryMarshal.TryGetArray(bytes.Memory, out var owned)
         && owned.Array is { } array
         && array.Length == owned.Count
-            ? Octets.Owning(array)
-            : Octets.Of(bytes.Span);
+            ? Octets.Wrap(array)
+            : Octets.CopyFrom(bytes.Span);
 
     public static ByteString ToBytes(this Octets octets) => ByteString.CopyFrom(octets.Span);
 
@@ -107,34 +107,34 @@ internal static class FeedMapping
     private static Wire.FeedDigest ToProto(FeedDigest digest) =>
         new()
         {
-            Incarnation = Incarnation(digest.Mark.Incarnation),
-            Version = Counter(digest.Mark.Version, "version"),
+            Incarnation = CheckIncarnation(digest.Mark.Incarnation),
+            Version = CheckCounter(digest.Mark.Version, "version"),
             Count = checked((uint)digest.Count),
-            Hash = Hash(digest.Hash.ToBytes()),
+            Hash = CheckHash(digest.Hash.ToBytes()),
         };
 
     private static FeedDigest ToDomain(Wire.FeedDigest? proto)
     {
-        var digest = Present(proto, "digest");
+        var digest = Require(proto, "digest");
         if (digest.Count > int.MaxValue)
             throw new SerializationException($"item count must be at most {int.MaxValue}, got {digest.Count}");
         return new(
-            new(Incarnation(digest.Incarnation), Counter(digest.Version, "version")),
+            new(CheckIncarnation(digest.Incarnation), CheckCounter(digest.Version, "version")),
             (int)digest.Count,
-            Hash(digest.Hash).ToOctets()
+            CheckHash(digest.Hash).ToOctets()
         );
     }
 
-    private static long Incarnation(long number) =>
+    private static long CheckIncarnation(long number) =>
         number >= -1 ? number : throw new SerializationException($"incarnation must be at least -1, got {number}");
 
-    private static ByteString Hash(ByteString bytes) =>
+    private static ByteString CheckHash(ByteString bytes) =>
         bytes.Length == HashBytes
             ? bytes
             : throw new SerializationException($"hash must be {HashBytes} bytes, got {bytes.Length}");
 
-    private static string Name(string feed) =>
-        feed.Length is > 0 and <= MaxName
+    private static string CheckName(string feed) =>
+        feed.Length is > 0 and <= MaxNameLength
             ? feed
-            : throw new SerializationException($"feed name must be 1 to {MaxName} characters, got {feed.Length}");
+            : throw new SerializationException($"feed name must be 1 to {MaxNameLength} characters, got {feed.Length}");
 }

@@ -12,32 +12,32 @@ internal static class HopItems
 {
     private const int NetworkBytes = 16;
 
-    public static FeedChange Put(HopAd ad)
+    public static FeedChange Put(HopAdvertisement ad)
     {
         var item = new Wire.HopItem { NextHop = ad.NextHop.ToBytes() };
         if (ad.Tunnel is { } tunnel)
             item.Tunnel = tunnel.ToBytes();
-        return new(Key(ad.Key), Octets.Owning(item.ToByteArray()));
+        return new(EncodeKey(ad.Key), Octets.Wrap(item.ToByteArray()));
     }
 
-    public static FeedChange Drop(HopKey key) => new(Key(key), null);
+    public static FeedChange Drop(HopKey key) => new(EncodeKey(key), null);
 
     /// <summary>Parses one item. A failure does not affect other items, since newer versions may add kinds.</summary>
     public static bool TryRead(
         FeedChange change,
         out HopKey key,
-        out HopAd? ad,
+        out HopAdvertisement? ad,
         [NotNullWhen(false)] out string? problem
     )
     {
         (key, ad, problem) = (default, null, null);
         try
         {
-            key = KeyOf(change.Key.Span);
+            key = ParseKey(change.Key.Span);
             if (change.Value is { } value)
             {
                 var item = Wire.HopItem.Parser.WithDiscardUnknownFields(true).ParseFrom(value.Span);
-                ad = new HopAd(key.Network, key.Family, item.NextHop.ToIp())
+                ad = new HopAdvertisement(key.Network, key.Family, item.NextHop.ToIp())
                 {
                     Tunnel = item.Tunnel.IsEmpty ? null : item.Tunnel.ToIp(),
                 };
@@ -52,13 +52,13 @@ internal static class HopItems
         }
     }
 
-    private static HopKey KeyOf(ReadOnlySpan<byte> bytes)
+    private static HopKey ParseKey(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length != NetworkBytes + 1 || bytes[^1] is not (4 or 6))
             throw new SerializationException($"invalid next hop key {Convert.ToHexStringLower(bytes)}");
         return new(ByteString.CopyFrom(bytes[..^1]).ToNetworkId(), bytes[^1] == 4 ? IpFamily.V4 : IpFamily.V6);
     }
 
-    private static Octets Key(HopKey key) =>
-        Octets.Of([.. key.Network.ToBytes().Span, key.Family == IpFamily.V4 ? (byte)4 : (byte)6]);
+    private static Octets EncodeKey(HopKey key) =>
+        Octets.CopyFrom([.. key.Network.ToBytes().Span, key.Family == IpFamily.V4 ? (byte)4 : (byte)6]);
 }

@@ -21,38 +21,43 @@ internal static class MembershipMapping
         {
             Host = m.Host.ToBytes(),
             Cluster = m.Cluster.ToBytes(),
-            Term = Counter(m.Term, "term"),
-            Version = Counter(m.Version, "version"),
-            Known = { m.Known.Select(k => k.ToBytes()) },
-            Reached = Counter(m.Reached, "number of members"),
+            Term = CheckCounter(m.Term, "term"),
+            Version = CheckCounter(m.Version, "version"),
+            Known = { m.KnownHosts.Select(k => k.ToBytes()) },
+            Reached = CheckCounter(m.ReachableCount, "number of members"),
             Registry = m.Registry.Value.ToBytes(),
-            Eldest = m.Eldest,
+            Eldest = m.OldestMember,
             Promise = m.Promise.Value.ToBytes(),
-            IsBare = m.IsBare,
+            IsBare = m.IsPristine,
             IsAlone = m.IsAlone,
             Roles = m.Roles,
             InstanceId = m.InstanceId,
-            CountsYou = m.CountsYou,
-            ListsYou = m.ListsYou,
+            CountsYou = m.RecipientIsMember,
+            ListsYou = m.RecipientIsKnown,
             RegistryMachine = m.RegistryMachine,
         };
 
     private static MembershipReport ToDomain(Wire.MembershipReport? proto)
     {
-        var p = Present(proto, "report");
-        return new(p.Host.ToHostId(), p.Cluster.ToGuid(), Counter(p.Term, "term"), Counter(p.Version, "version"))
+        var p = Require(proto, "report");
+        return new(
+            p.Host.ToHostId(),
+            p.Cluster.ToGuid(),
+            CheckCounter(p.Term, "term"),
+            CheckCounter(p.Version, "version")
+        )
         {
-            Known = [.. p.Known.Select(k => k.ToHostId())],
-            Reached = (int)Math.Min(int.MaxValue, Counter(p.Reached, "number of members")),
+            KnownHosts = [.. p.Known.Select(k => k.ToHostId())],
+            ReachableCount = (int)Math.Min(int.MaxValue, CheckCounter(p.Reached, "number of members")),
             Registry = new(p.Registry.ToGuid()),
-            Eldest = p.Eldest,
+            OldestMember = p.Eldest,
             Promise = new(p.Promise.ToGuid()),
-            IsBare = p.IsBare,
+            IsPristine = p.IsBare,
             IsAlone = p.IsAlone,
             Roles = p.Roles,
             InstanceId = p.InstanceId,
-            CountsYou = p.CountsYou,
-            ListsYou = p.ListsYou,
+            RecipientIsMember = p.CountsYou,
+            RecipientIsKnown = p.ListsYou,
             RegistryMachine = p.RegistryMachine,
         };
     }

@@ -7,9 +7,9 @@ namespace IpvlanActors.Runtime.Clustering.Mapping;
 internal static class OwnershipMapping
 {
     public static Wire.Claim ToProto(Claim claim) =>
-        new() { Block = claim.Block.ToBytes(), Epoch = Counter(claim.Epoch, "epoch") };
+        new() { Block = claim.Block.ToBytes(), Epoch = CheckCounter(claim.Epoch, "epoch") };
 
-    public static Claim ToDomain(Wire.Claim p) => new(p.Block.ToPrefix(), Counter(p.Epoch, "epoch"));
+    public static Claim ToDomain(Wire.Claim p) => new(p.Block.ToPrefix(), CheckCounter(p.Epoch, "epoch"));
 
     public static Wire.ReleaseBlocksRequest ToProto(ReleaseBlocksRequest m) =>
         new()
@@ -42,9 +42,9 @@ internal static class OwnershipMapping
     public static ChangeAccessRequest ToDomain(Wire.ChangeAccessRequest p) =>
         new(p.Stamp.ToDomain(), p.Holder, p.Revoked);
 
-    public static Wire.AccessChanged ToProto(AccessChanged m) => new() { Version = Counter(m.Version, "version") };
+    public static Wire.AccessChanged ToProto(AccessChanged m) => new() { Version = CheckCounter(m.Version, "version") };
 
-    public static AccessChanged ToDomain(Wire.AccessChanged p) => new(Counter(p.Version, "version"));
+    public static AccessChanged ToDomain(Wire.AccessChanged p) => new(CheckCounter(p.Version, "version"));
 
     public static Wire.LeaveClusterRequest ToProto(LeaveClusterRequest m) => new() { Stamp = m.Stamp.ToProto() };
 
@@ -60,18 +60,18 @@ internal static class OwnershipMapping
             Network = m.Network.ToBytes(),
             Address = m.Address.ToBytes(),
             To = m.To.ToBytes(),
-            Epoch = Counter(m.Epoch, "epoch"),
+            Epoch = CheckCounter(m.Epoch, "epoch"),
         };
 
     public static LendRequest ToDomain(Wire.LendRequest p) =>
-        new(p.Network.ToNetworkId(), p.Address.ToIp(), p.To.ToHostId(), Counter(p.Epoch, "epoch"));
+        new(p.Network.ToNetworkId(), p.Address.ToIp(), p.To.ToHostId(), CheckCounter(p.Epoch, "epoch"));
 
     public static Wire.AddressLoan ToProto(AddressLoan m) =>
         new()
         {
             Network = m.Network.ToBytes(),
             Address = m.Address.ToBytes(),
-            Epoch = Counter(m.Epoch, "epoch"),
+            Epoch = CheckCounter(m.Epoch, "epoch"),
             Refusal = m.Refusal?.ToProto(),
         };
 
@@ -79,7 +79,7 @@ internal static class OwnershipMapping
         new(
             p.Network.ToNetworkId(),
             p.Address.ToIp(),
-            Counter(p.Epoch, "epoch"),
+            CheckCounter(p.Epoch, "epoch"),
             p.Refusal is null ? null : p.Refusal.ToDomain()
         );
 }

@@ -91,7 +91,7 @@ internal static class RecoveryMapping
         tombstones.All.Select(ToProto).OrderBy(t => t.ToByteString().ToBase64(), StringComparer.Ordinal);
 
     public static Tombstones ToDomain(this IEnumerable<Wire.Tombstone> p) =>
-        Tombstones.Of(p.Select(ToDomain).OfType<Tombstone>());
+        Tombstones.Create(p.Select(ToDomain).OfType<Tombstone>());
 
     public static Wire.Conflict ToProto(this Conflict c) =>
         new()
@@ -106,7 +106,7 @@ internal static class RecoveryMapping
 
     public static Conflict ToDomain(this Wire.Conflict p) =>
         new(
-            ValuesMapping.Known<ConflictKind>(p.Kind),
+            ValuesMapping.ToEnum<ConflictKind>(p.Kind),
             p.Network.ToNetworkId(),
             [.. p.Prefixes.Select(b => b.ToPrefix())],
             [.. p.Hosts.Select(h => h.ToHostId())],
@@ -155,7 +155,7 @@ internal static class RecoveryMapping
         };
 
     private static Holding ToDomain(Wire.Holding p) =>
-        new(p.Spec?.ToDomain(), p.CreatedUnixMs.ToTime(), ValuesMapping.Counter(p.LastEpoch, "epoch"))
+        new(p.Spec?.ToDomain(), p.CreatedUnixMs.ToTime(), ValuesMapping.CheckCounter(p.LastEpoch, "epoch"))
         {
             Claims = p.Claims.Select(OwnershipMapping.ToDomain).ToPrefixMap(c => c.Block, c => c.Epoch),
             Used = [.. p.Used.Select(a => a.ToIp())],

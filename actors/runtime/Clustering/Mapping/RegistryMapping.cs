@@ -12,8 +12,8 @@ internal static class RegistryMapping
         {
             Stamp = m.Stamp.ToProto(),
             Name = m.Name,
-            Incarnation = Counter(m.Incarnation, "incarnation"),
-            Seen = Counter(m.Seen, "version"),
+            Incarnation = CheckCounter(m.Incarnation, "incarnation"),
+            Seen = CheckCounter(m.SeenVersion, "version"),
             MustConfirm = m.MustConfirm,
             InstanceId = m.InstanceId.ToBytes(),
             Machine = m.Machine,
@@ -25,8 +25,8 @@ internal static class RegistryMapping
         new(
             p.Stamp.ToDomain(),
             p.Name,
-            Counter(p.Incarnation, "incarnation"),
-            Counter(p.Seen, "version"),
+            CheckCounter(p.Incarnation, "incarnation"),
+            CheckCounter(p.Seen, "version"),
             p.MustConfirm,
             p.InstanceId.ToGuid()
         )
@@ -61,10 +61,10 @@ internal static class RegistryMapping
 
     private static SubnetPool ToDomain(Wire.SubnetPool p)
     {
-        var whole = p.Base.ToPrefix();
-        return p.Size >= (uint)whole.Length && p.Size <= (uint)whole.First.BitWidth
-            ? new(whole, (int)p.Size)
-            : throw new SerializationException($"subnets of /{p.Size} do not fit in {whole}");
+        var basePrefix = p.Base.ToPrefix();
+        return p.Size >= (uint)basePrefix.Length && p.Size <= (uint)basePrefix.First.BitWidth
+            ? new(basePrefix, (int)p.Size)
+            : throw new SerializationException($"subnets of /{p.Size} do not fit in {basePrefix}");
     }
 
     public static Wire.RemoveNetworkRequest ToProto(RemoveNetworkRequest m) =>
@@ -79,8 +79,8 @@ internal static class RegistryMapping
             Stamp = m.Stamp.ToProto(),
             Network = m.Network.ToBytes(),
             Subnet = m.Subnet.ToBytes(),
-            Wanted = m.Wanted.ToBytes(),
-            Seen = Counter(m.Seen, "epoch"),
+            Wanted = m.RequestedAddress.ToBytes(),
+            Seen = CheckCounter(m.SeenEpoch, "epoch"),
         };
 
     public static ClaimBlockRequest ToDomain(Wire.ClaimBlockRequest p) =>
@@ -88,32 +88,32 @@ internal static class RegistryMapping
             p.Stamp.ToDomain(),
             p.Network.ToNetworkId(),
             p.Subnet.ToPrefix(),
-            p.Wanted.ToIpOrNone(),
-            Counter(p.Seen, "epoch")
+            p.Wanted.ToIpOrNull(),
+            CheckCounter(p.Seen, "epoch")
         );
 
     public static Wire.HostKnown ToProto(HostKnown m) =>
         new()
         {
             Host = m.Host.ToBytes(),
-            Version = Counter(m.Version, "version"),
-            Later = Counter(m.Later, "incarnation"),
+            Version = CheckCounter(m.Version, "version"),
+            Later = CheckCounter(m.LaterIncarnation, "incarnation"),
             AtUnixMs = m.At?.ToMilliseconds() ?? 0,
             Cluster = m.Cluster.ToBytes(),
-            Term = Counter(m.Term, "term"),
+            Term = CheckCounter(m.Term, "term"),
             RegistryMachine = m.RegistryMachine,
         };
 
     public static HostKnown ToDomain(Wire.HostKnown p) =>
         new(
             p.Host.ToHostId(),
-            Counter(p.Version, "version"),
-            Counter(p.Later, "incarnation"),
+            CheckCounter(p.Version, "version"),
+            CheckCounter(p.Later, "incarnation"),
             p.AtUnixMs == 0 ? null : p.AtUnixMs.ToTime()
         )
         {
             Cluster = p.Cluster.ToGuid(),
-            Term = Counter(p.Term, "term"),
+            Term = CheckCounter(p.Term, "term"),
             RegistryMachine = p.RegistryMachine,
         };
 
@@ -123,11 +123,11 @@ internal static class RegistryMapping
             Network = m.Network.ToBytes(),
             Spec = m.Spec.ToProto(),
             CreatedUnixMs = m.Created.ToMilliseconds(),
-            Version = Counter(m.Version, "version"),
+            Version = CheckCounter(m.Version, "version"),
         };
 
     public static NetworkGranted ToDomain(Wire.NetworkGranted p) =>
-        new(p.Network.ToNetworkId(), p.Spec.ToDomain(), p.CreatedUnixMs.ToTime(), Counter(p.Version, "version"));
+        new(p.Network.ToNetworkId(), p.Spec.ToDomain(), p.CreatedUnixMs.ToTime(), CheckCounter(p.Version, "version"));
 
     public static Wire.NetworkGone ToProto(NetworkGone m) => new() { Network = m.Network.ToBytes() };
 
@@ -138,14 +138,14 @@ internal static class RegistryMapping
         {
             Network = m.Network.ToBytes(),
             Block = m.Block.ToBytes(),
-            Epoch = Counter(m.Epoch, "epoch"),
-            Before = m.Before?.ToBytes() ?? Google.Protobuf.ByteString.Empty,
+            Epoch = CheckCounter(m.Epoch, "epoch"),
+            Before = m.PreviousOwner?.ToBytes() ?? Google.Protobuf.ByteString.Empty,
         };
 
     public static BlockGranted ToDomain(Wire.BlockGranted p) =>
-        new(p.Network.ToNetworkId(), p.Block.ToPrefix(), Counter(p.Epoch, "epoch"))
+        new(p.Network.ToNetworkId(), p.Block.ToPrefix(), CheckCounter(p.Epoch, "epoch"))
         {
-            Before = p.Before.IsEmpty ? null : p.Before.ToHostId(),
+            PreviousOwner = p.Before.IsEmpty ? null : p.Before.ToHostId(),
         };
 
     public static Wire.RegistryRefused ToProto(RegistryRefused m) => new() { Reason = m.Reason.ToProto() };

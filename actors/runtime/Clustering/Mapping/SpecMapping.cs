@@ -14,36 +14,36 @@ internal static class SpecMapping
     {
         var proto = new Wire.NetworkSpec
         {
-            Name = NotEmpty(spec.Name, "network name"),
-            Mode = (Wire.IpvlanMode)Known<IpvlanMode>((int)spec.Mode),
-            Flag = (Wire.IpvlanFlag)Known<IpvlanFlag>((int)spec.Flag),
+            Name = RequireNonEmpty(spec.Name, "network name"),
+            Mode = (Wire.IpvlanMode)ToEnum<IpvlanMode>((int)spec.Mode),
+            Flag = (Wire.IpvlanFlag)ToEnum<IpvlanFlag>((int)spec.Flag),
             Internal = spec.Internal,
             Parent = spec.Parents.Name,
-            ParentsByHost = { Pairs(spec.Parents.ByHost) },
+            ParentsByHost = { MapPairs(spec.Parents.ByHost) },
             Subnets = { spec.Subnets.Select(ToProto) },
             WantsDefaultSubnet = spec.WantsDefaultSubnet,
-            Options = { Pairs(spec.Options) },
-            Labels = { Pairs(spec.Labels) },
+            Options = { MapPairs(spec.Options) },
+            Labels = { MapPairs(spec.Labels) },
             ParentInContainer = spec.Parents.InContainer,
         };
-        Write(spec.Settings, proto);
+        WriteSettings(spec.Settings, proto);
         return proto;
     }
 
     public static NetworkSpec ToDomain(this Wire.NetworkSpec? proto)
     {
-        var spec = Present(proto, "spec");
+        var spec = Require(proto, "spec");
         return new(
-            NotEmpty(spec.Name, "network name"),
-            Known<IpvlanMode>((int)spec.Mode),
-            Known<IpvlanFlag>((int)spec.Flag),
+            RequireNonEmpty(spec.Name, "network name"),
+            ToEnum<IpvlanMode>((int)spec.Mode),
+            ToEnum<IpvlanFlag>((int)spec.Flag),
             spec.Internal,
-            new(spec.Parent, Pairs(spec.ParentsByHost, "parents")) { InContainer = spec.ParentInContainer },
+            new(spec.Parent, MapPairs(spec.ParentsByHost, "parents")) { InContainer = spec.ParentInContainer },
             [.. spec.Subnets.Select(ToDomain)],
             spec.WantsDefaultSubnet,
             ReadSettings(spec),
-            Pairs(spec.Options, "options"),
-            Pairs(spec.Labels, "labels")
+            MapPairs(spec.Options, "options"),
+            MapPairs(spec.Labels, "labels")
         );
     }
 
@@ -65,15 +65,15 @@ internal static class SpecMapping
     private static SubnetSpec ToDomain(Wire.SubnetSpec proto) =>
         new(
             proto.Prefix.ToPrefix(),
-            proto.Gateway.ToIpOrNone(),
-            proto.Range.ToPrefixOrNone(),
+            proto.Gateway.ToIpOrNull(),
+            proto.Range.ToPrefixOrNull(),
             proto
                 .Reserved.Select(r => KeyValuePair.Create(r.Name, r.Address.ToIp()))
-                .Sorted(StringComparer.Ordinal, "reserved addresses"),
+                .RequireSorted(StringComparer.Ordinal, "reserved addresses"),
             proto.IsDefault
         );
 
-    private static void Write(NetworkSettings settings, Wire.NetworkSpec proto)
+    private static void WriteSettings(NetworkSettings settings, Wire.NetworkSpec proto)
     {
         if (settings.Mtu is { } mtu)
             proto.Mtu = checked((uint)mtu);
@@ -86,18 +86,18 @@ internal static class SpecMapping
 
     private static NetworkSettings ReadSettings(Wire.NetworkSpec spec) =>
         new(
-            spec.HasMtu ? AtMost(spec.Mtu, ushort.MaxValue, "mtu") : null,
-            spec.HasBlockLength4 ? AtMost(spec.BlockLength4, IpFamily.V4.BitWidth(), "IPv4 block length") : null,
-            spec.HasBlockLength6 ? AtMost(spec.BlockLength6, IpFamily.V6.BitWidth(), "IPv6 block length") : null,
+            spec.HasMtu ? RequireAtMost(spec.Mtu, ushort.MaxValue, "mtu") : null,
+            spec.HasBlockLength4 ? RequireAtMost(spec.BlockLength4, IpFamily.V4.BitWidth(), "IPv4 block length") : null,
+            spec.HasBlockLength6 ? RequireAtMost(spec.BlockLength6, IpFamily.V6.BitWidth(), "IPv6 block length") : null,
             spec.OriginateAlways
         );
 
-    private static int AtMost(uint number, int max, string what) =>
-        number <= max ? (int)number : throw new SerializationException($"{what} must be at most {max}, got {number}");
+    private static int RequireAtMost(uint number, int max, string field) =>
+        number <= max ? (int)number : throw new SerializationException($"{field} must be at most {max}, got {number}");
 
-    private static IEnumerable<Wire.Pair> Pairs(ImmutableSortedDictionary<string, string> pairs) =>
+    private static IEnumerable<Wire.Pair> MapPairs(ImmutableSortedDictionary<string, string> pairs) =>
         pairs.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => new Wire.Pair { Key = p.Key, Value = p.Value });
 
-    private static ImmutableSortedDictionary<string, string> Pairs(RepeatedField<Wire.Pair> pairs, string what) =>
-        pairs.Select(p => KeyValuePair.Create(p.Key, p.Value)).Sorted(StringComparer.Ordinal, what);
+    private static ImmutableSortedDictionary<string, string> MapPairs(RepeatedField<Wire.Pair> pairs, string field) =>
+        pairs.Select(p => KeyValuePair.Create(p.Key, p.Value)).RequireSorted(StringComparer.Ordinal, field);
 }

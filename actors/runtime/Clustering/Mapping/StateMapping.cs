@@ -16,7 +16,7 @@ internal static class StateMapping
     public static Wire.CatalogueUpdate ToProto(CatalogueUpdate m) =>
         new()
         {
-            Version = Counter(m.Catalogue.Version, "version"),
+            Version = CheckCounter(m.Catalogue.Version, "version"),
             Cluster = m.Catalogue.Cluster.ToBytes(),
             RecordsRemovals = m.Catalogue.RecordsRemovals,
             Tombstones = { m.Catalogue.Tombstones.ToProto() },
@@ -34,12 +34,12 @@ internal static class StateMapping
     public static CatalogueUpdate ToDomain(Wire.CatalogueUpdate p) =>
         new(
             new Catalogue(
-                Counter(p.Version, "version"),
+                CheckCounter(p.Version, "version"),
                 p.Hosts.Select(h => KeyValuePair.Create(h.Id.ToHostId(), ToDomain(h)))
-                    .Sorted(Comparer<HostId>.Default, "hosts")
+                    .RequireSorted(Comparer<HostId>.Default, "hosts")
                     .ToSortedMap(),
                 p.Networks.Select(n => KeyValuePair.Create(n.Id.ToNetworkId(), ToDomain(n)))
-                    .Sorted(Comparer<NetworkId>.Default, "networks")
+                    .RequireSorted(Comparer<NetworkId>.Default, "networks")
                     .ToSortedMap()
             )
             {
@@ -49,7 +49,7 @@ internal static class StateMapping
                 Conflicts = [.. p.Conflicts.Select(c => c.ToDomain())],
                 Revoked = p
                     .Revoked.Select(r => KeyValuePair.Create(r.Holder, r.Stamp.ToDomain()))
-                    .Sorted(StringComparer.Ordinal, "revoked")
+                    .RequireSorted(StringComparer.Ordinal, "revoked")
                     .ToImmutableDictionary(),
             }
         );
@@ -64,10 +64,10 @@ internal static class StateMapping
         };
 
     public static Wire.HostReportPart ToProto(HostReportPart m) =>
-        new() { Host = m.Host.ToBytes(), Part = FeedMapping.ToProto(new FeedTold(m.Part)) };
+        new() { Host = m.Host.ToBytes(), Part = FeedMapping.ToProto(new FeedUpdate(m.Part)) };
 
     public static HostReportPart ToDomain(Wire.HostReportPart p) =>
-        new(p.Host.ToHostId(), FeedMapping.ToDomain(Present(p.Part, "part")).Part);
+        new(p.Host.ToHostId(), FeedMapping.ToDomain(Require(p.Part, "part")).Part);
 
     public static Wire.Host ToProto(HostId id, KnownHost host) =>
         new()
@@ -75,11 +75,11 @@ internal static class StateMapping
             Id = id.ToBytes(),
             Name = host.Name,
             Machine = host.Machine,
-            Incarnation = Counter(host.Incarnation, "incarnation"),
+            Incarnation = CheckCounter(host.Incarnation, "incarnation"),
         };
 
     public static KnownHost ToDomain(Wire.Host host) =>
-        new(host.Name, Counter(host.Incarnation, "incarnation")) { Machine = host.Machine };
+        new(host.Name, CheckCounter(host.Incarnation, "incarnation")) { Machine = host.Machine };
 
     public static Wire.Network ToProto(NetworkId id, CatalogueEntry entry) =>
         new()
@@ -88,7 +88,7 @@ internal static class StateMapping
             Spec = entry.Spec.ToProto(),
             CreatedUnixMs = entry.Created.ToMilliseconds(),
             Owners = { entry.Blocks.GroupBy(b => b.Value.Host).OrderBy(o => o.Key).Select(ToProto) },
-            LastEpoch = Counter(entry.LastEpoch, "epoch"),
+            LastEpoch = CheckCounter(entry.LastEpoch, "epoch"),
             Granted = entry.Granted?.ToProto(),
             Contested = { entry.Contested.Select(c => c.Value.ToProto(c.Key)) },
         };
@@ -97,8 +97,8 @@ internal static class StateMapping
         new(
             network.Spec.ToDomain(),
             network.CreatedUnixMs.ToTime(),
-            Blocks(network),
-            Counter(network.LastEpoch, "epoch")
+            ReadBlocks(network),
+            CheckCounter(network.LastEpoch, "epoch")
         )
         {
             Granted = network.Granted?.ToDomain(),
@@ -106,23 +106,27 @@ internal static class StateMapping
         };
 
     private static Wire.Owner ToProto(IGrouping<HostId, KeyValuePair<Prefix, BlockOwner>> owner) =>
-        new() { Host = owner.Key.ToBytes(), Blocks = { owner.OrderBy(b => b.Key).Select(b => Block(b.Key, b.Value)) } };
+        new()
+        {
+            Host = owner.Key.ToBytes(),
+            Blocks = { owner.OrderBy(b => b.Key).Select(b => ToProtoBlock(b.Key, b.Value)) },
+        };
 
-    private static PrefixMap<BlockOwner> Blocks(Wire.Network network)
+    private static PrefixMap<BlockOwner> ReadBlocks(Wire.Network network)
     {
         var owners = network
             .Owners.Select(o => KeyValuePair.Create(o.Host.ToHostId(), o))
-            .Sorted(Comparer<HostId>.Default, "owners");
+            .RequireSorted(Comparer<HostId>.Default, "owners");
         var blocks = new Dictionary<Prefix, BlockOwner>();
         foreach (var (host, owner) in owners)
         {
             foreach (
-                var (prefix, block) in NotEmpty(owner.Blocks, "blocks")
+                var (prefix, block) in RequireNonEmpty(owner.Blocks, "blocks")
                     .Select(b => KeyValuePair.Create(b.Prefix.ToPrefix(), b))
-                    .Sorted(Comparer<Prefix>.Default, "blocks")
+                    .RequireSorted(Comparer<Prefix>.Default, "blocks")
             )
             {
-                if (!blocks.TryAdd(prefix, new(host, Counter(block.Epoch, "epoch"), block.Offered)))
+                if (!blocks.TryAdd(prefix, new(host, CheckCounter(block.Epoch, "epoch"), block.Offered)))
                     throw new SerializationException($"block {prefix} has two owners");
             }
         }
@@ -130,11 +134,11 @@ internal static class StateMapping
         return blocks.ToPrefixMap();
     }
 
-    private static Wire.Block Block(Prefix prefix, BlockOwner owner) =>
+    private static Wire.Block ToProtoBlock(Prefix prefix, BlockOwner owner) =>
         new()
         {
             Prefix = prefix.ToBytes(),
-            Epoch = Counter(owner.Epoch, "epoch"),
+            Epoch = CheckCounter(owner.Epoch, "epoch"),
             Offered = owner.IsOffered,
         };
 }

@@ -25,7 +25,7 @@ internal static class ValuesMapping
 
     public static Stamp ToDomain(this Wire.Stamp? proto)
     {
-        var stamp = Present(proto, "stamp");
+        var stamp = Require(proto, "stamp");
         return new(stamp.UnixMs.ToTime(), stamp.Host.ToHostId()) { Asker = stamp.Asker };
     }
 
@@ -33,8 +33,8 @@ internal static class ValuesMapping
 
     public static Refusal ToDomain(this Wire.Refusal? proto)
     {
-        var refusal = Present(proto, "refusal");
-        return new(NotEmpty(refusal.Code, "refusal code"), refusal.Text);
+        var refusal = Require(proto, "refusal");
+        return new(RequireNonEmpty(refusal.Code, "refusal code"), refusal.Text);
     }
 
     public static ByteString ToBytes(this HostId host)
@@ -44,14 +44,14 @@ internal static class ValuesMapping
         return ByteString.CopyFrom(bytes);
     }
 
-    public static HostId ToHostId(this ByteString bytes) => new(new Guid(Id(bytes, "host"), bigEndian: true));
+    public static HostId ToHostId(this ByteString bytes) => new(new Guid(CheckId(bytes, "host"), bigEndian: true));
 
     /// <summary>Encodes an instance ID. The default ID is encoded as empty.</summary>
     public static ByteString ToBytes(this Guid instance) =>
         instance == default ? ByteString.Empty : new HostId(instance).ToBytes();
 
     public static Guid ToGuid(this ByteString bytes) =>
-        bytes.IsEmpty ? default : new Guid(Id(bytes, "cluster, host or instance"), bigEndian: true);
+        bytes.IsEmpty ? default : new Guid(CheckId(bytes, "cluster, host or instance"), bigEndian: true);
 
     public static ByteString ToBytes(this NetworkId network) =>
         network == default
@@ -59,7 +59,7 @@ internal static class ValuesMapping
             : ByteString.CopyFrom(Convert.FromHexString(network.Value));
 
     public static NetworkId ToNetworkId(this ByteString bytes) =>
-        NetworkId.Parse(Convert.ToHexStringLower(Id(bytes, "network")));
+        NetworkId.Parse(Convert.ToHexStringLower(CheckId(bytes, "network")));
 
     public static ByteString ToBytes(this Ip address)
     {
@@ -67,11 +67,11 @@ internal static class ValuesMapping
         return ByteString.CopyFrom(bytes[..Write(address, bytes)]);
     }
 
-    public static ByteString ToBytes(this Ip? address) => address is { } some ? some.ToBytes() : ByteString.Empty;
+    public static ByteString ToBytes(this Ip? address) => address is { } value ? value.ToBytes() : ByteString.Empty;
 
     public static Ip ToIp(this ByteString bytes) => ReadAddress(bytes.Span);
 
-    public static Ip? ToIpOrNone(this ByteString bytes) => bytes.IsEmpty ? null : bytes.ToIp();
+    public static Ip? ToIpOrNull(this ByteString bytes) => bytes.IsEmpty ? null : bytes.ToIp();
 
     public static ByteString ToBytes(this Prefix prefix)
     {
@@ -87,7 +87,7 @@ internal static class ValuesMapping
         return length + 1;
     }
 
-    public static ByteString ToBytes(this Prefix? prefix) => prefix is { } some ? some.ToBytes() : ByteString.Empty;
+    public static ByteString ToBytes(this Prefix? prefix) => prefix is { } value ? value.ToBytes() : ByteString.Empty;
 
     public static Prefix ToPrefix(this ByteString bytes) => bytes.Span.ToPrefix();
 
@@ -98,11 +98,11 @@ internal static class ValuesMapping
         var (first, length) = (ReadAddress(bytes[..^1]), bytes[^1]);
         if (length > first.BitWidth)
             throw new SerializationException($"prefix length of {first}/{length} must be at most {first.BitWidth}");
-        var prefix = Prefix.Of(first, length);
+        var prefix = Prefix.Create(first, length);
         return prefix.First == first ? prefix : throw new SerializationException($"{first}/{length} has host bits set");
     }
 
-    public static Prefix? ToPrefixOrNone(this ByteString bytes) => bytes.IsEmpty ? null : bytes.ToPrefix();
+    public static Prefix? ToPrefixOrNull(this ByteString bytes) => bytes.IsEmpty ? null : bytes.ToPrefix();
 
     public static ImmutableArray<Prefix> ToPrefixes(this IEnumerable<ByteString> prefixes) =>
         [.. prefixes.Select(ToPrefix)];
@@ -120,20 +120,20 @@ internal static class ValuesMapping
     }
 
     /// <summary>Validates a version, epoch or incarnation.</summary>
-    public static long Counter(long number, string what) =>
-        number >= 0 ? number : throw new SerializationException($"{what} must not be negative, got {number}");
+    public static long CheckCounter(long number, string field) =>
+        number >= 0 ? number : throw new SerializationException($"{field} must not be negative, got {number}");
 
-    public static T Present<T>(T? proto, string what)
-        where T : class => proto ?? throw new SerializationException($"missing {what}");
+    public static T Require<T>(T? proto, string field)
+        where T : class => proto ?? throw new SerializationException($"missing {field}");
 
-    public static string NotEmpty(string text, string what) =>
-        text.Length > 0 ? text : throw new SerializationException($"missing {what}");
+    public static string RequireNonEmpty(string text, string field) =>
+        text.Length > 0 ? text : throw new SerializationException($"missing {field}");
 
-    public static RepeatedField<T> NotEmpty<T>(RepeatedField<T> items, string what) =>
-        items.Count > 0 ? items : throw new SerializationException($"missing {what}");
+    public static RepeatedField<T> RequireNonEmpty<T>(RepeatedField<T> items, string field) =>
+        items.Count > 0 ? items : throw new SerializationException($"missing {field}");
 
     /// <summary>Converts a wire number to the byte-sized domain enum with the same value.</summary>
-    public static T Known<T>(int number)
+    public static T ToEnum<T>(int number)
         where T : struct, Enum
     {
         var value = (T)Enum.ToObject(typeof(T), number);
@@ -143,19 +143,21 @@ internal static class ValuesMapping
     }
 
     /// <summary>Requires sorted, unique keys, which keep the encoding deterministic.</summary>
-    public static ImmutableSortedDictionary<TKey, TValue> Sorted<TKey, TValue>(
+    public static ImmutableSortedDictionary<TKey, TValue> RequireSorted<TKey, TValue>(
         this IEnumerable<KeyValuePair<TKey, TValue>> pairs,
-        IComparer<TKey> order,
-        string what
+        IComparer<TKey> comparer,
+        string field
     )
         where TKey : notnull
     {
-        var result = ImmutableSortedDictionary.CreateBuilder<TKey, TValue>(order);
+        var result = ImmutableSortedDictionary.CreateBuilder<TKey, TValue>(comparer);
         KeyValuePair<TKey, TValue>? last = null;
         foreach (var pair in pairs)
         {
-            if (last is { } before && order.Compare(before.Key, pair.Key) >= 0)
-                throw new SerializationException($"{what} are out of order: '{pair.Key}' comes after '{before.Key}'");
+            if (last is { } previous && comparer.Compare(previous.Key, pair.Key) >= 0)
+                throw new SerializationException(
+                    $"{field} are out of order: '{pair.Key}' comes after '{previous.Key}'"
+                );
             result.Add(pair);
             last = pair;
         }
@@ -173,8 +175,8 @@ internal static class ValuesMapping
             ? Ip.FromNetworkBytes(bytes)
             : throw new SerializationException($"address must be 4 or 16 bytes, got {bytes.Length}");
 
-    private static ReadOnlySpan<byte> Id(ByteString bytes, string what) =>
+    private static ReadOnlySpan<byte> CheckId(ByteString bytes, string field) =>
         bytes.Length == IdBytes
             ? bytes.Span
-            : throw new SerializationException($"{what} ID must be {IdBytes} bytes, got {bytes.Length}");
+            : throw new SerializationException($"{field} ID must be {IdBytes} bytes, got {bytes.Length}");
 }

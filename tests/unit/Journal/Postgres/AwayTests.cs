@@ -51,11 +51,12 @@ public sealed class AwayTests : IAsyncLifetime
             Assert.Contains("is away since 20", Problems(host), StringComparison.Ordinal);
             Assert.DoesNotContain("geheim", Problems(host), StringComparison.Ordinal);
             await Eventually.True(
-                () => !host.ReadModels.Registration.Current.IsServed,
+                () => !host.ReadModels.Registration.Current.IsRegistryAvailable,
                 "the host knows that the registry cannot write"
             );
             await Eventually.True(
-                () => NodeProblems.OfCluster(host.ReadModels).Contains("is away since", StringComparison.Ordinal),
+                () =>
+                    NodeProblems.GetClusterProblem(host.ReadModels).Contains("is away since", StringComparison.Ordinal),
                 "cluster status names it too"
             );
         }
@@ -80,7 +81,7 @@ public sealed class AwayTests : IAsyncLifetime
     [PostgresFact]
     public async Task No_host_is_ready_when_the_registry_restarts_while_its_database_is_down()
     {
-        await Eventually.Nothing(() => _hosts.SelectMany(h => NodeProblems.Of(h.ReadModels)));
+        await Eventually.Nothing(() => _hosts.SelectMany(h => NodeProblems.List(h.ReadModels)));
         await _server.Stop();
         await _hosts[0].Stop();
         await _hosts[0].Start();
@@ -89,14 +90,14 @@ public sealed class AwayTests : IAsyncLifetime
             await Eventually.True(
                 () =>
                     host.ReadModels.Cluster.Current.Registry is not null
-                    && !host.ReadModels.Registration.Current.IsServed,
+                    && !host.ReadModels.Registration.Current.IsRegistryAvailable,
                 "the registry's host is a member, and registration fails"
             );
-            Assert.Equal("degraded", Showing.Node(host.Node.Context).State);
+            Assert.Equal("degraded", StateItems.GetNode(host.Node.Context).State);
         }
 
         await _server.Start();
-        await Eventually.Nothing(() => _hosts.SelectMany(h => NodeProblems.Of(h.ReadModels)));
+        await Eventually.Nothing(() => _hosts.SelectMany(h => NodeProblems.List(h.ReadModels)));
     }
 
     /// <summary>The registry is idle during the restart, so its pooled connections are stale.</summary>
@@ -116,7 +117,7 @@ public sealed class AwayTests : IAsyncLifetime
         }
     }
 
-    private static string Problems(ClusterHost host) => string.Join("\n", NodeProblems.Of(host.ReadModels));
+    private static string Problems(ClusterHost host) => string.Join("\n", NodeProblems.List(host.ReadModels));
 
     private static Task<object> Create(ClusterHost host, string name, int n) =>
         host.Ask(TestNode.Creation(name, $"10.{n}.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")));

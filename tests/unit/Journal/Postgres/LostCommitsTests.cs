@@ -83,7 +83,7 @@ public sealed class LostCommitsTests : IAsyncLifetime
 
     private static Domain.Addressing.HostId? Owner(ClusterHost host, Domain.Addressing.Prefix block) =>
         host
-            .ReadModels.Catalogue.Current.Networks.Values.Select(n => n.OwnerOf(block))
+            .ReadModels.Catalogue.Current.Networks.Values.Select(n => n.FindOwner(block))
             .FirstOrDefault(o => o is not null)
             ?.Host;
 

@@ -70,7 +70,7 @@ public sealed class MoveTests(TestPostgres postgres) : IDisposable
             port,
             port,
             PostgresPersistence.ConfigFor(connection),
-            [MemberRoles.Registry, MemberRoles.Speaks(MemberRoles.PostgresRegistry)]
+            [MemberRoles.Registry, MemberRoles.ProtocolRole(MemberRoles.PostgresRegistry)]
         );
         await Eventually.True(() => host.IsUpWith(1), "the host is up");
         var taken = await host.Answer(h => Creation(h, 'b', JournalStory.Spec.Name, "10.9.0.0/16"));
@@ -116,7 +116,7 @@ public sealed class MoveTests(TestPostgres postgres) : IDisposable
             .. SqliteJournalFile
                 .PersistenceIds(path)
                 .Where(i =>
-                    ExportedEvent.IsOfRegistry(i.PersistenceId)
+                    ExportedEvent.IsRegistryStream(i.PersistenceId)
                     && i.PersistenceId != PersistenceIds.Network(Domain.Addressing.NetworkId.Parse(new string('c', 32)))
                 )
                 .SelectMany(i => JournalReader.Read(path, i.PersistenceId))

@@ -136,9 +136,9 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
             Sooner
                 .WithFallback(HoconFiles.ClusterSql)
                 .WithFallback(
-                    new RegistryJournal(MemberRoles.PostgresRegistry, _connection).Persistence("", $"h{port}")
+                    new RegistryJournal(MemberRoles.PostgresRegistry, _connection).GetPersistenceConfig("", $"h{port}")
                 ),
-            [MemberRoles.Registry, MemberRoles.Speaks(MemberRoles.PostgresRegistry)],
+            [MemberRoles.Registry, MemberRoles.ProtocolRole(MemberRoles.PostgresRegistry)],
             store: patience => PostgresPersistence.Identify(_connection, patience)
         );
 

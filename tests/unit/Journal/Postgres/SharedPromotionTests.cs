@@ -24,7 +24,7 @@ public sealed class SharedPromotionTests(TestPostgres postgres)
         {
             Assert.Empty((await PromotionTests.Promote(host)).WaitingFor);
             await PromotionTests.AreHealthy(host, all);
-            Assert.All(host.ReadModels.Cluster.Current.Members, m => Assert.True(m.MayRegistry));
+            Assert.All(host.ReadModels.Cluster.Current.Members, m => Assert.True(m.CanRunRegistry));
         }
 
         Assert.IsType<NetworkReply>(await two.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"))));

@@ -133,7 +133,7 @@ public sealed class TermTests : IAsyncLifetime
         await Task.WhenAll(writing);
         Assert.Equal((long)(Writers * Each), TestPostgres.Ask(_database, "SELECT count(*) FROM journal"));
         Assert.Empty(_plugins[0].Lost);
-        Assert.Null(_plugins[0].Told.Last().AwaySince);
+        Assert.Null(_plugins[0].Told.Last().UnavailableSince);
     }
 
     [PostgresFact]
@@ -197,14 +197,14 @@ public sealed class TermTests : IAsyncLifetime
     [Fact]
     public void Connection_string_error_does_not_reveal_the_password()
     {
-        var problem = IpvlanActors.Postgres.PostgresPersistence.ProblemOf(
+        var problem = IpvlanActors.Postgres.PostgresPersistence.Validate(
             "Host=db1;Database=x;Username=x;Password=semi;colon=secret"
         );
         Assert.Contains("needs quotes", problem, StringComparison.Ordinal);
         Assert.DoesNotContain("colon", problem, StringComparison.Ordinal);
         Assert.Contains(
             "databse",
-            IpvlanActors.Postgres.PostgresPersistence.ProblemOf("Host=db1;Databse=x;Username=x;Password=y"),
+            IpvlanActors.Postgres.PostgresPersistence.Validate("Host=db1;Databse=x;Username=x;Password=y"),
             StringComparison.OrdinalIgnoreCase
         );
     }

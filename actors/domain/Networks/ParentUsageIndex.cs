@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+
+namespace IpvlanActors.Domain.Networks;
+
+/// <summary>
+/// An immutable index of networks by parent link, used to detect conflicts. The kernel allows only one ipvlan mode and
+/// flag per parent.
+/// </summary>
+public sealed class ParentUsageIndex
+{
+    private static readonly ImmutableArray<(IpvlanMode Mode, IpvlanFlag Flag)> ModeFlagCombinations =
+    [
+        .. from mode in Enum.GetValues<IpvlanMode>() from flag in Enum.GetValues<IpvlanFlag>() select (mode, flag),
+    ];
+
+    private readonly ImmutableDictionary<Use, SortedMap<NetworkId, NetworkSpec>> _uses;
+
+    private ParentUsageIndex(ImmutableDictionary<Use, SortedMap<NetworkId, NetworkSpec>> uses) => _uses = uses;
+
+    public static ParentUsageIndex None { get; } = new([]);
+
+    public ParentUsageIndex With(string parent, NetworkId network, NetworkSpec spec) =>
+        new(_uses.SetItem(Use.Create(parent, spec), GetNetworks(Use.Create(parent, spec)).SetItem(network, spec)));
+
+    public ParentUsageIndex Without(string parent, NetworkId network, NetworkSpec spec)
+    {
+        var use = Use.Create(parent, spec);
+        var remaining = GetNetworks(use).Remove(network);
+        return new(remaining.IsEmpty ? _uses.Remove(use) : _uses.SetItem(use, remaining));
+    }
+
+    /// <summary>
+    /// Returns another network on the parent with a different mode or flag, or null if there is none.
+    /// </summary>
+    public NetworkSpec? FindConflict(string parent, NetworkId network, NetworkSpec spec)
+    {
+        foreach (var (mode, flag) in ModeFlagCombinations)
+        {
+            if ((mode, flag) == (spec.Mode, spec.Flag))
+                continue;
+            foreach (var (other, otherSpec) in GetNetworks(new(parent, mode, flag)))
+            {
+                if (other != network)
+                    return otherSpec;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Formats the error message for a mode or flag conflict on a parent.</summary>
+    public static string FormatConflict(NetworkSpec spec, string parent, NetworkSpec other) =>
+        $"parent {parent} is in use by network {other.Name} in mode {FormatMode(other)}, but network {spec.Name} requires "
+        + $"{FormatMode(spec)}. The kernel allows only one mode and flag per parent. Use {FormatMode(other)}, or a different "
+        + $"parent such as the VLAN {parent}.10.";
+
+    private static string FormatMode(NetworkSpec spec) => $"{spec.Mode}/{spec.Flag}".ToLowerInvariant();
+
+    private SortedMap<NetworkId, NetworkSpec> GetNetworks(Use use) =>
+        _uses.GetValueOrDefault(use, SortedMap<NetworkId, NetworkSpec>.Empty);
+
+    private readonly record struct Use(string Parent, IpvlanMode Mode, IpvlanFlag Flag)
+    {
+        public static Use Create(string parent, NetworkSpec spec) => new(parent, spec.Mode, spec.Flag);
+    }
+}

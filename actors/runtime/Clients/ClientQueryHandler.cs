@@ -1,0 +1,142 @@
+using IpvlanActors.Client.Messages;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Watching;
+using Wire = IpvlanActors.Client.Wire;
+
+namespace IpvlanActors.Runtime.Clients;
+
+/// <summary>Serves client queries from the read models.</summary>
+internal static class ClientQueryHandler
+{
+    /// <summary>Leaves room for the rest of the message.</summary>
+    private const int MaxPageBytes = ClientProtocol.MaxBytes * 3 / 4;
+
+    private const int MaxItems = 1000;
+
+    public static Wire.Reply Handle(Wire.Request request, NodeContext node) =>
+        request.AskCase switch
+        {
+            Wire.Request.AskOneofCase.List => List(request.List, node),
+            Wire.Request.AskOneofCase.Network => GetNetwork(request.Network.Network, node.ReadModels),
+            Wire.Request.AskOneofCase.Endpoint => GetEndpoint(request.Endpoint.Endpoint, node.ReadModels),
+            Wire.Request.AskOneofCase.Cluster => new()
+            {
+                Cluster = new()
+                {
+                    Self = ClientReplies.ToProto(StateItems.GetNode(node)),
+                    Registry = ClientReplies.ToHostPort(node.ReadModels.Cluster.Current.Registry ?? ""),
+                },
+            },
+            _ => ClientReplies.Refused(
+                new(
+                    RefusalCodes.RequestUnknown,
+                    $"host {node.HostName} does not support this request because its ipvland is older than the client. "
+                        + "Upgrade ipvland on that host."
+                )
+            ),
+        };
+
+    /// <summary>Lists items in key order, so that paging is stable while items are added and removed.</summary>
+    private static Wire.Reply List(Wire.List list, NodeContext node)
+    {
+        if (GetItems((StateItemKind)Math.Min(list.Kind, byte.MaxValue), node) is not { } all)
+        {
+            return ClientReplies.Refused(
+                new(
+                    RefusalCodes.RequestUnknown,
+                    $"host {node.HostName} does not support list kind {list.Kind} because its ipvland is older than "
+                        + "the client. Upgrade ipvland on that host."
+                )
+            );
+        }
+
+        if (list.Network.Length > 0)
+        {
+            var (network, refusal) = ReferenceResolver.ResolveNetwork(list.Network, node.ReadModels);
+            if (refusal is not null)
+                return ClientReplies.Refused(refusal);
+            all = all.Where(s => s.RelatedNetwork == network);
+        }
+
+        return new()
+        {
+            Page = BuildPage(
+                all.Where(s => list.After.Length == 0 || string.CompareOrdinal(s.Key, list.After) > 0),
+                list.Limit,
+                node.ReadModels
+            ),
+        };
+    }
+
+    private static Wire.Page BuildPage(IEnumerable<StateItem> all, uint limit, ReadModels models)
+    {
+        var page = new Wire.Page();
+        var (max, bytes) = (limit is > 0 and < MaxItems ? (int)limit : MaxItems, 0);
+        foreach (var view in all.OrderBy(s => s.Key, StringComparer.Ordinal))
+        {
+            var item = ClientReplies.ToProto(view.Kind, view.Key, view, models);
+            bytes += item.CalculateSize() + 4; // protobuf tag and length prefix
+            if (page.Items.Count == max || (bytes > MaxPageBytes && page.Items.Count > 0))
+            {
+                page.Next = page.Items[^1].Key;
+                break;
+            }
+
+            page.Items.Add(item);
+        }
+
+        return page;
+    }
+
+    private static IEnumerable<StateItem>? GetItems(StateItemKind kind, NodeContext node) =>
+        kind switch
+        {
+            StateItemKind.Node => [StateItems.GetNode(node)],
+            StateItemKind.Host => HostListBuilder.Build(node.ReadModels),
+            StateItemKind.Network => StateItems.ListNetworks(node.ReadModels),
+            StateItemKind.Block => StateItems.ListBlocks(node.ReadModels),
+            StateItemKind.Endpoint => StateItems.ListEndpoints(node.ReadModels),
+            StateItemKind.Route => RouteListBuilder.Build(node),
+            _ => null,
+        };
+
+    private static Wire.Reply GetEndpoint(string reference, ReadModels models)
+    {
+        var (endpoint, refusal) = ReferenceResolver.ResolveEndpoint(reference, models);
+        return endpoint is null
+            ? ClientReplies.Refused(refusal!)
+            : new() { Endpoint = ClientReplies.ToProto(endpoint, models) };
+    }
+
+    private static Wire.Reply GetNetwork(string reference, ReadModels models)
+    {
+        var (id, refusal) = ReferenceResolver.ResolveNetwork(reference, models);
+        return refusal is null && StateItems.ListNetworks(models).FirstOrDefault(n => n.Id == id) is { } view
+            ? new() { Network = BuildNetworkDetail(view, id, models) }
+            : ClientReplies.Refused(
+                refusal ?? new(RefusalCodes.NetworkUnknown, $"network {reference} has just been removed.")
+            );
+    }
+
+    private static Wire.NetworkDetail BuildNetworkDetail(NetworkStateItem view, NetworkId id, ReadModels models)
+    {
+        var local = models.View.Current.Networks.GetValueOrDefault(id);
+        var entry = models.Catalogue.Current.Networks.GetValueOrDefault(id);
+        var spec = local?.Spec ?? entry!.Spec;
+        var (_, kind, parentCreated) = StateItems.GetParent(id, spec, models);
+        return new()
+        {
+            Network = ClientReplies.ToProto(view),
+            CreatedMs = (local?.Created ?? entry!.Created).ToUnixTimeMilliseconds(),
+            Flag = StateItems.FormatEnum(spec.Flag),
+            Internal = spec.Internal,
+            Mtu = (uint)(spec.Settings.Mtu ?? 0),
+            ParentKind = kind,
+            ParentMade = parentCreated,
+            Subnets = { spec.Subnets.Select(ClientReplies.ToProto) },
+            Options = { ClientReplies.ToPairs(spec.Options) },
+            Labels = { ClientReplies.ToPairs(spec.Labels) },
+        };
+    }
+}

@@ -1,0 +1,100 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Event;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>
+/// Configures each cluster connection: its seeds, database identity and registry role. Runs inside
+/// <see cref="ClusterSupervisor"/>.
+/// </summary>
+/// <param name="database">Null if the registry never runs here or uses this host's SQLite file.</param>
+internal sealed class ClusterConnectionStarter(
+    NodeContext node,
+    Config config,
+    Func<ActorSystemSetup> setup,
+    DatabaseIdResolver? database,
+    ClusterConnection connection,
+    RegistryPlacement placement,
+    ClusterListeners listeners,
+    IActorRef supervisor,
+    ILoggingAdapter log
+)
+{
+    /// <summary>The member to join at the next start, or null to use the seeds.</summary>
+    private JoinInstead? _joinTarget;
+
+    /// <summary>The registry's database, if it answered too late for the last start.</summary>
+    private string? _lateDatabaseId;
+
+    private Func<Task>? _whileClosed;
+
+    /// <summary>Closes the connection, runs a task, and opens the connection again.</summary>
+    public void Reopen(string reason, Func<Task> whileClosed)
+    {
+        _whileClosed = whileClosed;
+        connection.Close(reason, resetBackoff: true);
+    }
+
+    public void Start()
+    {
+        if (_whileClosed is { } task)
+        {
+            _whileClosed = null;
+            task().PipeTo(supervisor, success: () => Reconnect.Instance, failure: _ => Reconnect.Instance);
+            return;
+        }
+
+        if (database is null)
+            Open(config);
+        else if (_lateDatabaseId is { } databaseId)
+            // Reuse the result: a slow database would miss the short timeout every time.
+            Open(MemberRoles.WithDatabaseRole(config, databaseId));
+        else
+            database.Query(isStart: true);
+        _lateDatabaseId = null;
+    }
+
+    public void OnDatabaseIdentified(DatabaseIdentified result)
+    {
+        if (connection.HasLeft || (connection.Cluster is null && !result.IsStart))
+            return;
+        if (result.Database.Length == 0)
+        {
+            log.Warning(
+                "failed to read the ID of the registry's database, so this host cannot verify that the other hosts use "
+                    + "the same database: {Why}",
+                result.Error
+            );
+            database!.ScheduleRetry();
+        }
+
+        if (result.IsStart)
+        {
+            Open(MemberRoles.WithDatabaseRole(config, result.Database));
+        }
+        else if (result.Database.Length > 0)
+        {
+            _lateDatabaseId = result.Database;
+            connection.Close("the registry's database is now reachable. Rejoining to advertise the database ID.");
+        }
+    }
+
+    public void JoinInstead(JoinInstead target)
+    {
+        _joinTarget = target;
+        connection.Close(
+            $"the cluster has split, and the partition containing {target.Address.HostPort()} takes precedence. Joining "
+                + "that partition.",
+            resetBackoff: true
+        );
+    }
+
+    private void Open(Config baseConfig)
+    {
+        var next = MembershipSettings.WithoutAkkaSeeds(placement.Apply(baseConfig), _joinTarget);
+        _joinTarget = null;
+        connection.Open(() => ClusterSystem.Start(next, setup(), node, supervisor, listeners));
+    }
+}

@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Recovery;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>Builds this host's registration and serves its report.</summary>
+internal sealed class HostReportProvider(NodeContext node)
+{
+    private ImmutableArray<HostReportPart> _parts = [];
+
+    public static HostReport Build(ReadModels models)
+    {
+        // Read the view last: it must include every container that was allocated or adopted before the other two.
+        var (catalogue, orphans) = (models.Catalogue.Current, models.Kernel.Current.Orphans);
+        return HostReport.Create(models.View.Current, catalogue, orphans.ByNetwork);
+    }
+
+    /// <summary>A request for part 0 takes a new report. All later parts come from that one.</summary>
+    public HostReportPart GetPart(HostReportRequest request)
+    {
+        if (request.Part > 0 && request.Part < _parts.Length)
+            return _parts[request.Part];
+        var report = Build(node.ReadModels);
+        _parts = request.IsDetailed
+            ? HostReportParts.Split(report)
+            : HostReportParts.Split(node.Host, report.ToLegacy() with { Version = GetComparableVersion() });
+        return _parts[0];
+    }
+
+    public RegisterHostRequest BuildRegistration(bool needsMerge)
+    {
+        var self = node.View.Current.Host;
+        return new(
+            node.Now(),
+            node.HostName,
+            self.Incarnation,
+            GetComparableVersion(),
+            self.MustConfirm,
+            node.InstanceId
+        )
+        {
+            Machine = node.Machine,
+            Cluster = node.ReadModels.Catalogue.Current.Cluster,
+            NeedsMerge = needsMerge,
+        };
+    }
+
+    /// <summary>
+    /// Returns 0 if the catalogue may be from another cluster. A registry of version 0.9 or older would treat a higher
+    /// version as its own lost history, and remove every network that the catalogue lacks.
+    /// </summary>
+    private long GetComparableVersion()
+    {
+        var catalogue = node.ReadModels.Catalogue.Current;
+        var isForeign = catalogue.Cluster != default && catalogue.Cluster != node.View.Current.Host.Cluster?.Id;
+        return isForeign || catalogue.Hosts.Keys.All(h => h == node.Host) ? 0 : catalogue.Version;
+    }
+}

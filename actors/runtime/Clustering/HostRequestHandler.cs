@@ -1,0 +1,73 @@
+using Akka.Actor;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Networks;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>Forwards the registry's requests to this host's networks.</summary>
+internal sealed class HostRequestHandler(NodeContext node, IActorRef networks)
+{
+    private Refusal TimedOut =>
+        new(RefusalCodes.NotReady, $"request to host {node.HostName} timed out. Retry shortly.");
+
+    public async Task<BlocksSurrendered> Handle(SurrenderRequest surrender)
+    {
+        if (CheckCanSurrender(surrender.Network) is { } refusal)
+            return new(surrender.Network, node.Host, refusal);
+
+        try
+        {
+            var reply = await networks.Ask<object>(
+                new Surrender(ToLocalId(surrender.Network)),
+                ClusterNodeActor.RequestTimeout
+            );
+            return new(surrender.Network, node.Host, reply as Refusal)
+            {
+                Claims = reply is SurrenderResult released ? released.Claims : [],
+            };
+        }
+        catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
+        {
+            return new(surrender.Network, node.Host, TimedOut);
+        }
+    }
+
+    public async Task<AddressLoan> Handle(LendRequest lend)
+    {
+        try
+        {
+            var reply = await networks.Ask<object>(
+                new Lend(ToLocalId(lend.Network), lend.Address, lend.To, lend.Epoch),
+                ClusterNodeActor.RequestTimeout
+            );
+            return new(lend.Network, lend.Address, lend.Epoch, reply as Refusal);
+        }
+        catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
+        {
+            return new(lend.Network, lend.Address, lend.Epoch, TimedOut);
+        }
+    }
+
+    private NetworkId ToLocalId(NetworkId network) => node.ReadModels.Catalogue.Current.GetKey(network);
+
+    /// <summary>The journal alone does not prove that a network is unused while this host is recovering.</summary>
+    private Refusal? CheckCanSurrender(NetworkId network)
+    {
+        var (catalogue, kernel) = (node.ReadModels.Catalogue.Current, node.ReadModels.Kernel.Current);
+        var isMerging =
+            catalogue.Cluster != default
+            && node.View.Current.Host.Cluster is { } cluster
+            && cluster.Id != default
+            && cluster.Id != catalogue.Cluster;
+        if (isMerging || !kernel.IsScanComplete)
+            return new(RefusalCodes.NotReady, $"host {node.HostName} is still joining the cluster. Retry shortly.");
+        return node.ReadModels.GetUnjournaledAddresses(network).Any()
+            ? new(
+                RefusalCodes.NetworkInUse,
+                $"host {node.HostName} has running containers on this network whose endpoints have not been recovered "
+                    + "yet. Run 'ipvlanctl status' on that host."
+            )
+            : null;
+    }
+}

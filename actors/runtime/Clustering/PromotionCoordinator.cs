@@ -1,0 +1,91 @@
+using Akka.Actor;
+using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Deciding;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>Starts moving the registry to this host. The reply is <see cref="Done"/> or a refusal.</summary>
+internal sealed record StartPromotion(Stamp Stamp) : INoSerializationVerificationNeeded;
+
+/// <param name="Result">The host actor's reply.</param>
+internal sealed record PromotionPersisted(Promotion Promotion, object Result) : INoSerializationVerificationNeeded;
+
+/// <summary>Validates and journals promotions of this host. Runs inside <see cref="ClusterSupervisor"/>.</summary>
+internal sealed class PromotionCoordinator(
+    NodeContext node,
+    ClusterConnection connection,
+    RegistryPlacement placement,
+    IActorRef host,
+    IActorRef supervisor
+)
+{
+    private static readonly TimeSpan JournalTimeout = TimeSpan.FromSeconds(10);
+
+    public void Start(StartPromotion request, IActorRef replyTo)
+    {
+        if (!connection.IsOpen)
+        {
+            var problem = node.ReadModels.Cluster.Current.Problem;
+            replyTo.Tell(
+                (connection.HasLeft ? DisconnectedReplies.HasLeft : DisconnectedReplies.NotConnected(problem)).Reason
+            );
+            return;
+        }
+
+        var cluster = Cluster.Get(connection.Cluster!.System);
+        if (MemberRoles.FindRegistry(cluster.State)?.UniqueAddress == cluster.SelfUniqueAddress)
+        {
+            replyTo.Tell(Done.Instance); // the registry arrived after the caller checked
+            return;
+        }
+
+        var check = BuildCheck(cluster);
+        if (check.Evaluate() is { } refusal)
+        {
+            replyTo.Tell(refusal);
+            return;
+        }
+
+        var state = node.View.Current.Host;
+        var newest = cluster.State.Members.Select(MemberRoles.GetPromotion).Append(state.Promotion).Max(p => p?.Term);
+        var promotion = new Promotion(node.Host, Math.Max(newest ?? 0, state.Cluster?.Term ?? 0) + 1);
+        if (check.IsShared)
+        {
+            OnPersisted(new(promotion, Done.Instance), replyTo);
+            return;
+        }
+
+        host.Ask<object>(new PersistPromotion(new(request.Stamp, promotion)), JournalTimeout)
+            .PipeTo(
+                supervisor,
+                replyTo,
+                success: result => new PromotionPersisted(promotion, result),
+                failure: _ => new PromotionPersisted(promotion, FailureReplies.Interrupted)
+            );
+    }
+
+    public void OnPersisted(PromotionPersisted persisted, IActorRef replyTo)
+    {
+        if (persisted.Result is Done)
+            placement.Promote(persisted.Promotion);
+        replyTo.Tell(persisted.Result);
+    }
+
+    private PromotionCheck BuildCheck(Cluster cluster) =>
+        new()
+        {
+            KnowsCluster = !KnownMembers.GetAll(node.ReadModels).IsEmpty,
+            IsShared = MembershipSettings.HasSharedRegistry(cluster.System.Settings.Config),
+            HasDatabase = MemberCapabilities.From(cluster.SelfMember).DatabaseId is not null,
+            IsPlanned = MemberRoles.FindRegistry(cluster.State) is { Status: MemberStatus.Up },
+            Outdated =
+            [
+                .. MemberRoles
+                    .GetPrimaryMembers(cluster.State)
+                    .Where(s => s.Value.HasRole(MemberRoles.Registry) && !s.Value.HasRole(MemberRoles.SupportsHandover))
+                    .Select(s => KnownMembers.GetName(s.Key, node.ReadModels)),
+            ],
+            Missing = KnownMembers.GetMissingNames(node.ReadModels),
+        };
+}

@@ -1,0 +1,41 @@
+using Akka.Actor;
+using Akka.Cluster;
+
+namespace IpvlanActors.Runtime.Clustering;
+
+/// <summary>
+/// Reopens the cluster connection, a limited number of times, when a peer accepts TCP connections but does not respond.
+/// Runs inside <see cref="ClusterSupervisor"/>.
+/// </summary>
+internal sealed class UnresponsivePeerPolicy(ClusterConnection connection)
+{
+    /// <summary>One attempt can hit the same race again, but a frozen member must not cause endless attempts.</summary>
+    private const int MaxAttemptsPerMember = 3;
+
+    private readonly Dictionary<UniqueAddress, int> _attempts = [];
+
+    /// <summary>Peers that caused a reconnect during the current search, when their instance is unknown.</summary>
+    private readonly HashSet<Address> _hosts = [];
+
+    public void Handle(MemberUnresponsive peer)
+    {
+        var attempts = _attempts.GetValueOrDefault(peer.Member);
+        if (!peer.IsListening || !connection.CanAbort || attempts >= MaxAttemptsPerMember)
+            return;
+        _attempts[peer.Member] = attempts + 1;
+        Reconnect(peer.Member.Address);
+    }
+
+    public void Handle(HostUnresponsive peer, IActorRef membership)
+    {
+        if (_hosts.Add(peer.Host))
+            Reconnect(peer.Host);
+        else
+            membership.Tell(peer); // a new connection did not help
+    }
+
+    public void EndSearch() => _hosts.Clear();
+
+    private void Reconnect(Address peer) =>
+        connection.Abort($"{peer.HostPort()} accepts TCP connections but does not respond. Rejoining the cluster.");
+}

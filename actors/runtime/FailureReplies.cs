@@ -1,0 +1,90 @@
+using Akka.Actor;
+using Akka.Event;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Clustering;
+
+namespace IpvlanActors.Runtime;
+
+/// <summary>Indicates that a request will never receive a reply, and carries the reason.</summary>
+public sealed class RequestAbortedException(Refusal reason) : AskTimeoutException(reason.Text)
+{
+    public Refusal Reason { get; } = reason;
+}
+
+/// <summary>
+/// Fails requests to a failed actor immediately, so that callers do not wait for a timeout. The refusal states whether
+/// the request may have taken effect.
+/// </summary>
+public static class FailureReplies
+{
+    private const string AskPathRoot = "temp";
+
+    /// <summary>
+    /// The refusal for a request that was in progress when its actor stopped. Its outcome is unknown.
+    /// </summary>
+    public static Refusal Interrupted { get; } =
+        new(
+            RefusalCodes.OutcomeUnknown,
+            "the node stopped or failed while handling the request (see the ipvland log), and the request may have "
+                + "taken effect. Check the current state before retrying."
+        );
+
+    /// <summary>The refusal for a request that was queued behind an operation that failed.</summary>
+    public static Refusal NotStarted { get; } =
+        new(
+            RefusalCodes.JournalFailed,
+            "the node stopped or failed before it started the request (see the ipvland log). Nothing was changed. It "
+                + "is safe to retry."
+        );
+
+    /// <summary>Wraps a refusal as a failure for local callers, which each expect a specific reply type.</summary>
+    public static object ToLocalReply(Refusal reason) => new Status.Failure(new RequestAbortedException(reason));
+
+    /// <summary>Wraps a refusal as a reply from the registry or one of its network actors.</summary>
+    public static object ToRegistryReply(Refusal reason) => new RegistryRefused(reason);
+
+    /// <summary>Replies only if the sender used Ask. A sender that used Tell expects no reply.</summary>
+    public static void Tell(IActorRef? replyTo, object reply)
+    {
+        if (replyTo is not null && ExpectsReply(replyTo))
+            replyTo.Tell(reply, ActorRefs.NoSender);
+    }
+
+    public static bool ExpectsReply(IActorRef replyTo) => replyTo.Path is { Elements: [AskPathRoot, ..] };
+}
+
+/// <summary>An actor that reports an unknown outcome to the caller if it throws while handling a request.</summary>
+public abstract class ReplyOnFailureActor : UntypedActor
+{
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        catch
+        {
+            FailureReplies.Tell(Sender, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
+            throw;
+        }
+    }
+}
+
+/// <summary>
+/// Fails requests that became dead letters because their recipient had stopped. A <see cref="SupervisingActor"/>
+/// handles those for its own child.
+/// </summary>
+internal sealed class DeadLetterReplyActor(bool isClusterSystem) : UntypedActor
+{
+    protected override void PreStart() => Context.System.EventStream.Subscribe(Self, typeof(DeadLetter));
+
+    protected override void OnReceive(object message)
+    {
+        if (message is not DeadLetter letter || letter.Recipient.Path.Name == SupervisingActor.InstanceName)
+            return;
+        if (!isClusterSystem)
+            FailureReplies.Tell(letter.Sender, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
+        else if (letter.Message is IRegistryRequest or ReclaimHostBlocks or CheckedClaim)
+            FailureReplies.Tell(letter.Sender, FailureReplies.ToRegistryReply(FailureReplies.Interrupted));
+    }
+}

@@ -1,0 +1,67 @@
+using Akka.Actor;
+using IpvlanActors.Domain.Kernel;
+
+namespace IpvlanActors.Runtime.Kernel;
+
+/// <summary>Sent by the reconciler to itself to request a run.</summary>
+internal sealed record RunRequested(bool WithSandboxes) : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Suppresses kernel notifications caused by our own changes, each of which would otherwise trigger a scan of all
+/// links, containers or routes. Notifications within one second of our change are attributed to it. The next periodic
+/// run detects any external change made in that window.
+/// </summary>
+internal sealed class KernelEchoFilter(ITimerScheduler timers)
+{
+    private static readonly TimeSpan SuppressionWindow = TimeSpan.FromSeconds(1);
+
+    /// <summary>The debounce delay. A single change raises several notifications.</summary>
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(20);
+
+    private const string Links = "links";
+    private const string Routes = "routes";
+    private const string Parent = "parent";
+    private const string Run = "run";
+
+    /// <summary>
+    /// The delay before the next run. A run verifies each parent link that we create; when many are created in a row,
+    /// runs are limited to one per second.
+    /// </summary>
+    public TimeSpan RunDelay =>
+        timers.IsTimerActive(Parent) && timers.IsTimerActive(Run) ? SuppressionWindow : DebounceDelay;
+
+    /// <summary>Records a change to a container link, which also raises a notification for its parent.</summary>
+    public void RecordLinkChange() => StartWindow(Links);
+
+    public void RecordParentChange() => StartWindow(Parent);
+
+    public void RecordRun() => StartWindow(Run);
+
+    /// <summary>
+    /// Schedules a run for one second after the last route change, to verify routes and repair external changes.
+    /// </summary>
+    public void RecordRouteChange() =>
+        timers.StartSingleTimer(Routes, new RunRequested(WithSandboxes: false), SuppressionWindow);
+
+    /// <summary>
+    /// Returns the changes that may be external. A join's link and its block's route are often reported together. After
+    /// a buffer overrun, nothing is filtered out.
+    /// </summary>
+    /// <param name="hasPendingLinks">Whether links are currently being created or deleted.</param>
+    public KernelChanges GetExternalChanges(KernelChanges changes, bool hasPendingLinks)
+    {
+        if (changes == KernelChanges.All)
+            return changes;
+        var routes = timers.IsTimerActive(Routes) ? KernelChanges.Routes : 0;
+        var links = hasPendingLinks || timers.IsTimerActive(Links) ? KernelChanges.Slaves : 0;
+        return changes & ~(routes | links);
+    }
+
+    private void StartWindow(string timerKey) =>
+        timers.StartSingleTimer(timerKey, WindowElapsed.Instance, SuppressionWindow);
+
+    internal sealed class WindowElapsed : INoSerializationVerificationNeeded
+    {
+        public static readonly WindowElapsed Instance = new();
+    }
+}

@@ -1,0 +1,81 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Reconciling;
+
+namespace IpvlanActors.Runtime.Kernel;
+
+/// <summary>
+/// Finds orphaned container links, which the journal does not record. They arise only if the journal was lost or
+/// restored while the node was stopped, so the first run scans all namespaces and later runs only those with orphans.
+/// </summary>
+internal static class OrphanScanner
+{
+    /// <param name="scanned">The sandboxes that this run has already scanned.</param>
+    /// <param name="isFullScan">Whether this run scans all containers.</param>
+    /// <returns>The additional sandboxes found.</returns>
+    public static async Task<ImmutableArray<ObservedSandbox>> Scan(
+        NetlinkWorkerPool netlink,
+        NodeContext node,
+        ImmutableArray<ObservedSandbox> scanned,
+        bool isFullScan
+    )
+    {
+        var last = node.ReadModels.Kernel.Current;
+        if (!last.IsScanComplete)
+        {
+            var discovered = await netlink.ScanNamespaces(GetKnownInodes(node));
+            return [.. discovered.Sandboxes.ExceptBy(scanned.Select(s => s.Sandbox), s => s.Sandbox)];
+        }
+
+        if (!isFullScan || last.Orphans.All.IsEmpty)
+            return [];
+        var inodes = scanned.Select(s => s.Sandbox.Inode).ToHashSet();
+        var others = last.Orphans.All.Select(s => s.Sandbox).Where(s => inodes.Add(s.Inode)).ToList();
+        var found = ImmutableArray.CreateBuilder<ObservedSandbox>(others.Count);
+        foreach (var sandbox in others)
+            found.Add(await netlink.ReadSandbox(sandbox));
+        return found.ToImmutable();
+    }
+
+    /// <summary>Filters out the links of existing endpoints, which are reconciled in their recorded sandbox.</summary>
+    public static IEnumerable<ObservedSandbox> ExcludeKnownLinks(
+        ImmutableArray<ObservedSandbox> found,
+        HostView view
+    ) =>
+        found.Select(sandbox =>
+            sandbox with
+            {
+                Slaves = [.. sandbox.Slaves.Where(slave => IsUnexpected(slave, view))],
+            }
+        );
+
+    /// <summary>Selects the orphans. Links that a crash left behind after a recorded removal are excluded.</summary>
+    /// <param name="isFullScan">Whether all containers were scanned. If not, previous orphans are carried over.</param>
+    public static async Task<OrphanedLinks> FindOrphans(
+        ImmutableArray<ObservedSandbox> sandboxes,
+        NodeContext node,
+        HostView view,
+        bool isFullScan
+    )
+    {
+        var previous = isFullScan
+            ? []
+            : node.ReadModels.Kernel.Current.Orphans.All.Where(s => !view.Endpoints.ContainsKey(s.Endpoint));
+        var unknown = OrphanedLinks.Find(view, sandboxes).Concat(previous).DistinctBy(s => s.Endpoint).ToList();
+        if (unknown.Count == 0)
+            return OrphanedLinks.None;
+        var journaled = await Task.Run(() => node.FindJournaledEndpoints([.. unknown.Select(s => s.Endpoint)]));
+        return OrphanedLinks.Create(unknown.Where(s => !journaled.Contains(s.Endpoint)));
+    }
+
+    private static bool IsUnexpected(ObservedSlave slave, HostView view) =>
+        Ownership.IsSlaveAlias(slave.Link.Alias, out _, out var endpoint) && !view.Endpoints.ContainsKey(endpoint);
+
+    /// <summary>Returns the inodes of the namespaces that regular runs already scan.</summary>
+    private static ImmutableHashSet<ulong> GetKnownInodes(NodeContext node)
+    {
+        var joined = node.View.Current.Endpoints.Values.Where(e => e is { IsJoined: true, IsHandedOver: false });
+        return [.. joined.Select(e => e.Sandbox!).Where(s => s.BootId == node.BootId).Select(s => s.Inode)];
+    }
+}

@@ -1,0 +1,123 @@
+using Akka.Actor;
+using Akka.Event;
+using Akka.Persistence;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Runtime.Networks;
+
+/// <summary>
+/// Persists the latest catalogue, so that a restarted host knows the networks and can verify peer routes without the
+/// registry. There are no events, so each snapshot has the same sequence number and replaces the previous one. This is
+/// only a cache: losing it costs time, and it is never authoritative for address ownership.
+/// </summary>
+internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentActor, IWithTimers
+{
+    /// <summary>
+    /// Each snapshot writes the whole catalogue, so the next is delayed by one second per this many networks and
+    /// blocks.
+    /// </summary>
+    private const double ItemsPerSecond = 3_000;
+
+    /// <summary>The delay that coalesces a burst of changes into one snapshot.</summary>
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan SaveTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private TimeSpan _saveDelay = DebounceDelay;
+
+    public override string PersistenceId => PersistenceIds.Catalogue;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PreStart()
+    {
+        Context.System.EventStream.Subscribe(Self, typeof(CatalogueCompared));
+        base.PreStart();
+    }
+
+    protected override void OnRecover(object message)
+    {
+        if (message is SnapshotOffer { Snapshot: Catalogue cached } && node.ReadModels.Catalogue.Current.Version == 0)
+        {
+            node.ReadModels.Catalogue.Current = cached;
+        }
+    }
+
+    protected override void OnCommand(object message)
+    {
+        switch (message)
+        {
+            case Load:
+                BackfillClusterId();
+                Sender.Tell(Done.Instance);
+                break;
+            case CatalogueCompared when !Timers.IsTimerActive(SaveTick.Instance):
+                Timers.StartSingleTimer(SaveTick.Instance, SaveTick.Instance, _saveDelay);
+                break;
+            case SaveTick:
+                var catalogue = node.ReadModels.Catalogue.Current;
+                var items = catalogue.Tombstones.All.Count + catalogue.Networks.Values.Sum(n => 1 + n.Blocks.Count);
+                _saveDelay = DebounceDelay + TimeSpan.FromSeconds(items / ItemsPerSecond);
+                SaveSnapshot(catalogue);
+                break;
+            case Amend amend:
+                Save(amend.Change(node.ReadModels.Catalogue.Current), Sender);
+                break;
+            case SaveSnapshotFailure failure:
+                _log.Warning("failed to cache the catalogue for the next start: {Cause}", failure.Cause.Message);
+                break;
+            case CatalogueCompared or SaveSnapshotSuccess:
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    /// <summary>Publishes the catalogue once it is on disk. Other messages wait until then.</summary>
+    private void Save(Catalogue catalogue, IActorRef replyTo) =>
+        RunTask(async () =>
+        {
+            var metadata = new SnapshotMetadata(SnapshotterId, SnapshotSequenceNr, node.Clock.GetUtcNow().UtcDateTime);
+            if (await SnapshotStore.Ask(new SaveSnapshot(metadata, catalogue), SaveTimeout) is SaveSnapshotFailure e)
+            {
+                var text = $"cannot store the catalogue: {e.Cause.Message} Run 'ipvlanctl doctor', then retry.";
+                replyTo.Tell(new Refusal(RefusalCodes.JournalFailed, text));
+                return;
+            }
+
+            node.ReadModels.Catalogue.Current = catalogue;
+            replyTo.Tell(Done.Instance);
+        });
+
+    /// <summary>
+    /// Version 0.9 stored the catalogue without its cluster ID. Add the ID before the host can join another cluster.
+    /// </summary>
+    private void BackfillClusterId()
+    {
+        var (cached, cluster) = (node.ReadModels.Catalogue.Current, node.View.Current.Host.Cluster?.Id ?? default);
+
+        // A host without networks remembers a new cluster before it has received that cluster's catalogue.
+        var isJoining =
+            cached is { Networks.IsEmpty: true, Hosts.Count: 1 }
+            && node.View.Current.Host.Cluster is { Members.IsEmpty: true };
+        if (!isJoining && cached.Version > 0 && cached.Cluster == default && cluster != default)
+            SaveSnapshot(node.ReadModels.Catalogue.Current = cached with { Cluster = cluster });
+    }
+
+    /// <summary>The reply is <see cref="Done"/> once the stored catalogue is in the read model.</summary>
+    internal sealed class Load : INoSerializationVerificationNeeded
+    {
+        public static readonly Load Instance = new();
+    }
+
+    /// <summary>Changes the catalogue while no registry runs. The reply is <see cref="Done"/> or a refusal.</summary>
+    internal sealed record Amend(Func<Catalogue, Catalogue> Change) : INoSerializationVerificationNeeded;
+
+    private sealed class SaveTick : INoSerializationVerificationNeeded
+    {
+        public static readonly SaveTick Instance = new();
+    }
+}

@@ -1,0 +1,48 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Runtime.Networks;
+
+/// <summary>
+/// Records network grants and removals that may arrive ahead of the catalogue, so that a stale catalogue cannot undo
+/// them. Survives restarts of <see cref="NetworksActor"/>, which would otherwise treat a newly created network as
+/// removed.
+/// </summary>
+internal sealed class RecentNetworkChanges
+{
+    private readonly HashSet<NetworkId> _removed = [];
+
+    /// <summary>Networks that were removed, and that the newest catalogue still has.</summary>
+    private readonly HashSet<NetworkId> _stillListed = [];
+
+    /// <summary>Granted networks that are newer than the catalogue, with the first version to list each.</summary>
+    public Dictionary<NetworkId, long> Granted { get; } = [];
+
+    /// <summary>Whether this host is leaving or has left the cluster.</summary>
+    public bool IsLeaving { get; set; }
+
+    public bool IsRemoved(NetworkId network) => _removed.Contains(network);
+
+    /// <summary>Hides a removed network immediately, so that the caller who removed it no longer sees it.</summary>
+    public void Remove(NetworkId network, Latest<Catalogue> published)
+    {
+        _removed.Add(network);
+        _stillListed.Add(network);
+        published.Current = ExcludeRemoved(published.Current);
+    }
+
+    /// <summary>Filters removed networks out of a catalogue that may have been sent before their removal.</summary>
+    public Catalogue Filter(Catalogue catalogue)
+    {
+        _stillListed.RemoveWhere(n => !catalogue.Networks.ContainsKey(n));
+        return ExcludeRemoved(catalogue);
+    }
+
+    private Catalogue ExcludeRemoved(Catalogue catalogue) =>
+        _stillListed.Any(catalogue.Networks.ContainsKey)
+            ? catalogue with
+            {
+                Networks = _stillListed.Aggregate(catalogue.Networks, (networks, removed) => networks.Remove(removed)),
+            }
+            : catalogue;
+}

@@ -1,0 +1,114 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Routes;
+
+namespace IpvlanActors.Runtime.Watching;
+
+/// <summary>Lists all cluster members and registered hosts with their health.</summary>
+public sealed class HostListBuilder
+{
+    private readonly ReadModels _models;
+    private readonly Dictionary<HostId, int> _blocks;
+
+    private HostListBuilder(ReadModels models)
+    {
+        _models = models;
+        _blocks = models
+            .Catalogue.Current.Networks.Values.SelectMany(n => n.Blocks.Values)
+            .GroupBy(o => o.Host)
+            .ToDictionary(g => g.Key, g => g.Count());
+    }
+
+    public static IEnumerable<HostStateItem> Build(ReadModels models)
+    {
+        var builder = new HostListBuilder(models);
+        var members = models.Cluster.Current.Members;
+        var present = members
+            .Select(m => m.Host)
+            .OfType<HostId>()
+            .Append(models.View.Current.Host.Id ?? default)
+            .ToHashSet();
+        return
+        [
+            .. members.Select(builder.FromMember),
+            .. models.Catalogue.Current.Hosts.Keys.Where(h => !present.Contains(h)).Select(builder.FromAbsentHost),
+        ];
+    }
+
+    private HostStateItem FromMember(ClusterMember member)
+    {
+        var item = new HostStateItem(
+            NodeProblems.GetMemberName(member, _models),
+            member.Host,
+            member.Address,
+            member.Status,
+            member.Reachable,
+            member.CanRunRegistry,
+            member.Host is { } id ? _blocks.GetValueOrDefault(id) : 0,
+            member.IsSelf ? _models.OwnRoutes.Count() : GetRoutes(member.Host).Count(),
+            member.OlderDuplicate ?? ""
+        );
+        return member is { IsSelf: false, Host: { } host, OlderDuplicate: null } ? WithHealth(item, host) : item;
+    }
+
+    private HostStateItem FromAbsentHost(HostId host) =>
+        WithHealth(
+            new(
+                _models.Catalogue.Current.HostName(host),
+                host,
+                "",
+                "gone",
+                Reachable: false,
+                Registry: false,
+                _blocks.GetValueOrDefault(host),
+                GetRoutes(host).Count(),
+                ""
+            ),
+            host
+        );
+
+    private HostStateItem WithHealth(HostStateItem item, HostId host)
+    {
+        var dead = GetRoutes(host)
+            .Where(v => NodeProblems.IsWithdrawn(v.Route, _models))
+            .GroupBy(v => Hop.FromRoute(v.Route)!.Value)
+            .ToList();
+        if (dead.Count > 0)
+        {
+            var hops = string.Join(", ", dead.Select(d => $"{d.Key.Address} on {d.Key.Link}"));
+            return item with
+            {
+                State = "withdrawn",
+                Reason =
+                    $"neither its daemon nor its kernel responds at {hops}; {dead.Sum(d => d.Count())} of its "
+                    + "routes withdrawn until either responds",
+            };
+        }
+
+        var peers = _models.Peers.Current;
+        var since = peers.Peers.TryGetValue(host, out var health)
+            ? $"since {health.Since.UtcDateTime:yyyy-MM-dd HH:mm:ss}Z"
+            : "since this node started";
+        return peers.GetState(host) switch
+        {
+            PeerState.Live => item with { State = "live" },
+            PeerState.Suspect => item with
+            {
+                State = "suspect",
+                Reason = $"unreachable {since}; its routes are kept while its next hops respond",
+            },
+            _ => item with
+            {
+                State = "stale",
+                Reason =
+                    $"{(item.Address.Length > 0 ? "unreachable" : "not a cluster member")} {since}; "
+                    + "its routes are kept while its next hops respond",
+            },
+        };
+    }
+
+    private IEnumerable<RouteVerdict> GetRoutes(HostId? host) =>
+        host is { } id && _models.Routes.Current.Peers.TryGetValue(id, out var blocks)
+            ? blocks.Values.Where(v => v.IsAccepted)
+            : [];
+}

@@ -1,0 +1,37 @@
+using System.Collections.Immutable;
+
+namespace IpvlanActors.Runtime.Watching;
+
+/// <summary>A page of journal events.</summary>
+/// <param name="From">The cursor after which the page starts.</param>
+/// <param name="Reset">Whether the requested cursor was not found in this journal.</param>
+internal sealed record Page(Cursor From, ImmutableArray<RecordedEvent> Events, bool Reset, bool HasMore);
+
+internal static class JournalPager
+{
+    /// <summary>
+    /// Reads the events after a cursor. An unknown cursor yields an empty page at the end of the journal.
+    /// </summary>
+    /// <param name="fromNow">Whether to start after the latest event instead.</param>
+    public static async Task<Page> ReadPage(IHistory history, Cursor from, bool fromNow, int max)
+    {
+        if (fromNow)
+            return new(await history.GetLastCursor(), [], Reset: false, HasMore: false);
+        if (from.Fingerprint is null)
+            return await ReadUnverified(history, from, max);
+
+        // Include the cursor's own event to verify its fingerprint.
+        var events = await history.ReadAfter(from.Ordering - 1, max + 1);
+        return !events.IsEmpty && events[0].Cursor == from
+            ? new(from, events.RemoveAt(0), Reset: false, HasMore: events.Length > max)
+            : new(await history.GetLastCursor(), [], Reset: true, HasMore: false);
+    }
+
+    private static async Task<Page> ReadUnverified(IHistory history, Cursor from, int max)
+    {
+        var events = await history.ReadAfter(from.Ordering, max);
+        return events.IsEmpty && await history.GetLastCursor() is var last && last.Ordering < from.Ordering
+            ? new(last, [], Reset: true, HasMore: false)
+            : new(from, events, Reset: false, HasMore: events.Length == max);
+    }
+}

@@ -1,0 +1,39 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Runtime.Kernel;
+
+namespace IpvlanActors.Runtime.Watching;
+
+/// <summary>
+/// Looks up why a joined endpoint's link is missing or unusable, based on the last reconciler report.
+/// </summary>
+internal sealed class LinkProblemIndex
+{
+    private readonly Dictionary<EndpointId, string> _endpoints = [];
+    private readonly Dictionary<NetworkId, string> _networks = [];
+
+    public LinkProblemIndex(KernelReport report)
+    {
+        foreach (var (op, fault) in report.Failed)
+        {
+            if (op is PlugSlave { Slave: var plugged })
+                _endpoints.TryAdd(plugged.Endpoint, fault.Text);
+            else if (op is RepairSlave { Slave: var repaired })
+                _endpoints.TryAdd(repaired.Endpoint, fault.Text);
+        }
+
+        foreach (var problem in report.Problems)
+        {
+            if (problem.Endpoint is { } endpoint)
+                _endpoints.TryAdd(endpoint, problem.Text);
+            else
+                problem.Networks.ToList().ForEach(n => _networks.TryAdd(n, problem.Text));
+        }
+    }
+
+    public string GetProblem(EndpointState endpoint) =>
+        endpoint.IsJoined
+            ? _endpoints.GetValueOrDefault(endpoint.Endpoint) ?? _networks.GetValueOrDefault(endpoint.Network) ?? ""
+            : "";
+}

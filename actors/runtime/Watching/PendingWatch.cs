@@ -1,0 +1,184 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+
+namespace IpvlanActors.Runtime.Watching;
+
+/// <summary>A parsed <see cref="WatchCommand"/> and the results collected for it so far.</summary>
+internal sealed class PendingWatch
+{
+    private readonly NetworkId? _network;
+    private readonly EndpointId? _endpoint;
+    private readonly List<JournalChange> _events = [];
+    private ImmutableArray<StateChange> _state = [];
+    private bool _stateReset;
+    private bool _hasMore;
+
+    private PendingWatch(
+        WatchCommand command,
+        IActorRef replyTo,
+        NetworkId? network,
+        EndpointId? endpoint,
+        Cursor? position,
+        StateMark? mark
+    )
+    {
+        (Command, ReplyTo, _network, _endpoint, Position, StateMark) = (
+            command,
+            replyTo,
+            network,
+            endpoint,
+            position,
+            mark
+        );
+        FromNow = command.Events == WatchCommand.Now;
+        Limit = Math.Clamp(command.Limit, 1, WatchCommand.MaxLimit);
+    }
+
+    public WatchCommand Command { get; }
+
+    public IActorRef ReplyTo { get; }
+
+    public int Limit { get; }
+
+    public bool FromNow { get; private set; }
+
+    /// <summary>The cursor of the last event examined, or null if no events were requested.</summary>
+    public Cursor? Position
+    {
+        get;
+        set
+        {
+            field = value;
+            FromNow = false;
+        }
+    }
+
+    public StateMark? StateMark { get; private set; }
+
+    public bool EventsReset { get; set; }
+
+    /// <summary>Whether the wait time has elapsed.</summary>
+    public bool IsExpired { get; set; }
+
+    public bool HasChanges => _events.Count > 0 || !_state.IsEmpty || EventsReset || _stateReset;
+
+    public static (PendingWatch? Question, Refusal? Refusal) Parse(
+        WatchCommand command,
+        IActorRef replyTo,
+        ReadModels models
+    )
+    {
+        Cursor? position = null;
+        if (command.Events is { Length: > 0 } events)
+        {
+            if (!Cursor.TryParse(events, out var cursor))
+            {
+                return (
+                    null,
+                    new(
+                        RefusalCodes.CursorInvalid,
+                        $"invalid event cursor '{events}'. Use the cursor of an earlier event, an event number, or 0 "
+                            + "to start at the beginning."
+                    )
+                );
+            }
+
+            position = cursor;
+        }
+        else if (command.Events is not null)
+        {
+            position = Cursor.Beginning;
+        }
+
+        StateMark? mark =
+            command.State is { Length: > 0 } state && Watching.StateMark.TryParse(state, out var parsed)
+                ? parsed
+                : null;
+        if (command.State is { Length: > 0 } && mark is null)
+        {
+            return (
+                null,
+                new(
+                    RefusalCodes.CursorInvalid,
+                    $"invalid state cursor '{command.State}'. Use the value from the last response, or omit it."
+                )
+            );
+        }
+
+        var (network, endpoint, refusal) = ResolveFilters(command, models);
+        return refusal is null ? (new(command, replyTo, network, endpoint, position, mark), null) : (null, refusal);
+    }
+
+    public bool Matches(StateItem item) =>
+        (Command.Kinds.IsEmpty || Command.Kinds.Contains(item.Kind))
+        && (_network is null || item.RelatedNetwork == _network)
+        && (_endpoint is null || item.RelatedEndpoint == _endpoint);
+
+    /// <summary>Collects matching events after the current cursor and skips those already examined.</summary>
+    public void Collect(ImmutableArray<RecordedEvent> events, bool more, IHistory history)
+    {
+        _hasMore = more;
+        foreach (var recorded in events)
+        {
+            if (recorded.Cursor.Ordering <= Position!.Value.Ordering)
+                continue;
+            if (_events.Count == Limit)
+            {
+                _hasMore = true;
+                return;
+            }
+
+            Position = recorded.Cursor;
+            if (
+                (_network is null || recorded.Network == _network)
+                && (_endpoint is null || recorded.Endpoint == _endpoint)
+            )
+            {
+                _events.Add(history.ToChange(recorded));
+            }
+        }
+    }
+
+    public void Collect(StateDelta delta)
+    {
+        (_state, StateMark) = (delta.Changes, delta.Mark);
+        _stateReset |= delta.Reset;
+        _hasMore |= delta.More;
+    }
+
+    public WatchReply ToReply() =>
+        new([.. _events], _state)
+        {
+            EventsMark = Position?.ToString(),
+            StateMark = StateMark?.ToString(),
+            EventsReset = EventsReset,
+            StateReset = _stateReset,
+            More = _hasMore,
+        };
+
+    /// <summary>
+    /// Resolves the filters. A full ID needs no lookup, because the journal also covers removed and non-local objects.
+    /// </summary>
+    private static (NetworkId?, EndpointId?, Refusal?) ResolveFilters(WatchCommand command, ReadModels models)
+    {
+        NetworkId? network = null;
+        if (command.Network is { Length: > 0 } name)
+        {
+            var (found, refusal) = NetworkId.TryParse(name, out var fullId)
+                ? (fullId, null)
+                : ReferenceResolver.ResolveNetwork(name, models);
+            if (refusal is not null)
+                return (null, null, refusal);
+            network = found;
+        }
+
+        if (command.Endpoint is not { Length: > 0 } text)
+            return (network, null, null);
+        if (EndpointId.TryParse(text, out var id))
+            return (network, id, null);
+        var (endpoint, unknown) = ReferenceResolver.ResolveEndpoint(text, models);
+        return (network, endpoint?.Endpoint, unknown);
+    }
+}

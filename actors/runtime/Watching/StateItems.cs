@@ -1,0 +1,160 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Health;
+
+namespace IpvlanActors.Runtime.Watching;
+
+/// <summary>Builds the current user-facing view of the node and cluster from the read models.</summary>
+public static class StateItems
+{
+    /// <summary>Caps the problem list, which a misbehaving peer could grow to thousands of entries.</summary>
+    private const int MaxProblems = 100;
+
+    public static NodeStateItem GetNode(NodeContext node)
+    {
+        ImmutableArray<HealthCondition> conditions = [.. NodeHealth.Evaluate(node.ReadModels).Take(MaxProblems)];
+        return new(
+            node.HostName,
+            node.Host,
+            node.View.Current.Host.Incarnation,
+            NodeHealth.GetState(conditions),
+            [.. NodeProblems.List(conditions)]
+        )
+        {
+            Conditions = conditions,
+        };
+    }
+
+    public static IEnumerable<NetworkStateItem> ListNetworks(ReadModels models)
+    {
+        var endpoints = models
+            .View.Current.Endpoints.Values.GroupBy(e => e.Network)
+            .ToDictionary(g => g.Key, g => g.Count());
+        foreach (var (id, spec) in GetKnownNetworks(models))
+        {
+            var (state, reason) = GetNetworkState(id, models);
+            var (parent, kind, _) = GetParent(id, spec, models);
+            yield return new(
+                id,
+                spec.Name,
+                FormatEnum(spec.Mode),
+                parent,
+                [.. spec.Subnets.Select(s => s.Prefix)],
+                endpoints.GetValueOrDefault(id),
+                state,
+                reason
+            )
+            {
+                ParentKind = kind,
+                Labels = spec.Labels,
+            };
+        }
+    }
+
+    public static IEnumerable<BlockStateItem> ListBlocks(ReadModels models) =>
+        GetKnownNetworks(models).SelectMany(n => ListBlocks(n.Id, n.Spec.Name, models));
+
+    /// <summary>
+    /// Lists a network's blocks in order. Local blocks are included even if the registry is unavailable.
+    /// </summary>
+    public static IEnumerable<BlockStateItem> ListBlocks(NetworkId id, string name, ReadModels models)
+    {
+        var self = models.View.Current.Host.Id!.Value;
+        var catalogue = models.Catalogue.Current;
+        var local = models.View.Current.Networks.GetValueOrDefault(id);
+        var owners = catalogue.Networks.GetValueOrDefault(id)?.Blocks ?? PrefixMap<BlockOwner>.Empty;
+        if (local is not null)
+        {
+            owners = owners.SetItems(
+                local.Blocks.Select(b => KeyValuePair.Create(b.Key, new BlockOwner(self, b.Value.Epoch)))
+            );
+        }
+
+        return owners.Select(o => new BlockStateItem(
+            id,
+            name,
+            o.Key,
+            o.Value.Host,
+            catalogue.HostName(o.Value.Host),
+            o.Value.Epoch,
+            local?.Blocks.GetValueOrDefault(o.Key)?.Used.Count
+        ));
+    }
+
+    public static IEnumerable<EndpointStateItem> ListEndpoints(ReadModels models)
+    {
+        var problems = new LinkProblemIndex(models.Kernel.Current);
+        return models.View.Current.Endpoints.Values.Select(e => GetEndpoint(e, problems, models));
+    }
+
+    public static EndpointStateItem GetEndpoint(EndpointState endpoint, ReadModels models) =>
+        GetEndpoint(endpoint, new(models.Kernel.Current), models);
+
+    private static EndpointStateItem GetEndpoint(
+        EndpointState endpoint,
+        LinkProblemIndex problems,
+        ReadModels models
+    ) => new(endpoint, GetNetworkName(endpoint.Network, models)) { Problem = problems.GetProblem(endpoint) };
+
+    /// <summary>
+    /// Returns the slave's MAC address and MTU, or null if its parent was not observed on the host. Both come from the
+    /// parent, unless the network sets an MTU.
+    /// </summary>
+    public static (string Mac, int Mtu)? GetLink(EndpointState endpoint, ReadModels models) =>
+        endpoint is { IsJoined: true, Parent: null }
+        && models.View.Current.Networks.GetValueOrDefault(endpoint.Network)
+            is { Spec: { } spec, Parent.Name: var parent }
+        && models.Kernel.Current.Observed.Link(parent) is { } link
+            ? (link.Mac, spec.Settings.Mtu ?? link.Mtu)
+            : null;
+
+    /// <summary>Returns the name of an attached network. Only attached networks have endpoints.</summary>
+    public static string GetNetworkName(NetworkId id, ReadModels models) =>
+        models.View.Current.Networks.GetValueOrDefault(id)?.Spec?.Name ?? id.Short;
+
+    /// <summary>Returns the network's state: ready, degraded (with a reason) or attaching.</summary>
+    public static (string State, string Reason) GetNetworkState(NetworkId id, ReadModels models)
+    {
+        if (models.AttachFailures.Current.TryGetValue(id, out var reason))
+            return ("degraded", reason.Text);
+        if (!models.View.Current.Networks.ContainsKey(id))
+            return ("attaching", "");
+        return models.Kernel.Current.Problems.FirstOrDefault(p => p.Networks.Contains(id)) is { } problem
+            ? ("degraded", problem.Text)
+            : ("ready", "");
+    }
+
+    /// <returns>The link, its kind (given, vlan, dummy or container), and whether we made it.</returns>
+    public static (string Link, string Kind, bool Made) GetParent(NetworkId id, NetworkSpec spec, ReadModels models) =>
+        models.View.Current.Networks.GetValueOrDefault(id) is { Parent: { } parent } local
+            ? (parent.Name.Value, FormatEnum(parent.Made), local.OwnsParent)
+            : (
+                spec.Parents.Name,
+                FormatEnum(
+                    spec.IsIsolated ? ParentKind.Dummy
+                    : spec.Parents.InContainer ? ParentKind.Container
+                    : ParentKind.Given
+                ),
+                false
+            );
+
+    /// <summary>Returns the endpoint's current routes, which are empty unless it is joined.</summary>
+    public static ImmutableArray<Route> GetRoutes(EndpointState endpoint, ReadModels models) =>
+        endpoint.IsJoined && models.View.Current.Networks.GetValueOrDefault(endpoint.Network)?.Spec is { } spec
+            ? ContainerRoutes.ForEndpoint(endpoint, spec, models.View.Current)
+            : [];
+
+    public static string FormatEnum<T>(T value)
+        where T : struct, Enum => value.ToString().ToLowerInvariant();
+
+    private static IEnumerable<(NetworkId Id, NetworkSpec Spec)> GetKnownNetworks(ReadModels models) =>
+        models
+            .View.Current.Networks.Select(n => (n.Key, n.Value.Spec!))
+            .Concat(models.Catalogue.Current.Networks.Select(n => (n.Key, n.Value.Spec)))
+            .DistinctBy(n => n.Key);
+}

@@ -1,0 +1,158 @@
+using System.Net;
+using System.Text.Json;
+
+namespace IpvlanActors.Cni;
+
+/// <summary>
+/// The <c>ipam</c> section for cluster-allocated addresses. It accepts the host-local keys that make sense across
+/// hosts, so migrating only requires changing the types, and a list shorthand for multiple subnets.
+/// </summary>
+internal sealed record BuiltInIpamConfig(
+    IReadOnlyList<string> Subnets,
+    IReadOnlyList<string> Gateways,
+    IReadOnlyList<string> Ranges,
+    IReadOnlyList<CniIpamRoute>? Routes
+)
+{
+    /// <summary>
+    /// One prefix per range set, each supplying one address. Empty unless a family has multiple sets.
+    /// </summary>
+    public IReadOnlyList<string> Sets { get; private init; } = [];
+
+    private static readonly string[] RangeKeys = ["subnet", "gateway", "rangeStart", "rangeEnd", "ipRange"];
+    private static readonly string[] IpamKeys =
+    [
+        "type",
+        "subnets",
+        .. RangeKeys,
+        "ranges",
+        "routes",
+        "dataDir",
+        "resolvConf",
+    ];
+
+    public static BuiltInIpamConfig Read(JsonElement ipam)
+    {
+        if (ipam.ValueKind == JsonValueKind.Undefined)
+            return new([], [], [], null);
+        CheckKeys("ipam", ipam, IpamKeys);
+        foreach (var range in RangeSets.Read(ipam).Skip(1).SelectMany(set => set))
+            CheckRange(range);
+        var sets = RangeSets
+            .Read(ipam)
+            .Select(set => set.Select(ReadRange).Where(p => p.Subnet.Length > 0).ToList())
+            .Where(set => set.Count > 0)
+            .ToList();
+        var parts = sets.SelectMany(s => s).ToList();
+        var subnets = ipam.ReadStrings("subnets").ToList();
+        return new(
+            [.. subnets, .. parts.Select(p => p.Subnet)],
+            [.. parts.Select(p => p.Gateway).Where(g => g.Length > 0)],
+            [.. parts.Select(p => p.Range).Where(r => r.Length > 0)],
+            ipam.Get("routes") is null ? null : CniIpamResult.ReadRoutes(ipam)
+        )
+        {
+            Sets = GetSetPrefixes([.. sets.Select(set => set.ConvertAll(p => p.Subnet))], subnets),
+        };
+    }
+
+    private static void CheckRange(JsonElement range)
+    {
+        if (range.ValueKind == JsonValueKind.Object)
+            CheckKeys("ipam.ranges", range, RangeKeys);
+        if (range.ReadString("subnet").Length == 0)
+        {
+            throw new CniException(
+                CniCode.InvalidConfiguration,
+                $$"""ipam.ranges: {{range.GetRawText()}} has no subnet. Use a range such as {"subnet":"10.1.0.0/16"}"""
+            );
+        }
+    }
+
+    private static void CheckKeys(string section, JsonElement part, string[] validKeys)
+    {
+        if (part.EnumerateObject().Select(p => p.Name).FirstOrDefault(n => !validKeys.Contains(n)) is { } unknown)
+        {
+            throw new CniException(
+                CniCode.Unsupported,
+                $"{section}: unknown key '{unknown}'. Valid keys: {string.Join(", ", validKeys)}"
+            );
+        }
+    }
+
+    private static IReadOnlyList<string> GetSetPrefixes(List<List<string>> sets, List<string> extraSubnets)
+    {
+        var setsByFamily = sets.SelectMany(set => set.GroupBy(IsV6).Select(family => family.ToList())).ToList();
+        if (!setsByFamily.GroupBy(set => IsV6(set[0])).Any(family => family.Skip(1).Any()))
+            return [];
+        if (extraSubnets.Count > 0)
+        {
+            throw new CniException(
+                CniCode.Unsupported,
+                $"ipam: subnets ({string.Join(", ", extraSubnets)}) cannot be combined with multiple range sets of one "
+                    + "address family. Move them from \"subnets\" to a set in \"ranges\""
+            );
+        }
+
+        return RangeSets.GetPrefixes(setsByFamily);
+    }
+
+    private static bool IsV6(string subnet) => subnet.Contains(':', StringComparison.Ordinal);
+
+    private static (string Subnet, string Gateway, string Range) ReadRange(JsonElement part)
+    {
+        var (start, end, range) = (
+            part.ReadString("rangeStart"),
+            part.ReadString("rangeEnd"),
+            part.ReadString("ipRange")
+        );
+        if (start.Length + end.Length > 0)
+            range = RangeToPrefix(start, end);
+        var (subnet, gateway) = (part.ReadString("subnet"), part.ReadString("gateway"));
+        return subnet.Length > 0 || gateway.Length + range.Length == 0
+            ? (subnet, gateway, range)
+            : throw new CniException(
+                CniCode.InvalidConfiguration,
+                $"ipam: no subnet specified for {gateway}{(gateway.Length * range.Length > 0 ? ", " : "")}{range}. Set "
+                    + "\"subnet\""
+            );
+    }
+
+    /// <summary>
+    /// Converts a range to a prefix, which is required because addresses are divided among hosts by prefix.
+    /// </summary>
+    private static string RangeToPrefix(string start, string end)
+    {
+        if (
+            !IPAddress.TryParse(start, out var first)
+            || !IPAddress.TryParse(end, out var last)
+            || first.AddressFamily != last.AddressFamily
+        )
+        {
+            throw new CniException(
+                CniCode.InvalidConfiguration,
+                $"ipam: rangeStart '{start}' and rangeEnd '{end}' must be IP addresses of the same family"
+            );
+        }
+
+        return FindExactPrefix(first, last)
+            ?? throw new CniException(
+                CniCode.Unsupported,
+                $"ipam: range {start} to {end} is not a CIDR prefix. The cluster divides addresses among hosts by "
+                    + "prefix, so use \"ipRange\" with a prefix instead, or omit the range"
+            );
+    }
+
+    /// <summary>Returns the prefix that covers exactly this range, or null if there is none.</summary>
+    public static string? FindExactPrefix(IPAddress first, IPAddress last)
+    {
+        var (from, to) = (ToUInt128(first), ToUInt128(last));
+        var hostMask = to - from; // all ones, if it is a prefix
+        return to >= from && (hostMask & (hostMask + 1)) == 0 && (from & hostMask) == 0
+            ? $"{first}/{first.GetAddressBytes().Length * 8 - (int)UInt128.PopCount(hostMask)}"
+            : null;
+    }
+
+    private static UInt128 ToUInt128(IPAddress address) =>
+        address.GetAddressBytes().Aggregate(UInt128.Zero, (bits, b) => (bits << 8) | b);
+}

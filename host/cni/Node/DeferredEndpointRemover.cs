@@ -1,0 +1,65 @@
+namespace IpvlanActors.Cni.Node;
+
+/// <summary>
+/// Defers a DEL while the node is down by writing one marker file per attachment next to its socket. The node reads
+/// them at startup. It detects destroyed namespaces on its own, but not a running container that left the network.
+/// </summary>
+internal static class DeferredEndpointRemover
+{
+    /// <summary>Part of the contract with the node.</summary>
+    private const string Suffix = ".removed";
+
+    public static string GetMarkerDirectory(string socket) => socket + Suffix;
+
+    /// <summary>
+    /// Removes an endpoint. If the node is down, writes a marker and retries once, in case the node has just started
+    /// and missed the marker.
+    /// </summary>
+    /// <returns>False if the node has no such endpoint.</returns>
+    public static bool Remove(NodeApi node, string socket, string network, string endpoint)
+    {
+        try
+        {
+            return node.Remove(endpoint, network);
+        }
+        catch (CniException e) when (e.IsNodeUnreachable)
+        {
+            var marker = WriteMarker(socket, network, endpoint);
+            try
+            {
+                node.Remove(endpoint, network);
+                File.Delete(marker);
+            }
+            catch (CniException retryError) when (retryError.IsNodeUnreachable)
+            {
+                // The node processes the marker at its next start.
+            }
+
+            return true;
+        }
+    }
+
+    /// <returns>The path of the marker file.</returns>
+    private static string WriteMarker(string socket, string network, string endpoint)
+    {
+        try
+        {
+            Directory.CreateDirectory(
+                GetMarkerDirectory(socket),
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+            );
+            // Escaping leaves valid network names unchanged and prevents path traversal with invalid ones.
+            var file = Path.Combine(GetMarkerDirectory(socket), $"{Uri.EscapeDataString(network)}@{endpoint}");
+            File.WriteAllBytes(file, []);
+            return file;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CniException(
+                CniCode.TryAgain,
+                $"failed to remove endpoint {endpoint} from network {network}: ipvland is unreachable, and the pending "
+                    + $"removal could not be saved in {GetMarkerDirectory(socket)}"
+            );
+        }
+    }
+}

@@ -1,0 +1,176 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using IpvlanActors.Ctl.Line;
+using IpvlanActors.Ctl.Node;
+using IpvlanActors.Ctl.Output;
+using IpvlanActors.Daemon.Http.Contract;
+
+namespace IpvlanActors.Ctl.Commands;
+
+/// <summary>A table column of a list command.</summary>
+/// <param name="Field">The JSON field to display.</param>
+/// <param name="AllowedValues">The allowed values if they form a fixed set.</param>
+internal sealed record Column(string Header, string Field, params IReadOnlyList<string> AllowedValues)
+{
+    /// <summary>An optional formatter that replaces the field's text in tables.</summary>
+    public Func<JsonElement, string>? Formatter { get; init; }
+
+    public string FormatCell(JsonElement row, OutputTarget page) =>
+        Formatter is null ? JsonFields.FormatCell(row, page.NoTruncate, Field) : Formatter(row);
+}
+
+/// <summary>
+/// Implements a list command from a JSON row type and its columns, including --filter, --quiet, --no-trunc, --format
+/// and --watch.
+/// </summary>
+/// <param name="keys">Describes the first column's values, which --quiet prints.</param>
+internal sealed class ListCommandBuilder<T>(
+    Func<ContractJson, JsonTypeInfo<T>> type,
+    string keys,
+    params Column[] columns
+)
+{
+    /// <summary>The response property that holds the rows, or empty if the response is the list itself.</summary>
+    public string RowsProperty { get; init; } = "";
+
+    private JsonTypeInfo<T> Type => type(ContractJson.Default);
+
+    /// <summary>Adds the standard list options and action to a command.</summary>
+    /// <param name="path">Returns the API path of the list.</param>
+    public Verb Build(Verb verb, GlobalOptions globals, Func<Session, string> path)
+    {
+        var filter = FilterOptionFactory.Create(() => Type, GetAllowedValues, "-f");
+        var quiet = Flags.Switch("--quiet", $"Only print {keys}", aliases: "-q");
+        var noTruncate = Flags.Switch("--no-trunc", "Do not truncate IDs or fit tables to the terminal width");
+        var watch = Flags.Switch("--watch", "Refresh every second until Ctrl-C is pressed", aliases: "-w");
+        verb.Validators.Add(result =>
+        {
+            if (
+                result.GetValue(quiet)
+                && result.GetResult(globals.Format) is { Tokens: [{ Value: var format }] }
+                && Template.IsTemplate(format)
+            )
+            {
+                result.AddError($"--quiet: cannot be combined with --format '{format}'");
+            }
+        });
+        return verb.With(filter, quiet, noTruncate, watch)
+            .WithAction(globals, s =>
+            {
+                var options = new ListCommandOptions(
+                    path(s),
+                    Filter.Parse(s.Get(filter) ?? [], Type),
+                    s.Get(quiet),
+                    s.Get(noTruncate)
+                );
+                return s.Get(watch) ? Watch(s, options) : RunOnce(s, options);
+            });
+    }
+
+    /// <summary>Writes only the table, for embedding in other output.</summary>
+    public void Render(IEnumerable<T> items, OutputTarget page) =>
+        Render(items.Select(i => JsonSerializer.SerializeToElement(i, Type)), page);
+
+    private Task<int> RunOnce(Session session, ListCommandOptions options) =>
+        session.SendAndHandle(HttpMethod.Get, options.Path, null, body =>
+        {
+            Write(session, options, body, session.Out);
+            return ExitCode.Success;
+        });
+
+    /// <summary>
+    /// Refreshes the list repeatedly. While the node is unreachable, the last result stays on screen.
+    /// </summary>
+    private async Task<int> Watch(Session session, ListCommandOptions options)
+    {
+        if (session.Environment.Terminal() is null)
+        {
+            return session.ReportError(
+                "--watch requires a terminal. In scripts, use 'ipvlanctl events --follow --format json'",
+                "usage",
+                ExitCode.Usage
+            );
+        }
+
+        var response = await session.SendWithProgress(HttpMethod.Get, options.Path);
+        return response is NodeCallSuccess(var body)
+            ? await session.CatchInvalidResponse(() => Watch(session, options, body))
+            : session.ReportError(response);
+    }
+
+    private async Task<int> Watch(Session session, ListCommandOptions options, byte[] body)
+    {
+        var shown = RenderToString(session, options, body);
+        using var screen = new Screen(session.Environment);
+        for (var errorText = ""; !screen.Interrupted.IsCancellationRequested; )
+        {
+            screen.Show($"{DateTimeOffset.UtcNow:u}  Press Ctrl-C to exit{errorText}\n\n{shown}");
+            await screen.Wait(session.Environment.WatchInterval);
+            var request = session.Send(HttpMethod.Get, options.Path);
+            await Task.WhenAny(request, Task.Delay(Timeout.Infinite, screen.Interrupted));
+            if (!request.IsCompleted)
+                break;
+            (shown, errorText) = await request switch
+            {
+                NodeCallSuccess(var next) => (RenderToString(session, options, next), ""),
+                NodeCallError(var reasons) => (shown, $"\n{reasons[0].Text.TrimEnd('.')}. Last known state:"),
+                _ => (shown, "\nipvland is unreachable. Last known state:"),
+            };
+        }
+
+        return ExitCode.Success;
+    }
+
+    private string RenderToString(Session session, ListCommandOptions options, byte[] body)
+    {
+        using var text = new StringWriter();
+        Write(session, options, body, text);
+        return text.ToString();
+    }
+
+    private void Write(Session session, ListCommandOptions options, byte[] body, TextWriter output)
+    {
+        var page = session.CreateOutput(output, options.NoTruncate);
+        using var document = JsonDocument.Parse(body);
+        var list =
+            RowsProperty.Length == 0 ? document.RootElement : JsonFields.GetValue(document.RootElement, RowsProperty);
+        if (list.ValueKind != JsonValueKind.Array)
+            throw new JsonException();
+        var rows = list.EnumerateArray().Where(options.Filter.Matches);
+        if (session.Json && !options.IsQuiet)
+        {
+            output.Write(JsonText.FormatArray(rows));
+            return;
+        }
+
+        // Fail on incomplete rows instead of printing a table with missing cells.
+        var validRows = rows.Where(r => Session.Read(r, type) is not null).ToList();
+        if (options.IsQuiet)
+            WriteKeys(
+                validRows.Select(r => JsonFields.Format(JsonFields.GetValue(r, columns[0].Field))),
+                session.Json,
+                output
+            );
+        else if (session.Template is { } template)
+            template.Write(validRows, page, field => columns.FirstOrDefault(c => c.Field == field)?.Header);
+        else
+            Render(validRows, page);
+    }
+
+    private static void WriteKeys(IEnumerable<string> values, bool json, TextWriter output) =>
+        output.Write(json ? JsonText.FormatArray(values) : string.Concat(values.Select(k => $"{Table.Sanitize(k)}\n")));
+
+    private void Render(IEnumerable<JsonElement> rows, OutputTarget page)
+    {
+        var table = new Table([.. columns.Select(c => c.Header)]);
+        foreach (var row in rows)
+            table.Add([.. columns.Select(c => c.FormatCell(row, page))]);
+        table.Write(page);
+    }
+
+    private IReadOnlyList<string> GetAllowedValues(string field) =>
+        columns.FirstOrDefault(c => c.Field == field)?.AllowedValues ?? [];
+
+    /// <summary>The options of one invocation.</summary>
+    private sealed record ListCommandOptions(string Path, Filter Filter, bool IsQuiet, bool NoTruncate);
+}

@@ -1,0 +1,105 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using IpvlanActors.Ctl.Line;
+using IpvlanActors.Ctl.Node;
+using IpvlanActors.Daemon.Http.Contract;
+
+namespace IpvlanActors.Ctl.Commands;
+
+/// <summary>
+/// Completes network, endpoint and host names. The kind of name is known only after parsing, and querying the node is
+/// slow. Each argument therefore offers a placeholder, and only the placeholders that remain are expanded.
+/// </summary>
+internal static class NameCompleter
+{
+    private const char Marker = '\u0001';
+
+    /// <summary>Short because the user is waiting. A node that is down or busy yields no completions.</summary>
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Name lookups, keyed by the argument name shown in the help.</summary>
+    private static readonly Dictionary<string, Func<Session, Task<IEnumerable<string>>>> Lookups = new(
+        StringComparer.Ordinal
+    )
+    {
+        ["NETWORK"] = s => Read(s, "v1/networks", c => c.IReadOnlyListNetworkSummary, all => all.Select(n => n.Name)),
+        ["ENDPOINT"] = s =>
+            Read(s, "v1/endpoints", c => c.IReadOnlyListEndpointSummary, all => all.Select(e => e.Name)),
+        ["PERSISTENCE-ID"] = s =>
+            Read(s, "v1/journal", c => c.IReadOnlyListJournalSummary, all => all.Select(j => j.PersistenceId)),
+        ["HOST"] = s => Read(s, "v1/cluster", c => c.ClusterStatus, cluster => cluster.Members.Select(m => m.Host)),
+    };
+
+    /// <summary>Registers a placeholder for every argument and option in the tree that takes a name.</summary>
+    public static void RegisterPlaceholders(Command command)
+    {
+        foreach (var argument in command.Arguments.Where(a => Lookups.ContainsKey(a.Name)))
+            argument.CompletionSources.Add(context =>
+                [new($"{Marker}{argument.Name}{Marker}{context.WordToComplete}")]
+            );
+        foreach (var option in command.Options.Where(o => Lookups.ContainsKey(o.HelpName ?? "")))
+            option.CompletionSources.Add(context =>
+                [new($"{Marker}{option.HelpName}{Marker}{context.WordToComplete}")]
+            );
+        foreach (var subcommand in command.Subcommands)
+            RegisterPlaceholders(subcommand);
+    }
+
+    /// <summary>Replaces the placeholders among the completions with names.</summary>
+    public static async Task<IReadOnlyList<string>> ExpandPlaceholders(
+        IEnumerable<string> completions,
+        ParseResult parsed,
+        GlobalOptions globals
+    )
+    {
+        using var timeout = new CancellationTokenSource(LookupTimeout);
+        var expanded = new List<string>();
+        foreach (var completion in completions)
+        {
+            if (completion.Split(Marker) is ["", var kind, var prefix])
+            {
+                expanded.AddRange(
+                    (await FetchNames(kind, parsed, globals, timeout.Token))
+                        .Where(n => n.StartsWith(prefix, StringComparison.Ordinal))
+                        .Distinct()
+                        .Order(StringComparer.Ordinal)
+                );
+            }
+            else
+            {
+                expanded.Add(completion);
+            }
+        }
+
+        return expanded;
+    }
+
+    /// <summary>Fetches names, omitting any with characters that a shell might interpret.</summary>
+    private static async Task<IEnumerable<string>> FetchNames(
+        string kind,
+        ParseResult parsed,
+        GlobalOptions globals,
+        CancellationToken timeout
+    )
+    {
+        try
+        {
+            using var session = new Session(parsed, globals, timeout);
+            return (await Lookups[kind](session)).Where(n =>
+                n.Length > 0 && n.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.')
+            );
+        }
+        catch (Exception e) when (e is OperationCanceledException or JsonException or InvalidOperationException)
+        {
+            return []; // A timeout, a version mismatch or an incomplete --socket option.
+        }
+    }
+
+    private static async Task<IEnumerable<string>> Read<T>(
+        Session session,
+        string path,
+        Func<ContractJson, JsonTypeInfo<T>> type,
+        Func<T, IEnumerable<string>> names
+    ) => await session.Send(HttpMethod.Get, path) is NodeCallSuccess(var body) ? names(Session.Read(body, type)) : [];
+}

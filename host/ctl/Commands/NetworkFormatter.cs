@@ -1,0 +1,65 @@
+using IpvlanActors.Ctl.Output;
+using IpvlanActors.Daemon.Http.Contract;
+
+namespace IpvlanActors.Ctl.Commands;
+
+/// <summary>Formats networks as tables and detail views.</summary>
+internal static class NetworkFormatter
+{
+    public static ListCommandBuilder<NetworkSummary> List() =>
+        new(
+            c => c.NetworkSummary,
+            "IDs",
+            new("NETWORK ID", "id"),
+            new("NAME", "name"),
+            new("MODE", "mode", "l2", "l3", "l3s"),
+            new("PARENT", "parent"),
+            new("SUBNETS", "subnets"),
+            new("ENDPOINTS", "endpoints"),
+            new("STATE", "state", "ready", "degraded", "attaching")
+        );
+
+    public static void WriteDetail(NetworkDetail network, OutputTarget page)
+    {
+        BuildFields(network).Write(page);
+        WriteBlocks(network.Blocks, page);
+        if (network.Endpoints.Count == 0)
+            return;
+        page.Out.WriteLine();
+        EndpointFormatter.List().Render(network.Endpoints, page);
+    }
+
+    private static Fields BuildFields(NetworkDetail n) =>
+        new Fields()
+            .Add("Name", n.Name)
+            .Add("ID", n.Id)
+            .Add("Created", n.Created)
+            .Add("State", n.Reason.Length == 0 ? n.State : $"{n.State}: {n.Reason}")
+            .Add("Mode", n.Flag.Length == 0 ? n.Mode : $"{n.Mode} {n.Flag}")
+            .Add("Parent", $"{n.Parent.Link} ({n.Parent.Kind}{(n.Parent.Created ? ", created by ipvland" : "")})")
+            .Add("Internal", n.Internal ? "yes" : "no")
+            .Add("MTU", n.Mtu is { } mtu ? $"{mtu}" : null)
+            .Add("Subnets", n.Subnets.Select(FormatSubnet))
+            .Add("Reserved", n.Subnets.SelectMany(s => s.AuxAddresses).Select(a => $"{a.Key}={a.Value}"))
+            .Add("Options", n.Options)
+            .Add("Labels", n.Labels);
+
+    private static string FormatSubnet(SubnetDetail s) =>
+        string.Concat(
+            s.Subnet,
+            s.Gateway is null ? "" : $" gateway {s.Gateway}",
+            s.IpRange is null ? "" : $" range {s.IpRange}",
+            s.Default ? " (default pool)" : ""
+        );
+
+    private static void WriteBlocks(IReadOnlyList<BlockDetail> blocks, OutputTarget page)
+    {
+        if (blocks.Count == 0)
+            return;
+        var table = new Table("BLOCK", "HOST", "EPOCH", "USED");
+        foreach (var b in blocks)
+            table.Add(b.Block, b.Host, $"{b.Epoch}", b.Used is { } used ? $"{used}" : "-");
+        page.Out.WriteLine();
+        table.Write(page);
+    }
+}

@@ -1,0 +1,74 @@
+using System.CommandLine;
+
+namespace IpvlanActors.Ctl.Line;
+
+/// <summary>Suggests corrections for a misspelled command or flag, or a missing parent command.</summary>
+internal static class CommandSuggestions
+{
+    public static string ForCommand(string input, Command parent)
+    {
+        var known = parent.Subcommands.Where(c => !c.Hidden).ToList();
+        var closest = FindClosest(input, known.Select(c => c.Name));
+        var nested = known
+            .SelectMany(c => c.Subcommands)
+            .Where(c => c.Name == input || c.Aliases.Contains(input))
+            .Select(c => Usage.GetCommandPath(c));
+        return FormatSuggestions([.. closest.Select(n => $"{Usage.GetCommandPath(parent)} {n}"), .. nested]);
+    }
+
+    public static string ForFlag(string input, Command command) =>
+        FormatSuggestions(
+            FindClosest(
+                input,
+                Usage
+                    .GetSelfAndAncestors(command)
+                    .SelectMany(p => p.Options.Where(o => o.Recursive || p == command))
+                    .Select(o => o.Name)
+            )
+        );
+
+    private static string FormatSuggestions(IReadOnlyList<string> candidates) =>
+        candidates.Count switch
+        {
+            0 => "",
+            1 => $"; did you mean {candidates[0]}?",
+            _ => $"; did you mean {string.Join(", ", candidates.SkipLast(1))} or {candidates[^1]}?",
+        };
+
+    private static IReadOnlyList<string> FindClosest(string input, IEnumerable<string> known) =>
+        [
+            .. known
+                .Select(k => (Word: k, Distance: Distance(input, k)))
+                .Where(k => k.Distance <= Math.Min(2, k.Word.TrimStart('-').Length / 3))
+                .OrderBy(k => k.Distance)
+                .Take(1)
+                .Select(k => k.Word),
+        ];
+
+    /// <summary>Returns the edit distance, counting insertions, deletions, substitutions and transpositions.</summary>
+    private static int Distance(string a, string b)
+    {
+        var cost = new int[a.Length + 1, b.Length + 1];
+        for (var i = 0; i <= a.Length; i++)
+        {
+            for (var j = 0; j <= b.Length; j++)
+            {
+                if (i == 0 || j == 0)
+                {
+                    cost[i, j] = i + j;
+                    continue;
+                }
+
+                var isSame = a[i - 1] == b[j - 1];
+                cost[i, j] = Math.Min(
+                    Math.Min(cost[i - 1, j], cost[i, j - 1]) + 1,
+                    cost[i - 1, j - 1] + (isSame ? 0 : 1)
+                );
+                if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
+                    cost[i, j] = Math.Min(cost[i, j], cost[i - 2, j - 2] + 1);
+            }
+        }
+
+        return cost[a.Length, b.Length];
+    }
+}

@@ -1,0 +1,86 @@
+using Akka.Event;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime;
+
+namespace IpvlanActors.Daemon.Docker;
+
+/// <summary>
+/// Rebuilds bindings from dockerd's network list. Only this host's journal records them, so they are lost after a wipe,
+/// a restore or <c>network recover</c>.
+/// </summary>
+internal sealed class DockerBindingRestorer(
+    AskNode ask,
+    ReadModels models,
+    DockerApi api,
+    string driver,
+    ILoggingAdapter log
+)
+{
+    private HashSet<NetworkId> _unbound = [];
+
+    /// <summary>Whether the set of unbound networks has changed since the last poll.</summary>
+    public bool NeedsSync => !_unbound.SetEquals(GetUnboundNetworks(models.View.Current));
+
+    /// <returns>False if the node rejected a binding and the caller should retry.</returns>
+    /// <exception cref="HttpRequestException">dockerd is unreachable.</exception>
+    public async Task<bool> Rebuild()
+    {
+        var view = models.View.Current; // Read first, so that a concurrent 'docker network rm' is not undone.
+        _unbound = [.. GetUnboundNetworks(view)];
+        if (_unbound.Count == 0 || !api.HasSocket)
+            return true;
+        var isComplete = true;
+        foreach (var docker in await api.ListNetworks())
+        {
+            if (DockerApi.GetPluginName(docker.Driver) != driver || BindRules.Find(docker.Id, view) is not null)
+                continue;
+            if (Identify(docker, view) is not { } id || !_unbound.Contains(id))
+                continue;
+            var requested = new RuntimeNetwork(docker.Subnets, DockerJson.DriverOptions(null), Internal: false);
+            if (BindRules.Check(id, docker.Id, requested, view) is not null)
+                continue;
+            var isCreator = id == NetworkDriver.ToNetworkId(docker.Id);
+            if (await ask(new BindNetworkCommand(id.Value, docker.Id, isCreator, requested)) is Refused refused)
+            {
+                log.Warning("Cannot rebind Docker network {Name}: {Cause}", docker.Name, refused.Reasons[0].Text);
+                isComplete = false;
+            }
+        }
+
+        return isComplete;
+    }
+
+    /// <summary>Returns whether the network already had its name when Docker's network was created.</summary>
+    internal static bool HadNameAt(NetworkId id, DateTimeOffset time, Catalogue catalogue)
+    {
+        if (!catalogue.Networks.TryGetValue(id, out var entry))
+            return false;
+        var removed = catalogue.Tombstones.Networks;
+        if (removed.Values.Where(n => n.Name == entry.Spec.Name && n.At >= time).MinBy(n => n.At) is { } holder)
+            return catalogue.GetKey(holder.Network) == id;
+        // A unified network keeps the creation time of only one of its parts.
+        return entry.Created <= time || catalogue.GetIds(id).Count(part => !removed.ContainsKey(part)) > 1;
+    }
+
+    /// <summary>Skips networks until the catalogue lists them, because matching depends on it.</summary>
+    private IEnumerable<NetworkId> GetUnboundNetworks(HostView view) =>
+        view
+            .Networks.Where(n => n.Value is { Binding: null, Spec.Parents.InContainer: false })
+            .Select(n => n.Key)
+            .Where(models.Catalogue.Current.Networks.ContainsKey);
+
+    /// <summary>Finds the network that Docker's was created for. Names can be reused, so IDs take precedence.</summary>
+    private NetworkId? Identify(DockerNetwork docker, HostView view)
+    {
+        var catalogue = models.Catalogue.Current;
+        if (DockerNetworkMirror.GetLabelledId(docker, catalogue) is { } labelled)
+            return labelled;
+        var own = catalogue.GetKey(NetworkDriver.ToNetworkId(docker.Id));
+        if (docker.Reference is null || view.Networks.ContainsKey(own) || catalogue.Tombstones.IsRemoved(own))
+            return own;
+        var (named, refusal) = ReferenceResolver.ResolveNetwork(docker.Reference, models);
+        return refusal is null && HadNameAt(named, docker.Created, catalogue) ? named : null;
+    }
+}

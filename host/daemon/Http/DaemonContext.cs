@@ -1,0 +1,44 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using Akka.Event;
+using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Security;
+using IpvlanActors.Runtime.Health;
+
+namespace IpvlanActors.Daemon.Http;
+
+/// <summary>The daemon state that the status shows in addition to the read models.</summary>
+/// <param name="startedTicks">Stopwatch ticks at the start of the process.</param>
+/// <param name="readyAt">When the APIs opened.</param>
+internal sealed class DaemonContext(Node node, DaemonSettings settings, long startedTicks, DateTimeOffset readyAt)
+{
+    public Node Node => node;
+
+    /// <summary>The current settings, including reloaded values.</summary>
+    public DaemonSettings Settings { get; set; } = settings;
+
+    /// <summary>The host's TLS credentials, or null if TLS is off or the files were unreadable at startup.</summary>
+    public HostCredentials? Credentials { get; set; } = HostCredentials.TryLoad(settings.Tls);
+
+    /// <summary>The reload handler, or null if reloading is unavailable.</summary>
+    public NodeReload? Reload { get; set; }
+
+    /// <summary>When the check of the registry's database began to fail, or null if it passes.</summary>
+    public DateTimeOffset? DatabaseUnreachableSince { get; set; }
+
+    public DateTimeOffset ReadyAt => readyAt;
+
+    public double ReadySeconds { get; } = Stopwatch.GetElapsedTime(startedTicks).TotalSeconds;
+
+    /// <summary>Replaces the health conditions of one source, and logs the changes.</summary>
+    public void Report(string source, ImmutableArray<HealthCondition> conditions)
+    {
+        var reported = node.Context.ReadModels.Reported;
+        var previous = reported.Get(source);
+        reported.Set(source, conditions);
+        foreach (var resolved in previous.Except(conditions))
+            node.System.Log.Info("resolved: {Text}", resolved.Text);
+        foreach (var added in conditions.Except(previous))
+            node.System.Log.Error("{Text}", added.Message);
+    }
+}

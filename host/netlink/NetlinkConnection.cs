@@ -1,0 +1,187 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Netlink.Addresses;
+using IpvlanActors.Netlink.Links;
+using IpvlanActors.Netlink.Namespaces;
+using IpvlanActors.Netlink.Routes;
+using IpvlanActors.Netlink.Sockets;
+
+namespace IpvlanActors.Netlink;
+
+/// <summary>
+/// A netlink connection: a socket in the host namespace, and a thread that opens sockets in other namespaces.
+/// </summary>
+internal sealed class NetlinkConnection : IDisposable
+{
+    /// <summary>Large enough for a dump-sized burst of errors. This is only a limit; nothing is preallocated.</summary>
+    private const int ReceiveBuffer = 16 * 1024 * 1024;
+
+    private readonly NetworkNamespace _host;
+    private readonly NamespaceThread _thread;
+    private readonly Sysctls _sysctls = new();
+    private readonly Dictionary<LinkName, int> _indexes = [];
+    private NetlinkSocket _socket;
+
+    public NetlinkConnection()
+    {
+        _host = NetworkNamespace.OpenCurrent();
+        _thread = new(_host);
+        _socket = NetlinkSocket.Open(ReceiveBuffer);
+    }
+
+    /// <summary>The socket in the host namespace. It is reopened after a lost reply.</summary>
+    public NetlinkSocket Host
+    {
+        get
+        {
+            if (!_socket.IsBroken)
+                return _socket;
+            _socket.Dispose();
+            return _socket = OpenInHost(ReceiveBuffer);
+        }
+    }
+
+    public Sandbox HostIdentity => _host.Identity;
+
+    /// <summary>Runs work on a thread that is in the host's namespace.</summary>
+    public T RunInHost<T>(Func<T> work) => _thread.Run(_host, work);
+
+    /// <summary>
+    /// Returns the host namespace's ID (nsid) in the socket's namespace. Null means that none is assigned, so no link
+    /// there has a parent on the host.
+    /// </summary>
+    public int? GetHostNsid(NetlinkSocket socket)
+    {
+        var failure = socket.Query<int>(
+            (ref writer, sequence) => NsidMessages.Get(ref writer, sequence, _host.Fd),
+            NsidMessages.TryParse,
+            out var nsid
+        );
+        if (failure is { } error)
+            throw new NetlinkException(error.ToFault("ip netns list-id"));
+        return nsid < 0 ? null : nsid;
+    }
+
+    public NetlinkSocket OpenInHost(int receiveBuffer) => OpenIn(_host, receiveBuffer);
+
+    public NetlinkSocket OpenIn(NetworkNamespace netns, int receiveBuffer = 0) =>
+        _thread.Run(netns, () => NetlinkSocket.Open(receiveBuffer));
+
+    /// <summary>Enables IPv6 on a host link, regardless of the host's default.</summary>
+    /// <exception cref="NetlinkException">The sysctl cannot be written.</exception>
+    public void EnableIpv6(LinkName link) =>
+        RunInHost(() =>
+        {
+            _sysctls.SetIpv6(link, enabled: true);
+            return 0;
+        });
+
+    /// <summary>Applies the IPv6 settings that a slave needs before it comes up. They exist only as sysctls.</summary>
+    /// <param name="link">The link's current name.</param>
+    /// <param name="hasIpv6">Whether IPv6 is currently enabled on the link.</param>
+    public void SetIpv6(NetworkNamespace netns, LinkName link, Slave slave, bool hasIpv6)
+    {
+        var ignoresRouters = slave.Sandbox.IsHost && slave.HasIpv6; // the parent link already handles RAs
+        var announces = slave.HasNeighbours && slave.HasIpv6;
+        if (hasIpv6 == slave.HasIpv6 && !ignoresRouters && !announces)
+            return;
+        _thread.Run(netns, () =>
+        {
+            if (hasIpv6 != slave.HasIpv6)
+                _sysctls.SetIpv6(link, slave.HasIpv6);
+            if (ignoresRouters)
+                _sysctls.DisableAcceptRa(link);
+            if (announces)
+                _sysctls.EnableNdiscNotify(link);
+            return 0;
+        });
+    }
+
+    /// <summary>
+    /// Returns the index of a host link, or 0 if it does not exist. Cached until <see cref="ClearIndexCache"/>.
+    /// </summary>
+    public int IndexOf(LinkName name)
+    {
+        if (_indexes.TryGetValue(name, out var index))
+            return index;
+        index = KernelTables.FindLink(Host, name)?.Link.Index ?? 0;
+        return index == 0 ? 0 : _indexes[name] = index;
+    }
+
+    public void ClearIndexCache() => _indexes.Clear();
+
+    public void Dispose()
+    {
+        _socket.Dispose();
+        _thread.Dispose();
+        _sysctls.Dispose();
+        _host.Dispose();
+    }
+}
+
+/// <summary>Reads the kernel's tables through a socket.</summary>
+internal static class KernelTables
+{
+    public static LinkReply? FindLink(NetlinkSocket socket, LinkName name)
+    {
+        var failure = socket.Query<LinkReply>(
+            (ref writer, sequence) => LinkRequests.Get(ref writer, sequence, name),
+            LinkReplies.TryParse,
+            out var link
+        );
+        return failure switch
+        {
+            null => link,
+            { Errno: Errno.ENODEV } => null,
+            { } other => throw new NetlinkException(other.ToFault($"ip link show {name}")),
+        };
+    }
+
+    public static List<LinkReply> Links(NetlinkSocket socket) =>
+        socket.Dump<LinkReply>("ip link show", LinkRequests.Dump, LinkReplies.TryParse);
+
+    public static List<ObservedAddress> Addresses(NetlinkSocket socket, int index = 0)
+    {
+        var all = socket.Dump<ObservedAddress>(
+            "ip addr show",
+            (ref writer, sequence) => AddressMessages.Dump(ref writer, sequence, index),
+            AddressMessages.TryParse
+        );
+        if (index != 0)
+            all.RemoveAll(a => a.LinkIndex != index);
+        return all;
+    }
+
+    /// <param name="anyTable">False to read only the main table.</param>
+    public static List<RouteReply> Routes(NetlinkSocket socket, byte protocol = 0, int index = 0, bool anyTable = false)
+    {
+        var routes = Routes(socket, IpFamily.V4, (protocol, index, anyTable));
+        routes.AddRange(Routes(socket, IpFamily.V6, (protocol, index, anyTable)));
+        routes.RemoveAll(r =>
+            (protocol != 0 && r.Route.Protocol != protocol)
+            || (index != 0 && r.LinkIndex != index)
+            || (r.Route.Table != 0 && !anyTable)
+        );
+        return routes;
+    }
+
+    private static List<RouteReply> Routes(
+        NetlinkSocket socket,
+        IpFamily family,
+        (byte Protocol, int Index, bool AnyTable) filter
+    )
+    {
+        try
+        {
+            return socket.Dump<RouteReply>(
+                "ip route show",
+                (ref writer, sequence) => RouteMessages.Dump(ref writer, sequence, family, filter),
+                RouteMessages.TryParse
+            );
+        }
+        catch (NetlinkException e) when (e.Fault.Errno is Errno.ENOENT or Errno.EAFNOSUPPORT or Errno.EOPNOTSUPP)
+        {
+            return []; // an empty table may not exist, or IPv6 may be unavailable
+        }
+    }
+}

@@ -1,0 +1,14 @@
+using IpvlanActors.Rows;
+
+namespace IpvlanActors.Postgres.Storage;
+
+/// <summary>One actor's write batch and its outcome, which the caller reads once it holds the writer lock.</summary>
+/// <param name="Predecessor">The sequence number that must already be stored, or 0 for the ID's first rows.</param>
+internal sealed record PendingAppend(IReadOnlyList<EventRow> Rows, long Predecessor)
+{
+    public bool IsDone { get; private set; }
+
+    public Exception? Failure { get; private set; }
+
+    public void Finish(Exception? failure = null) => (IsDone, Failure) = (true, failure);
+}

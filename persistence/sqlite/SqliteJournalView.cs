@@ -1,0 +1,54 @@
+using IpvlanActors.Sqlite.Storage;
+
+namespace IpvlanActors.Sqlite;
+
+/// <summary>
+/// A consistent view of a journal file, unaffected by concurrent writes. Dispose of it promptly, because an open read
+/// transaction prevents WAL reuse.
+/// </summary>
+public sealed class SqliteJournalView : IDisposable
+{
+    private const int ChunkSize = 1000;
+    private readonly ReadConnection _connection;
+
+    private SqliteJournalView(ReadConnection connection) => _connection = connection;
+
+    /// <exception cref="FileNotFoundException">There is no such file.</exception>
+    public static SqliteJournalView Open(string path)
+    {
+        var connection = SqliteJournalFile.Open(path);
+        connection.Execute("BEGIN"); // the first read establishes the snapshot
+        return new(new(connection));
+    }
+
+    /// <summary>Returns the sorted persistence IDs with the given prefix, without reading their events.</summary>
+    public IReadOnlyList<string> ListIds(string prefix) => _connection.ListIds(prefix);
+
+    /// <summary>Reads all events of one ID in order, starting at a sequence number.</summary>
+    public IEnumerable<JournalRow> ReadEvents(string persistenceId, long fromSequenceNr = 0)
+    {
+        for (
+            List<JournalRow> chunk;
+            (chunk = _connection.ReadStream(persistenceId, fromSequenceNr, ChunkSize)).Count > 0;
+            fromSequenceNr = chunk[^1].SequenceNr + 1
+        )
+        {
+            foreach (var row in chunk)
+                yield return row;
+        }
+    }
+
+    /// <summary>Returns the highest sequence number, or 0 if the ID has no events.</summary>
+    public long LastSequenceNr(string persistenceId) => _connection.HighestSequenceNr(persistenceId);
+
+    /// <summary>Returns the ID's latest snapshot, or null if there is none.</summary>
+    public JournalSnapshot? LoadSnapshot(string persistenceId) =>
+        _connection.LoadSnapshot(new(persistenceId, 0, long.MaxValue, 0, long.MaxValue)) is { } row
+            ? new(row.SequenceNr, row.Payload.SerializerId, row.Payload.Manifest, row.Payload.Bytes)
+            : null;
+
+    public void Dispose() => _connection.Dispose();
+}
+
+/// <param name="SequenceNr">The sequence number of the last event included.</param>
+public sealed record JournalSnapshot(long SequenceNr, int SerializerId, string Manifest, byte[] Payload);
