@@ -17,7 +17,7 @@ internal sealed partial class ClusterLab
     private static Task<string> FreeDisk(Site site)
     {
         if (!site.Troubles.Remove(Act.FillDisk))
-            return Task.FromResult("it is not full");
+            return Task.FromResult("skipped: disk is not full");
         File.Delete(Path.Combine(site.Host.Daemon.Data, "filler"));
         return Task.FromResult("free");
     }
@@ -34,7 +34,7 @@ internal sealed partial class ClusterLab
     private static async Task<string> RestoreDisk(Site site)
     {
         if (!Directory.Exists(site.Copy))
-            return "there is no copy";
+            return "skipped: no backup";
         await PowerOff(site);
         site.KeepJournal();
         await PutDisk(site, site.Copy);
@@ -56,7 +56,7 @@ internal sealed partial class ClusterLab
     private static async Task<string> Unclone(Site site)
     {
         if (!site.Troubles.Contains(Act.Clone))
-            return "it has its own disk";
+            return "skipped: not a clone";
         await PowerOff(site);
         site.KeepJournal();
         await PutDisk(site, site.OwnDisk);

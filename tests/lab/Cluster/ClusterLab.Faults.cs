@@ -47,7 +47,7 @@ internal sealed partial class ClusterLab
             Act.ClockJump => ClockJump(site, step.Number),
             Act.Misfit => Misfit(site),
             Act.Fit => Fit(site),
-            _ => throw new InvalidOperationException($"{step.Act} has no step."),
+            _ => throw new InvalidOperationException($"Unsupported action: {step.Act}."),
         };
 
     private static async Task<string> Down(Site site, Func<DaemonProcess, Task> how)
@@ -59,7 +59,7 @@ internal sealed partial class ClusterLab
     private static async Task<string> Start(Site site)
     {
         if (site.Host.Daemon.Running)
-            return "it runs";
+            return "skipped: already running";
         await site.Host.Daemon.Start();
         site.Troubles.Remove(Act.PowerOff);
         return "ready";
@@ -79,7 +79,7 @@ internal sealed partial class ClusterLab
         _recorder.Restarts.Add(
             new(site.Name, from, DateTimeOffset.UtcNow, ping?.ToString() ?? "", [.. unanswered], [.. peers])
         );
-        return ping is null ? "ready; nobody to ping" : $"ready; {ping} lost {unanswered.Count}";
+        return ping is null ? "ready; no container to ping" : $"ready; {ping} lost {unanswered.Count}";
     }
 
     /// <summary>Simulates a power failure. Only the machine's static network configuration survives.</summary>
@@ -112,7 +112,7 @@ internal sealed partial class ClusterLab
     {
         await _underlay.Cut(cuts);
         _cuts = cuts.Length;
-        return cuts.Length == 0 ? "whole" : "cut";
+        return cuts.Length == 0 ? "reconnected" : "partitioned";
     }
 
     /// <summary>
@@ -140,7 +140,7 @@ internal sealed partial class ClusterLab
     private async Task<string> Renumber(Site site, int number)
     {
         if (site == _sites[0])
-            return "it is the seed";
+            return "skipped: host is the seed";
         var before = Uplink(IndexOf(site), site.Turn);
         site.Turn = 1 + (number % 9);
         await site.Host.Daemon.Stop();
@@ -157,7 +157,7 @@ internal sealed partial class ClusterLab
         var routes = view.OurRoutes.ToList();
         var links = view.Links.Where(l => l.IsOurs).ToList();
         if (routes.Count + links.Count == 0)
-            return "there is nothing of ours";
+            return "skipped: no ipvland links or routes";
         var n = number % (routes.Count + links.Count);
         var line =
             n < routes.Count
@@ -173,17 +173,17 @@ internal sealed partial class ClusterLab
         await _underlay.Unwire(IndexOf(site));
         site.Troubles.Add(Act.LoseParent);
         await site.Host.Remember();
-        return "gone";
+        return "parent link deleted";
     }
 
     private async Task<string> ParentBack(Site site)
     {
         if (!site.Troubles.Remove(Act.LoseParent))
-            return "it is there";
+            return "skipped: parent link exists";
         await _underlay.Rewire(IndexOf(site), Uplink(IndexOf(site), site.Turn));
         await PutForeignThings(site);
         await site.Host.Remember();
-        return "back";
+        return "parent link restored";
     }
 
     /// <summary>
@@ -192,7 +192,7 @@ internal sealed partial class ClusterLab
     private static async Task<string> Forget(Site site, Site dead)
     {
         if (!dead.IsOff)
-            return "it is not off";
+            return "skipped: host is not powered off";
         var asked = Stopwatch.StartNew();
         while (true)
         {

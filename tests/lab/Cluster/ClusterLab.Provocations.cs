@@ -49,8 +49,8 @@ internal sealed partial class ClusterLab
             $"exec 3<>{there} && (printf '{Bytes[number % Bytes.Length]}'; head -c 4096 /dev/urandom) >&3; timeout "
             + "1 cat <&3 >/dev/null; :";
         var before = at.Host.Daemon.Log.Length;
-        var said = await Watched(at, $"noise from {from.Name}", Throw, _ => at.Host.Daemon.Log[before..].Trim());
-        return said.Err.Length > 0 ? said.Err.Trim() : "thrown";
+        var said = await Watched(at, $"garbage from {from.Name}", Throw, _ => at.Host.Daemon.Log[before..].Trim());
+        return said.Err.Length > 0 ? said.Err.Trim() : "sent";
 
         async Task<Said> Throw()
         {
@@ -95,13 +95,13 @@ internal sealed partial class ClusterLab
     private async Task<string> Misfit(Site site)
     {
         if (site == _sites[0])
-            return "it has the registry";
+            return "skipped: host runs the registry";
         await site.Host.Daemon.Stop();
         site.Host.Daemon.Config = site.Host.Daemon.Config.WithRegistry();
         site.Troubles.Add(Act.Misfit);
         await site.Host.Daemon.Start();
         if (_cuts > 0 || !_sites[0].Host.Daemon.Running)
-            return "nobody is there to refuse it";
+            return "not checked: the registry host may be unreachable";
         var told = await Complaint(site);
         var registry = (await site.Host.Ctl.Cluster()).Registry;
         var isHere = registry.Contains($"{AddressOf(Uplink(IndexOf(site), site.Turn))}:", StringComparison.Ordinal);
@@ -134,7 +134,7 @@ internal sealed partial class ClusterLab
     private async Task<string> Fit(Site site)
     {
         if (!site.Troubles.Remove(Act.Misfit))
-            return "it fits";
+            return "skipped: configuration is already correct";
         await site.Host.Daemon.Stop();
         site.Host.Daemon.Config = ConfigOf(site.Name, Uplink(IndexOf(site), site.Turn), _sites.Count);
         return await Start(site);

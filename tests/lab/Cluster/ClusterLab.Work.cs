@@ -46,7 +46,7 @@ internal sealed partial class ClusterLab
     private async Task<string> Create(Site site, int number)
     {
         if (_networks.Count >= MostNetworks)
-            return "there are enough";
+            return "skipped: network limit reached";
         var n = ++_networksMade;
         var words = (number % 4) switch
         {
@@ -67,7 +67,7 @@ internal sealed partial class ClusterLab
     private async Task<string> RemoveNetwork(Site site, int number)
     {
         if (_networks.Count < 2)
-            return "it is the only one";
+            return "skipped: fewer than two networks";
         var network = _networks[number % _networks.Count];
         var said = await site.Host.Ctl.Type($"network rm {network}");
         if (said.Code == Support.Ctl.Done)
@@ -78,9 +78,9 @@ internal sealed partial class ClusterLab
     private async Task<string> Join(Site site, int number, string at)
     {
         if (site.Host.Containers.Count >= MostContainers)
-            return "there are enough containers";
+            return "skipped: container limit reached";
         if (_networks.Count == 0)
-            return "there is no network";
+            return "skipped: no network";
         var network = _networks[number % _networks.Count];
         var address =
             at.Length == 0
@@ -102,7 +102,7 @@ internal sealed partial class ClusterLab
     private async Task<string> Remove(Site site, int number)
     {
         if (site.Host.Containers.Count == 0)
-            return "there is no container";
+            return "skipped: no container";
         var container = site.Host.Containers[number % site.Host.Containers.Count];
         var said = await site.Host.Ctl.Type($"endpoint rm {container.Id}");
         if (said.Code == Support.Ctl.Done)
@@ -117,7 +117,7 @@ internal sealed partial class ClusterLab
     private static async Task<string> Die(Site site, int number)
     {
         if (site.Host.Containers.Count == 0)
-            return "there is no container";
+            return "skipped: no container";
         var container = site.Host.Containers[number % site.Host.Containers.Count];
         await site.Host.Forget(container);
         return container.Name;

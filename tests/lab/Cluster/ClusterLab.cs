@@ -157,14 +157,14 @@ internal sealed partial class ClusterLab : IAsyncDisposable
                 await Start(site);
         }
 
-        Write("healed");
+        Write("faults cleared");
         try
         {
             await AllSeeEachOther();
         }
         catch (LabException split)
         {
-            _recorder.Disagreements.Add($"the hosts do not find together again: {split.Message.Split('\n')[0]}");
+            _recorder.Disagreements.Add($"the cluster did not re-form: {split.Message.Split('\n')[0]}");
         }
     }
 
@@ -216,6 +216,6 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     {
         _diary.Add($"{DateTimeOffset.UtcNow:HH:mm:ss.f} {what}");
         if (Machine.Results is { } folder)
-            File.WriteAllLines(Path.Combine(folder, "cluster, now.txt"), _diary);
+            File.WriteAllLines(Path.Combine(folder, "cluster, progress.txt"), _diary);
     }
 }

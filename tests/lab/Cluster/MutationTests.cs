@@ -19,15 +19,15 @@ public class MutationTests
         };
         var schedule = Schedule.Parse(3, "Create h1; Join h1; Join h2; Restart h1; Remove h1");
 
-        var (violations, told) = await Trial.Run(schedule, "spoiled kernels", broken, patience: 4);
+        var (violations, told) = await Trial.Run(schedule, "injected kernel faults", broken, patience: 4);
 
         AreFound(
             violations,
             told,
             ("I3", "h3", "h2 has never owned the prefix"),
-            ("I5", "h2", "which nobody is to be reached by"),
-            ("I6", "h1", "new: unreachable 198.51.101.0/24"),
-            ("I7", "h1", "took away"),
+            ("I5", "h2", "which is a stale route"),
+            ("I6", "h1", "added: unreachable 198.51.101.0/24"),
+            ("I7", "h1", "deleted valid route"),
             ("I8", "h2", "wrote to its kernel")
         );
     }
@@ -44,13 +44,13 @@ public class MutationTests
             "Create h1; Join h1; Join h2; PowerOff h2; Forget h1 h2; Boot h2; Join h2; Clone h1 h3; Join h1; Join h3"
         );
 
-        var (violations, told) = await Trial.Run(schedule, "fences that nobody minds", broken, patience: 4);
+        var (violations, told) = await Trial.Run(schedule, "fencing disabled", broken, patience: 4);
 
         AreFound(
             violations,
             told,
             ("I1", "h3", "h1"),
-            ("I2", "h2", "which was nobody's by the registry"),
+            ("I2", "h2", "the registry assigned it to no host"),
             ("I2", "h2", "holds")
         );
     }
@@ -69,7 +69,7 @@ public class MutationTests
                     && v.Evidence.Contains(host, StringComparison.Ordinal)
                     && v.Evidence.Contains(words, StringComparison.Ordinal)
                 ),
-                $"Not found: {invariant} on {host} ({words})\n{told}"
+                $"Expected violation not found: {invariant} on {host} ({words})\n{told}"
             );
         }
     }

@@ -115,20 +115,19 @@ public sealed record Step(Act Act, int Host, int Other = -1, int Number = 0)
     {
         var words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (!Enum.TryParse<Act>(words[0], ignoreCase: true, out var act) || !char.IsLetter(words[0][0]))
-            throw Bad($"'{words[0]}' is no step; there are {string.Join(", ", Enum.GetNames<Act>())}");
+            throw Bad($"unknown action '{words[0]}'; expected one of {string.Join(", ", Enum.GetNames<Act>())}");
         var hosts = words.Skip(1).TakeWhile(w => w[0] == 'h').Select(HostIn).ToArray();
         var wanted = NeedsTwo(act) ? 2 : 1;
         if (hosts.Length != wanted)
         {
             throw Bad(
                 $"{act} needs {(wanted == 2 ? "two hosts" : "one host")}, as in "
-                    + $"'{new Step(act, 0, wanted == 2 ? 1 : -1)}', and there {(hosts.Length == 1 ? "is" : "are")} "
-                    + $"{hosts.Length}"
+                    + $"'{new Step(act, 0, wanted == 2 ? 1 : -1)}', but got {hosts.Length}"
             );
         }
 
         if (hosts.Distinct().Count() < wanted)
-            throw Bad("its two hosts are one");
+            throw Bad("the two hosts must be different");
         return new(act, hosts[0], wanted == 2 ? hosts[1] : -1, NumberIn(words[(1 + wanted)..]));
 
         int HostIn(string word) =>
@@ -136,14 +135,14 @@ public sealed record Step(Act Act, int Host, int Other = -1, int Number = 0)
             && n >= 1
             && n <= cluster
                 ? n - 1
-                : throw Bad($"'{word}' is no host; there are h1 to h{cluster}");
+                : throw Bad($"invalid host '{word}'; expected h1 to h{cluster}");
 
         int NumberIn(string[] rest) =>
             rest switch
             {
                 [] => 0,
                 [var word] when int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var n) => n,
-                _ => throw Bad($"after the hosts comes one number at most, not '{string.Join(' ', rest)}'"),
+                _ => throw Bad($"expected at most one number after the hosts, not '{string.Join(' ', rest)}'"),
             };
 
         FormatException Bad(string why) => new($"Step '{text}': {why}.");

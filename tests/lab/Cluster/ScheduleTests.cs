@@ -24,7 +24,7 @@ public class ScheduleTests
         var (hosts, steps) = (Number("IPVLAND_HOSTS", 3), Number("IPVLAND_STEPS", 12));
         if (Environment.GetEnvironmentVariable("IPVLAND_SCHEDULE") is { Length: > 0 } words)
         {
-            await MustHold(Schedule.Parse(hosts, words), "as told");
+            await MustHold(Schedule.Parse(hosts, words), "custom schedule");
             return;
         }
 

@@ -42,9 +42,9 @@ internal static class Trial
         $"""
             {name}: {violations.Count} violations
             {string.Join("\n", violations)}
-            --- what was done, and what came of it ---
+            --- steps and outcomes ---
             {string.Join("\n", lab.Diary)}
-            --- the same again ---
+            --- to reproduce ---
             IPVLAND_HOSTS={schedule.Hosts} IPVLAND_SCHEDULE="{schedule}" ./tests/run lab {nameof(ScheduleTests)}
             {(violations.Count == 0 ? "" : lab.Logs())}
             """;

@@ -193,7 +193,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
             {
                 if (victim.Daemon.Running)
                     said = await asked.Ctl.Type(line);
-                Assert.False(victim.Daemon.Running, $"{point} is not reached: {said}");
+                Assert.False(victim.Daemon.Running, $"Crash point {point} was not reached: {said}");
             },
             seconds: 20,
             H1,

@@ -323,7 +323,7 @@ public sealed partial class ManualTests : IAsyncLifetime
 
         public static string? Missing =>
             Environment.GetEnvironmentVariable("UMLAB") is null
-                ? "needs a kernel of the lab, whose files vanish with it"
+                ? "needs the lab kernel (User-Mode Linux), which discards file changes on exit"
                 : Machine.Missing ?? PostgresServer.Missing;
     }
 }

@@ -57,7 +57,7 @@ public sealed class RegistryMoveTests : IAsyncLifetime
         Note(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"granted again {waiting.Elapsed.TotalSeconds:0.0} s after kill -9 of the registry's process"
+                $"registry available {waiting.Elapsed.TotalSeconds:0.0} s after its process was killed with SIGKILL"
             )
         );
 
@@ -95,7 +95,7 @@ public sealed class RegistryMoveTests : IAsyncLifetime
     private static void Note(string what)
     {
         if (Machine.Results is { } folder)
-            File.WriteAllText(Path.Combine(folder, "registry that moves.txt"), what + "\n");
+            File.WriteAllText(Path.Combine(folder, "registry failover.txt"), what + "\n");
     }
 }
 

@@ -21,7 +21,7 @@ public class SlowStopTests(OneHost fixture) : OnOneHost(fixture)
         var stopping = Stopwatch.StartNew();
         var code = await Host.Daemon.Stop();
 
-        Assert.True(stopping.Elapsed > TimeSpan.FromSeconds(2), $"it waited for {stopping.Elapsed.TotalSeconds:0.0} s");
+        Assert.True(stopping.Elapsed > TimeSpan.FromSeconds(2), $"Exited after {stopping.Elapsed.TotalSeconds:0.0} s");
         Assert.Equal(0, code); // By default, System.CommandLine exits with 143 after two seconds.
         await Host.Daemon.Start();
     }

@@ -15,7 +15,7 @@ public sealed class SystemdTests : IDisposable
         mkdir -p /etc/ipvland /run/systemd/system/ipvland.service.d
         cp -r bin /usr/local/lib/ipvland
         cp ipvland.service /etc/systemd/system/
-        if [ -e bin/ipvland.dll ]; then # it was built to try a change, and is compiled while it runs
+        if [ -e bin/ipvland.dll ]; then # a development build needs the JIT compiler
           printf '[Service]\nMemoryDenyWriteExecute=no\n' > /run/systemd/system/ipvland.service.d/managed.conf
         fi
         printf '[Service]\nWatchdogSec=30\n' > /run/systemd/system/ipvland.service.d/watchdog.conf
@@ -28,7 +28,7 @@ public sealed class SystemdTests : IDisposable
         ipvlanctl network create --subnet=192.168.2.0/24 -o parent=eth0.20 vlan_net
         ipvlanctl endpoint join db_net --netns web --name web --ip 192.168.1.10
 
-        : a container of another user, in namespaces of its own
+        : a container owned by another user can join from its own user namespace
         setpriv --reuid 1000 --regid 1000 --clear-groups unshare --user --net sleep 60 &
         until [ "$(readlink /proc/$!/ns/net)" != "$(readlink /proc/self/ns/net)" ]; do sleep 0.1; done
         ipvlanctl endpoint join db_net --netns "pid:$!" --name other
@@ -43,20 +43,20 @@ public sealed class SystemdTests : IDisposable
         ipvlanctl doctor --format json > findings || [ -s findings ]
         fails grep address-probe-failed findings
         ipvlanctl endpoint inspect web | grep joined
-        ipvlanctl doctor | grep "links can be made"
+        ipvlanctl doctor | grep "links are supported"
         ip netns del web
         while ipvlanctl endpoint ls | grep web; do sleep 0.1; done
 
-        : no namespace of a container lives on in the mounts of the service
+        : the mounts of the service do not keep container namespaces alive
         fails grep nsfs "/proc/$(asked MainPID)/mountinfo"
         ipvlanctl network rm db_net
         ipvlanctl network rm vlan_net
 
-        : a reload takes what it can, names what it cannot, and takes nothing of a configuration with mistakes
+        : a reload applies live settings, lists those that need a restart, and rejects an invalid configuration
         process=$(asked MainPID)
         printf 'ipvland.log.level = WARNING\nipvland.web.port = 7450\n' > /etc/ipvland/ipvland.conf
         systemctl reload ipvland
-        [ "$(asked StatusText)" = "Restart it for ipvland.web.port" ]
+        [ "$(asked StatusText)" = "Restart required to apply ipvland.web.port" ]
         printf 'ipvland.log.level = LOUD\nipvland.web.prt = 7450\n' > /etc/ipvland/ipvland.conf
         fails systemctl reload ipvland
         fails ipvlanctl reload 2> mistakes
@@ -66,7 +66,7 @@ public sealed class SystemdTests : IDisposable
         kill -HUP "$process"
         while [ -n "$(asked StatusText)" ]; do sleep 0.1; done
 
-        : a node that works is left alone, and one that hangs is started anew
+        : the watchdog restarts a hung daemon but not a healthy one
         [ "$(asked MainPID) $(asked NRestarts)" = "$process 0" ]
         printf '[Service]\nWatchdogSec=2\n' > /run/systemd/system/ipvland.service.d/watchdog.conf
         systemctl daemon-reload
@@ -98,7 +98,7 @@ public sealed class SystemdTests : IDisposable
     {
         public SystemdFactAttribute() =>
             Skip =
-                Environment.GetEnvironmentVariable("UMLAB") is null ? "needs a kernel of the lab"
+                Environment.GetEnvironmentVariable("UMLAB") is null ? "needs the lab kernel (User-Mode Linux)"
                 : !File.Exists("/lib/systemd/systemd") ? "needs systemd"
                 : Requires.Missing(Needs.Ipvlan | Needs.Vlan);
     }

@@ -22,7 +22,7 @@ public class UninstallTests(OneHost fixture) : OnOneHost(fixture)
         var container = await Host.Run("ipnet110");
         await Host.Space.Ip($"route add {Foreign}");
 
-        Assert.Contains("another ipvland runs", (await Uninstall("")).Err, StringComparison.Ordinal);
+        Assert.Contains("another ipvland is running", (await Uninstall("")).Err, StringComparison.Ordinal);
         await Host.Daemon.Stop();
         var before = await Host.Space.Look();
         Assert.Contains("eth0.20", (await Uninstall("--dry-run")).Must().Out, StringComparison.Ordinal);
@@ -32,7 +32,7 @@ public class UninstallTests(OneHost fixture) : OnOneHost(fixture)
         await Host.Space.Ip($"route del {Foreign}");
         await Host.BecomesAsBefore();
         Assert.Equal(["lo"], (await container.Look()).Links.Select(l => l.Name));
-        Assert.Contains("Nothing of ipvland's", (await Uninstall("")).Must().Out, StringComparison.Ordinal);
+        Assert.Contains("Nothing to remove", (await Uninstall("")).Must().Out, StringComparison.Ordinal);
     }
 
     private Task<Said> Uninstall(string words) =>

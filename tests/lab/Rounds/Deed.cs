@@ -70,23 +70,23 @@ public sealed record Deed(Act Act, ImmutableArray<int> Hosts, int Seconds)
     {
         var words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (!Enum.TryParse<Act>(words[0], ignoreCase: true, out var act) || !char.IsLetter(words[0][0]))
-            throw Bad($"'{words[0]}' is nothing that can be done; there are {string.Join(", ", Enum.GetNames<Act>())}");
+            throw Bad($"unknown action '{words[0]}'; expected one of {string.Join(", ", Enum.GetNames<Act>())}");
         var hosts = words.Skip(1).TakeWhile(w => w[0] == 'h').Select(HostIn).ToImmutableArray();
         if (hosts.IsEmpty != (act == Act.FailOver))
-            throw Bad(hosts.IsEmpty ? "it names no host" : "the database has no host's name");
+            throw Bad(hosts.IsEmpty ? "a host is required" : "this action does not take a host");
         return new(act, hosts, SecondsIn(words[(1 + hosts.Length)..]));
 
         int HostIn(string word) =>
             int.TryParse(word[1..], NumberStyles.None, CultureInfo.InvariantCulture, out var n) && n > 0 && n <= cluster
                 ? n - 1
-                : throw Bad($"'{word}' is no host; there are h1 to h{cluster}");
+                : throw Bad($"invalid host '{word}'; expected h1 to h{cluster}");
 
         int SecondsIn(string[] rest) =>
             rest switch
             {
                 [] => 0,
                 [var word] when int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var n) => n,
-                _ => throw Bad($"after the hosts comes a number of seconds at most, not '{string.Join(' ', rest)}'"),
+                _ => throw Bad($"only a duration in seconds may follow the hosts, not '{string.Join(' ', rest)}'"),
             };
 
         FormatException Bad(string why) => new($"'{text}': {why}.");

@@ -12,7 +12,7 @@ internal sealed class Diary(string profile)
     public int Failed => _failures.Count;
 
     public string Summary =>
-        string.Join("\n", _failures.Prepend($"{profile}: {_rounds} rounds, {Failed} of them failed"));
+        string.Join("\n", _failures.Prepend($"{profile}: {_rounds} rounds, {Failed} failed"));
 
     public void Begin(string title)
     {
@@ -28,7 +28,7 @@ internal sealed class Diary(string profile)
         Tell($"{profile} {_rounds}: {outcome}");
         if (outcome.Faults.IsEmpty)
             return true;
-        var again = $"""the same again: IPVLAND_SCHEDULE="{string.Join(" / ", _sinceBegin)}" ./tests/run rounds""";
+        var again = $"""to reproduce: IPVLAND_SCHEDULE="{string.Join(" / ", _sinceBegin)}" ./tests/run rounds""";
         _failures.Add($"round {_rounds}: {outcome}\n    {again}");
         Tell($"    {again}");
         if (Machine.Results is { } folder)

@@ -30,14 +30,14 @@ internal sealed class Inspection(
     public async Task<(TimeSpan? Whole, ImmutableArray<string> Faults)> Run()
     {
         var serves =
-            await Becomes("no cluster of one piece", Pieces)
-            && await Becomes("no registry that serves every host", Service);
+            await Becomes("hosts had not formed a single cluster", Pieces)
+            && await Becomes("the registry was not serving every host", Service);
         await Task.WhenAll(hosts.Select(h => h.Clients.Idle()));
-        var whole = await Becomes("something acknowledged is missing", Missing) && serves;
+        var whole = await Becomes("acknowledged state was missing", Missing) && serves;
         var lasted = _since.Elapsed;
         _faults.AddRange(await Twice());
         foreach (var machine in Machines.Where(m => !m.Daemon.Running))
-            _faults.Add($"ipvland on {machine.Name} has ended by itself");
+            _faults.Add($"ipvland on {machine.Name} exited unexpectedly");
         return (whole ? lasted : null, [.. _faults]);
     }
 
@@ -71,7 +71,7 @@ internal sealed class Inspection(
     {
         var all = await Lookout.Ask(Machines);
         if (all.FirstOrDefault(a => a.Status is null).Machine is { } silent)
-            return $"{silent.Name} does not answer";
+            return $"{silent.Name} is not responding";
         var wanted = Machines.Select(m => m.Address).ToImmutableSortedSet();
         foreach (var (machine, status) in all)
         {
@@ -86,7 +86,7 @@ internal sealed class Inspection(
     }
 
     private static string Words(MemberDetail member) =>
-        $"{member.Host} {Lookout.AddressOf(member.Address)} {member.Status}{(member.Reachable ? "" : " out of reach")}";
+        $"{member.Host} {Lookout.AddressOf(member.Address)} {member.Status}{(member.Reachable ? "" : " unreachable")}";
 
     /// <summary>Creates a network on one host and joins it on all, which claims blocks from the registry.</summary>
     private async Task<string?> Service()
@@ -94,10 +94,10 @@ internal sealed class Inspection(
         var name = $"r{round}";
         var maker = hosts[round % hosts.Length].Machine;
         if (await Make(maker, name) is { } refused)
-            return $"{maker.Name} makes no network: {refused}";
+            return $"{maker.Name} failed to create a network: {refused}";
         var answers = await Task.WhenAll(hosts.Select(async h => (h.Machine, Why: await Serves(h.Clients, name))));
         return answers.FirstOrDefault(a => a.Why is not null) is { Why: { } why, Machine: var machine }
-            ? $"nobody can join on {machine.Name}: {why}"
+            ? $"endpoint join failed on {machine.Name}: {why}"
             : await Remove(maker, name);
     }
 
@@ -127,7 +127,7 @@ internal sealed class Inspection(
         var answer = await machine.Ask(HttpMethod.Delete, $"v1/networks/{network}");
         return answer is NodeCallSuccess || !await Knows(machine, network)
             ? null
-            : $"{network} cannot be removed: {Why(answer)}";
+            : $"failed to remove network {network}: {Why(answer)}";
     }
 
     private static async Task<bool> Knows(LabMachine machine, string network) =>
@@ -150,7 +150,7 @@ internal sealed class Inspection(
             }
             catch (LabException silent)
             {
-                return $"{machine.Name} does not answer: {silent.Message.Split('\n')[0]}";
+                return $"{machine.Name} is not responding: {silent.Message.Split('\n')[0]}";
             }
         }
 
@@ -166,11 +166,11 @@ internal sealed class Inspection(
         var endpoint = here.FirstOrDefault(e => e.Network == tenant.Network);
         return endpoint switch
         {
-            null => $"{tenant} runs, and the node does not list it",
+            null => $"{tenant} is running, but the node does not list it",
             _ when endpoint.Addresses.All(a => a.Split('/')[0] != tenant.Address) =>
-                $"{tenant} has another address by the node's word: {string.Join(" ", endpoint.Addresses)}",
+                $"the node reports a different address for {tenant}: {string.Join(" ", endpoint.Addresses)}",
             { State: "joined" or "degraded" } => null, // macvlan links are reported as degraded
-            _ => $"{tenant} runs, and the node says that it is {endpoint.State} {endpoint.Reason}",
+            _ => $"{tenant} is running, but the node reports it as {endpoint.State} {endpoint.Reason}",
         };
     }
 
@@ -182,7 +182,7 @@ internal sealed class Inspection(
             from address in container
             group $"{container.Key} on {machine.Name}" by address into places
             where places.Count() > 1
-            select $"{places.Key} is given twice: {string.Join(" and ", places)}";
+            select $"{places.Key} is assigned more than once: {string.Join(" and ", places)}";
     }
 
     /// <summary>Returns the one-minute load average.</summary>

@@ -15,7 +15,7 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
 {
     /// <summary>The init script. It shuts the machine down when stdin closes, even if the tests were killed.</summary>
     private const string Init = """
-        umount -l /run/netns 2> /dev/null # at once with all that is under it, of which there may be hundreds
+        umount -l /run/netns 2> /dev/null # a lazy unmount detaches hundreds of submounts in one call
         mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns
         cat /proc/sys/kernel/random/uuid > "$1" && mount --bind "$1" /proc/sys/kernel/random/boot_id
         echo up
@@ -61,7 +61,7 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
         };
         _init = Process.Start(start)!;
         if (await _init.StandardOutput.ReadLineAsync() != "up")
-            throw new LabException($"The machine {Name} does not boot.");
+            throw new LabException($"Machine {Name} failed to boot.");
         Daemon.Place = () => Inside;
         await rack.Connect(number, ++Boots, _init.Id);
         await Run("ip", "link", "set", "lo", "up");
@@ -110,7 +110,7 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
     private IEnumerable<string> Inside =>
         _init is { } init
             ? ["-t", init.Id.ToString(CultureInfo.InvariantCulture), "--mount", "--net", "--"]
-            : throw new LabException($"The machine {Name} is off.");
+            : throw new LabException($"Machine {Name} is powered off.");
 
     private static byte[] Json(object body) =>
         JsonSerializer.SerializeToUtf8Bytes(body, body.GetType(), ContractJson.Default);

@@ -103,7 +103,7 @@ internal sealed class Lookout(IReadOnlyList<LabMachine> machines) : IAsyncDispos
         if (_two is { } lasted && lasted.Elapsed > Moment)
         {
             var seconds = lasted.Elapsed.TotalSeconds.ToString("0", CultureInfo.InvariantCulture);
-            _seen.Add($"there were two clusters for {seconds} s: {_how}");
+            _seen.Add($"split brain lasted {seconds} s: {_how}");
         }
 
         _two = null;

@@ -69,7 +69,7 @@ internal sealed partial class RoundsLab
             Act.Recreate => Recreate(machine),
             Act.Merge => Merge(machine),
             Act.Promote => Promote(machine),
-            _ => throw new InvalidOperationException($"{act} is not done to a machine."),
+            _ => throw new InvalidOperationException($"{act} is not a per-machine action."),
         };
 
     private static async Task Again(LabMachine machine, Func<Task> end, TimeSpan pause)

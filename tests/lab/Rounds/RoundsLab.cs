@@ -168,7 +168,7 @@ internal sealed record Outcome(Round Round, TimeSpan Lasted, TimeSpan? Whole, Im
 {
     public override string ToString()
     {
-        var whole = Whole is { } after ? $"whole after {Seconds(after)}" : "never whole again";
+        var whole = Whole is { } after ? $"recovered after {Seconds(after)}" : "did not recover";
         var line = $"{Round} ({Seconds(Lasted)}): {whole}";
         return string.Join("\n", Faults.Select(f => $"    {f}").Prepend(line));
     }

@@ -16,10 +16,10 @@ public class RoundsTests
     private const int Seed = 20261219;
 
     [KernelFact]
-    public Task One_cluster_whatever_happens_with_the_registry_in_SQLite() => MustHold("sqlite", withDatabase: false);
+    public Task Cluster_recovers_from_faults_with_the_registry_in_SQLite() => MustHold("sqlite", withDatabase: false);
 
     [PostgresKernelFact]
-    public Task One_cluster_whatever_happens_with_the_registry_in_PostgreSQL() =>
+    public Task Cluster_recovers_from_faults_with_the_registry_in_PostgreSQL() =>
         MustHold("postgresql", withDatabase: true);
 
     private static async Task MustHold(string profile, bool withDatabase)

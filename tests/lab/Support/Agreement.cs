@@ -70,7 +70,7 @@ internal static class Agreement
             joined.RemoveAll(here.Contains);
         }
 
-        Assert.True(joined.Count == 0, $"Joined, but in no container: {string.Join("; ", joined)}");
+        Assert.True(joined.Count == 0, $"Joined endpoints not found in any container: {string.Join("; ", joined)}");
     }
 
     /// <summary>
@@ -90,7 +90,7 @@ internal static class Agreement
             var reasons = route.Metric == PeerMetric ? known : guarded;
             Assert.True(
                 reasons.Contains(Prefix(route)),
-                $"A route without a reason: {route}; known: {string.Join(", ", reasons)}"
+                $"Unexpected route: {route}; known: {string.Join(", ", reasons)}"
             );
         }
 

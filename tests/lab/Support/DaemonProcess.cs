@@ -127,7 +127,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
 
     public bool Running => _process is { HasExited: false };
 
-    /// <summary>The line that it printed when it was ready.</summary>
+    /// <summary>The line that the daemon printed when it became ready.</summary>
     public string ReadyLine { get; private set; } = "";
 
     /// <summary>Starts the daemon and waits until it is ready.</summary>
@@ -135,7 +135,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     public async Task Start(string? crashAt = null)
     {
         if (Running)
-            throw new LabException("The daemon runs already.");
+            throw new LabException("The daemon is already running.");
         DieAt(crashAt);
         var ready = Launch(crashAt);
         using var patience = new CancellationTokenSource(Machine.Patience(30));
@@ -148,7 +148,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
             await _process!.WaitForExitAsync(patience.Token); // Also drains the remaining output.
             // The daemon may reach the crash point before it is ready.
             if (crashAt is null || !SinceStart.Contains($"crash point {crashAt}", StringComparison.Ordinal))
-                throw new LabException($"The daemon ended before it was ready.\n{LogTail()}");
+                throw new LabException($"The daemon exited before it was ready.\n{LogTail()}");
         }
         catch (OperationCanceledException)
         {
@@ -223,7 +223,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         catch (TimeoutException)
         {
             throw new LabException(
-                $"The daemon still ran after {Machine.Patience(seconds).TotalSeconds} s.\n{LogTail()}"
+                $"The daemon did not exit within {Machine.Patience(seconds).TotalSeconds} s.\n{LogTail()}"
             );
         }
     }
@@ -255,7 +255,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     {
         var program = Path.Combine(Machine.Programs, "ipvland");
         if (!File.Exists(program))
-            throw new LabException($"There is no {program}; run host/build.");
+            throw new LabException($"{program} not found. Run 'host/build'.");
         var file = Path.Combine(_folder, "ipvland.conf");
         File.WriteAllText(file, Config.ToString());
 

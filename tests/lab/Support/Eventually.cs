@@ -23,7 +23,7 @@ internal static class Eventually
                 if (waited.Elapsed > Machine.Patience(seconds))
                 {
                     throw new LabException(
-                        $"Still not so after {waited.Elapsed.TotalSeconds:0.0} s: {failure.Message}\n{Logs(hosts)}",
+                        $"Timed out after {waited.Elapsed.TotalSeconds:0.0} s: {failure.Message}\n{Logs(hosts)}",
                         failure
                     );
                 }

@@ -50,7 +50,7 @@ internal sealed class IpProcess(string? space) : IAsyncDisposable
         }
         catch (Exception failure) when (failure is IOException or TimeoutException)
         {
-            var why = failure is TimeoutException ? "no answer" : await _process!.StandardError.ReadToEndAsync();
+            var why = failure is TimeoutException ? "timed out" : await _process!.StandardError.ReadToEndAsync();
             await End();
             throw new LabException(
                 $"ip {(space is null ? "" : $"-n {space} ")}{string.Join("; ", lines)}: {why.Trim()}",

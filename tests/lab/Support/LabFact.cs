@@ -48,7 +48,7 @@ internal static class Machine
         Missing
         ?? (
             Docker.Dockerd.Programs.FirstOrDefault(p => !File.Exists(p)) is { } missing
-                ? $"there is no {missing}: apt-get install docker.io docker-compose busybox-static (tests/run does)"
+                ? $"{missing} not found. Run 'tests/run' or 'apt-get install docker.io docker-compose busybox-static'."
                 : null
         );
 
@@ -71,7 +71,7 @@ internal static class Machine
     private static string? Probe()
     {
         if (Environment.UserName != "root")
-            return "needs root, to make network namespaces and links";
+            return "needs root to create network namespaces and links";
         const string Try =
             "ip link add d0 type dummy && ip link add link d0 name d0.2 type vlan id 2 && ip link add link d0 name "
             + "i0 type ipvlan mode l3";
@@ -83,7 +83,7 @@ internal static class Machine
         using var probe = Process.Start(start)!;
         var said = probe.StandardError.ReadToEnd().Trim();
         probe.WaitForExit();
-        return probe.ExitCode == 0 ? null : $"the running kernel cannot make dummy, 802.1q and ipvlan links: {said}";
+        return probe.ExitCode == 0 ? null : $"the running kernel cannot create dummy, 802.1q and ipvlan links: {said}";
     }
 
     private static string Root()
@@ -92,7 +92,7 @@ internal static class Machine
         while (!File.Exists(Path.Combine(folder, "IpvlanActors.sln")))
         {
             folder = Path.GetDirectoryName(folder)
-                ?? throw new InvalidOperationException("No IpvlanActors.sln above the tests.");
+                ?? throw new InvalidOperationException("IpvlanActors.sln not found in any parent directory.");
         }
 
         return folder;

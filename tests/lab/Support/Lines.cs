@@ -14,6 +14,6 @@ internal static class Lines
         var difference = string.Concat(
             missing.Select(l => $"\n  missing: {l}").Concat(extra.Select(l => $"\n  extra:   {l}"))
         );
-        Assert.True(difference.Length == 0, $"Not the same:{difference}");
+        Assert.True(difference.Length == 0, $"Lines differ:{difference}");
     }
 }

@@ -9,7 +9,7 @@ public sealed record Said(string Command, int Code, string Out, string Err)
     public Said Must() => Code == 0 ? this : throw new LabException(ToString());
 
     public override string ToString() =>
-        $"'{Command}' ended with {Code}: {Err.Trim()}{(Out.Length == 0 ? "" : $"\n{Out.Trim()}")}";
+        $"'{Command}' exited with code {Code}: {Err.Trim()}{(Out.Length == 0 ? "" : $"\n{Out.Trim()}")}";
 }
 
 /// <summary>Thrown when a step that a test relies on fails, either in the lab or in the product.</summary>
@@ -54,7 +54,7 @@ internal static class Shell
         catch (TimeoutException)
         {
             process.Kill();
-            throw new LabException($"'{command}' did not end within {Machine.Patience(seconds).TotalSeconds} s");
+            throw new LabException($"'{command}' timed out after {Machine.Patience(seconds).TotalSeconds} s");
         }
 
         return new(command, process.ExitCode, await output, await errors);

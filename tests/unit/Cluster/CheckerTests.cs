@@ -74,15 +74,15 @@ public class CheckerTests
 
     [Fact]
     public void I2_detects_an_allocation_from_a_block_owned_by_another_host() =>
-        Finds("I2", Sound(two: h2 => h2.Joined(20, "10.9.0.3", 7)), "h2 gave out 10.9.0.3", "h1");
+        Finds("I2", Sound(two: h2 => h2.Joined(20, "10.9.0.3", 7)), "h2 allocated 10.9.0.3", "h1");
 
     [Fact]
     public void I2_detects_an_allocation_from_a_forcibly_reclaimed_block() =>
         Finds(
             "I2",
             Sound(h1 => h1.Fenced(10, Block2, HostB, 3), h2 => h2.Joined(20, "10.9.0.67", 7)),
-            "h2 gave out 10.9.0.67",
-            "nobody"
+            "h2 allocated 10.9.0.67",
+            "no host"
         );
 
     [Fact]
@@ -111,7 +111,7 @@ public class CheckerTests
             },
             "h2 holds",
             Block2,
-            "nobody"
+            "no host"
         );
 
     [Fact]
@@ -175,15 +175,15 @@ public class CheckerTests
                     ),
                 ],
             },
-            "nobody"
+            "stale route"
         );
     }
 
     [Fact]
     public void I6_detects_added_and_removed_foreign_kernel_objects()
     {
-        Finds("I6", With(Look("h1") with { ForeignBefore = ["192.0.2.0/24 via 10.0.0.7"] }), "gone: 192.0.2.0/24");
-        Finds("I6", With(Look("h1") with { Foreign = ["eth9: dummy"] }), "new: eth9");
+        Finds("I6", With(Look("h1") with { ForeignBefore = ["192.0.2.0/24 via 10.0.0.7"] }), "removed: 192.0.2.0/24");
+        Finds("I6", With(Look("h1") with { Foreign = ["eth9: dummy"] }), "added: eth9");
     }
 
     [Fact]
@@ -213,7 +213,7 @@ public class CheckerTests
                 new("h1", Noon.AddSeconds(33), $"Deleted {Block2} via 10.0.0.2 dev eth0 proto 213 metric 4213"),
             ],
         };
-        Finds("I7", flap, "took away", Block2);
+        Finds("I7", flap, "deleted valid route", Block2);
     }
 
     [Fact]
@@ -257,14 +257,14 @@ public class CheckerTests
         Assert.Empty(Checker.Check(Sound() with { Provocations = [refused] }));
         Finds("I9", Sound() with { Provocations = [refused with { Events = (9, 10) }] }, "journaled");
         Finds("I9", Sound() with { Provocations = [refused with { Kernel = ("a", "b") }] }, "changed the kernel");
-        Finds("I9", Sound() with { Provocations = [refused with { Told = "" }] }, "told nowhere");
+        Finds("I9", Sound() with { Provocations = [refused with { Told = "" }] }, "not reported");
     }
 
     [Fact]
     public void I10_detects_an_incompatible_host_that_participates_or_reports_no_error()
     {
-        Finds("I10", Sound() with { Mismatches = [new("h4", "another protocol", Works: true, "hello")] }, "takes part");
-        Finds("I10", Sound() with { Mismatches = [new("h4", "another protocol", Works: false, "")] }, "said nothing");
+        Finds("I10", Sound() with { Mismatches = [new("h4", "another protocol", Works: true, "hello")] }, "joined");
+        Finds("I10", Sound() with { Mismatches = [new("h4", "another protocol", Works: false, "")] }, "not report");
     }
 
     [Fact]
@@ -347,7 +347,7 @@ public class CheckerTests
             found.Any(v =>
                 v.Invariant == invariant && words.All(w => v.Evidence.Contains(w, StringComparison.Ordinal))
             ),
-            $"No {invariant} with {string.Join(", ", words)} among:\n{string.Join("\n", found)}"
+            $"No {invariant} violation containing {string.Join(", ", words)} among:\n{string.Join("\n", found)}"
         );
     }
 }

@@ -42,11 +42,11 @@ public class RoundWordsTests
     }
 
     [Theory]
-    [InlineData("Kill", "'Kill': it names no host.")]
-    [InlineData("FailOver h1 3", "'FailOver h1 3': the database has no host's name.")]
-    [InlineData("Kill h4", "'Kill h4': 'h4' is no host; there are h1 to h3.")]
-    [InlineData("Kill h1 3 3", "'Kill h1 3 3': after the hosts comes a number of seconds at most, not '3 3'.")]
-    [InlineData("Restart h1 / Kil h1", "'Kil h1': 'Kil' is nothing that can be done; there are Restart, Kill,")]
+    [InlineData("Kill", "'Kill': a host is required.")]
+    [InlineData("FailOver h1 3", "'FailOver h1 3': this action does not take a host.")]
+    [InlineData("Kill h4", "'Kill h4': invalid host 'h4'; expected h1 to h3.")]
+    [InlineData("Kill h1 3 3", "'Kill h1 3 3': only a duration in seconds may follow the hosts, not '3 3'.")]
+    [InlineData("Restart h1 / Kil h1", "'Kil h1': unknown action 'Kil'; expected one of Restart, Kill,")]
     public void Invalid_round_is_rejected_with_a_reason(string words, string why)
     {
         var refusal = Assert.Throws<FormatException>(() => Round.Parse(words, Hosts));

@@ -33,17 +33,17 @@ public class ScheduleWordsTests
         Assert.Empty(Enum.GetValues<Act>().Except(Schedule.Everything.Steps.Select(s => s.Act)));
 
     [Theory]
-    [InlineData("Clone h1", "Step 'Clone h1': Clone needs two hosts, as in 'Clone h1 h2', and there is 1.")]
-    [InlineData("Join h1; Forget", "Step 'Forget': Forget needs two hosts, as in 'Forget h1 h2', and there are 0.")]
-    [InlineData("Part h2 h2", "Step 'Part h2 h2': its two hosts are one.")]
-    [InlineData("Join", "Step 'Join': Join needs one host, as in 'Join h1', and there are 0.")]
-    [InlineData("Join h1 h2", "Step 'Join h1 h2': Join needs one host, as in 'Join h1', and there are 2.")]
-    [InlineData("Join h4", "Step 'Join h4': 'h4' is no host; there are h1 to h3.")]
-    [InlineData("Join h0", "Step 'Join h0': 'h0' is no host; there are h1 to h3.")]
-    [InlineData("Join h1 9 9", "Step 'Join h1 9 9': after the hosts comes one number at most, not '9 9'.")]
-    [InlineData("Join h1 -9", "Step 'Join h1 -9': after the hosts comes one number at most, not '-9'.")]
-    [InlineData("Jion h1", "Step 'Jion h1': 'Jion' is no step; there are Create, RemoveNetwork,")]
-    [InlineData("7 h1", "Step '7 h1': '7' is no step; there are")]
+    [InlineData("Clone h1", "Step 'Clone h1': Clone needs two hosts, as in 'Clone h1 h2', but got 1.")]
+    [InlineData("Join h1; Forget", "Step 'Forget': Forget needs two hosts, as in 'Forget h1 h2', but got 0.")]
+    [InlineData("Part h2 h2", "Step 'Part h2 h2': the two hosts must be different.")]
+    [InlineData("Join", "Step 'Join': Join needs one host, as in 'Join h1', but got 0.")]
+    [InlineData("Join h1 h2", "Step 'Join h1 h2': Join needs one host, as in 'Join h1', but got 2.")]
+    [InlineData("Join h4", "Step 'Join h4': invalid host 'h4'; expected h1 to h3.")]
+    [InlineData("Join h0", "Step 'Join h0': invalid host 'h0'; expected h1 to h3.")]
+    [InlineData("Join h1 9 9", "Step 'Join h1 9 9': expected at most one number after the hosts, not '9 9'.")]
+    [InlineData("Join h1 -9", "Step 'Join h1 -9': expected at most one number after the hosts, not '-9'.")]
+    [InlineData("Jion h1", "Step 'Jion h1': unknown action 'Jion'; expected one of Create, RemoveNetwork,")]
+    [InlineData("7 h1", "Step '7 h1': unknown action '7'; expected one of")]
     public void Invalid_step_is_rejected_with_a_reason(string words, string why) =>
         Assert.StartsWith(
             why,

@@ -35,7 +35,7 @@ internal static class Addresses
             {
                 var second = all[later];
                 foreach (var first in all.Take(later).Where(t => t.Host != second.Host && t.Until > second.From))
-                    yield return new("I1", $"{tenures.Key} was active {first} and {second} at once");
+                    yield return new("I1", $"{tenures.Key} was active {first} and {second} at the same time");
             }
         }
     }

@@ -115,7 +115,7 @@ internal sealed class Claims
             _twice.Add(
                 new(
                     "I2",
-                    $"{grant.Block} of network {grant.Network.Short} was given to {NameOf(grant.Owner)} at "
+                    $"{grant.Block} of network {grant.Network.Short} was granted to {NameOf(grant.Owner)} at "
                         + $"{Checker.Time(grant.At)} while {NameOf(owner.Host)} owned {block} (epoch {owner.Epoch})"
                 )
             );
@@ -150,7 +150,7 @@ internal sealed class Claims
         where owners.Count > 1
         select new Violation(
             "I2",
-            $"{grants.Key.Block} of network {grants.Key.Network.Short} at epoch {grants.Key.Epoch} was given to "
+            $"{grants.Key.Block} of network {grants.Key.Network.Short} at epoch {grants.Key.Epoch} was granted to "
                 + $"{string.Join(" and ", owners)}"
         );
 
@@ -193,7 +193,7 @@ internal sealed class Claims
         where owner != host.Name
         select new Violation(
             "I2",
-            $"{host.Name} gave out {allocated.Address} at {Checker.Time(entry.At)}, which was "
-                + $"{owner ?? "nobody"}'s by the registry"
+            $"{host.Name} allocated {allocated.Address} at {Checker.Time(entry.At)}, when the registry "
+                + $"assigned it to {owner ?? "no host"}"
         );
 }

@@ -64,7 +64,7 @@ public sealed record Journaled(string PersistenceId, long SequenceNr, object Eve
             HostEvent e => e.Stamp.At,
             HostNetworkEvent e => e.Stamp.At,
             EndpointEvent e => e.Stamp.At,
-            _ => throw new ArgumentException($"{Event.GetType().Name} is no event of a journal."),
+            _ => throw new ArgumentException($"{Event.GetType().Name} is not a journal event."),
         };
 }
 

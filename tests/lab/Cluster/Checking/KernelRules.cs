@@ -17,12 +17,12 @@ internal static class KernelRules
 
     private static IEnumerable<Violation> Foreign(Round round) =>
         from look in round.Looks
-        let missing = look.ForeignBefore.Except(look.Foreign).Select(l => $"gone: {l}")
-        let added = look.Foreign.Except(look.ForeignBefore).Select(l => $"new: {l}")
+        let missing = look.ForeignBefore.Except(look.Foreign).Select(l => $"removed: {l}")
+        let added = look.Foreign.Except(look.ForeignBefore).Select(l => $"added: {l}")
         from line in missing.Concat(added)
         select new Violation(
             "I6",
-            $"on {look.Host} at {Checker.Time(round.From)} something of others has changed, {line}"
+            $"kernel state not owned by ipvland changed on {look.Host} at {Checker.Time(round.From)}, {line}"
         );
 
     private static IEnumerable<Violation> Unnoticed(Restart restart, Evidence evidence, Claims claims)
@@ -31,9 +31,9 @@ internal static class KernelRules
         {
             yield return new(
                 "I7",
-                $"{restart.Ping} lost {restart.Unanswered.Length} packets (number "
-                    + $"{string.Join(", ", restart.Unanswered.Take(5))}) while the daemon of {restart.Host} was "
-                    + $"away from {Checker.Time(restart.From)} to {Checker.Time(restart.Until)}"
+                $"{restart.Ping} lost {restart.Unanswered.Length} packets (sequence numbers "
+                    + $"{string.Join(", ", restart.Unanswered.Take(5))}) while the daemon on {restart.Host} was "
+                    + $"down from {Checker.Time(restart.From)} to {Checker.Time(restart.Until)}"
             );
         }
 
@@ -58,8 +58,8 @@ internal static class KernelRules
             {
                 yield return new(
                     "I7",
-                    $"{restart.Host} took away {route} at {Checker.Time(line.At)} while its daemon was started "
-                        + "again, though it was right"
+                    $"{restart.Host} deleted valid route {route} at {Checker.Time(line.At)} while its daemon "
+                        + "was restarting"
                 );
             }
         }
@@ -71,7 +71,7 @@ internal static class KernelRules
         where Marks.Any(m => line.Text.Contains(m, StringComparison.Ordinal))
         select new Violation(
             "I8",
-            $"{host.Name} wrote to its kernel at {Checker.Time(line.At)}, though nothing had changed: "
+            $"{host.Name} wrote to its kernel at {Checker.Time(line.At)} in steady state: "
                 + $"{line.Text.Trim()}"
         );
 

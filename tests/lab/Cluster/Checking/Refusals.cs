@@ -19,7 +19,7 @@ internal static class Refusals
                 .Acknowledged.Where(a => !IsKept(a, evidence))
                 .Select(a => new Violation(
                     "acknowledged",
-                    $"{a.Host} answered at {Checker.Time(a.At)} that {a.What} {a.Id}, and no journal knows of it"
+                    $"{a.Host} acknowledged {a.What} {a.Id} at {Checker.Time(a.At)}, but no journal contains it"
                 )),
             .. evidence.Disagreements.Select(d => new Violation("agreement", d)),
         ];
@@ -32,15 +32,15 @@ internal static class Refusals
         if (bogus.Kernel.After != bogus.Kernel.Before)
             yield return new("I9", $"{what} changed the kernel from\n{bogus.Kernel.Before}\nto\n{bogus.Kernel.After}");
         if (bogus.Told.Length == 0)
-            yield return new("I9", $"{what} was told nowhere");
+            yield return new("I9", $"{what} was not reported");
     }
 
     private static IEnumerable<Violation> Loud(Mismatch mismatch)
     {
         if (mismatch.Works)
-            yield return new("I10", $"{mismatch.Host} takes part with {mismatch.What}");
+            yield return new("I10", $"{mismatch.Host} joined the cluster despite a mismatch: {mismatch.What}");
         if (mismatch.Told.Length == 0)
-            yield return new("I10", $"{mismatch.Host} said nothing of {mismatch.What}");
+            yield return new("I10", $"{mismatch.Host} did not report a mismatch: {mismatch.What}");
     }
 
     private static bool IsKept(Acknowledgement promise, Evidence evidence)

@@ -23,8 +23,8 @@ public static class Rest
         {
             yield return new(
                 "I2",
-                $"at rest ({Checker.Time(round.From)}) {block.Host.Name} holds {block.Block}, whose owner by the "
-                    + $"registry is {claims.OwnerAt(block.Block, round.Until) ?? "nobody"}"
+                $"in steady state ({Checker.Time(round.From)}) {block.Host.Name} holds {block.Block}, which the "
+                    + $"registry assigns to {claims.OwnerAt(block.Block, round.Until) ?? "no host"}"
             );
         }
 
@@ -38,7 +38,8 @@ public static class Rest
             {
                 yield return new(
                     "I8",
-                    $"at rest ({Checker.Time(round.From)}) {host.Name} has no route to {want.Block} of {want.Host.Name}"
+                    $"in steady state ({Checker.Time(round.From)}) {host.Name} has no route to "
+                        + $"{want.Block} of {want.Host.Name}"
                 );
             }
 
@@ -59,8 +60,11 @@ public static class Rest
     )
     {
         var isWrong = owner is not null && !hosts.Any(h => h.Name == owner && h.Addresses.Contains(route.Via));
-        var why = isWrong ? $"which is {owner}'s block" : "which nobody is to be reached by";
-        return new(isWrong ? "I3" : "I5", $"at rest ({Checker.Time(round.From)}) {host.Name} has {route}, {why}");
+        var why = isWrong ? $"which is {owner}'s block" : "which is a stale route";
+        return new(
+            isWrong ? "I3" : "I5",
+            $"in steady state ({Checker.Time(round.From)}) {host.Name} has {route}, {why}"
+        );
     }
 
     /// <summary>

@@ -61,7 +61,7 @@ internal static class Routes
         {
             yield return new(
                 "I3",
-                $"{where}, by the claim of {target} at epoch {epoch}, after it had one at epoch {high}"
+                $"{where}, reverting from a claim at epoch {high} to {target}'s claim at epoch {epoch}"
             );
         }
         else
