@@ -16,11 +16,11 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     private static readonly (string Host, string Why)[] Reasons =
     [
         ("h2", "reachable"),
-        ("h3", "unreachable — withdrawn: its next hop is dead (10.0.0.3 on eth0)"),
+        ("h3", "unreachable — withdrawn: its next hop is down (10.0.0.3 on eth0)"),
         ("h4", "uncertain — suspect"),
         ("h5", "uncertain — stale"),
         ("h6", "unreachable — rejected: the next hop is not on-link"),
-        ("h7", "unreachable — conflict: the kernel has another route there"),
+        ("h7", "unreachable — conflict: the kernel has another route for this prefix"),
         ("h8", "unreachable — missing in the kernel"),
         ("h9", "no routes"),
     ];
@@ -53,7 +53,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
                 () => {
                   const draws = performance.getEntriesByName('picture').map((m) => m.duration);
                   const changes = draws.slice(-10).sort((a, b) => a - b);
-                  return `  first picture after ${performance.getEntriesByName('first')[0].startTime.toFixed(0)} ms, of which ${draws[1].toFixed(0)} ms to draw; a change: median ${changes[5].toFixed(1)} ms, worst ${changes[9].toFixed(1)} ms; ${document.querySelectorAll('*').length} elements`;
+                  return `  first render after ${performance.getEntriesByName('first')[0].startTime.toFixed(0)} ms, of which ${draws[1].toFixed(0)} ms drawing; per update: median ${changes[5].toFixed(1)} ms, worst ${changes[9].toFixed(1)} ms; ${document.querySelectorAll('*').length} elements`;
                 }
                 """
             )
@@ -90,7 +90,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
         var page = await browser.Open(cluster.Address);
         await page.FillAsync("#search", "10.1.1.200"); // In h8's block, 10.1.1.192/26.
         await Expect(page.Locator("#answer"))
-            .ToContainTextAsync("is in 10.1.1.192/26, a block of h8 in network net-0: unreachable — missing");
+            .ToContainTextAsync("is in 10.1.1.192/26, a block owned by h8 in network net-0: unreachable — missing");
         await Expect(page.Locator("#tab-blocks b")).ToHaveTextAsync("1");
         await Expect(page.Locator("#reach [role=rowheader]")).ToHaveCountAsync(1);
         await Expect(page.Locator("#reach [role=rowheader]")).ToContainTextAsync("h8");
@@ -100,9 +100,9 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     public async Task Page_explains_where_to_view_the_endpoints_of_other_hosts()
     {
         var page = await browser.Open(cluster.Address);
-        await Expect(page.Locator("#list-note")).ToContainTextAsync("Endpoints of h1 only");
+        await Expect(page.Locator("#list-note")).ToContainTextAsync("Showing endpoints on h1 only");
         await page.GotoAsync($"{cluster.Address}#/host/10.0.0.8:4053");
-        await Expect(page.Locator("#detail-body")).ToContainTextAsync("shown by h8 itself");
+        await Expect(page.Locator("#detail-body")).ToContainTextAsync("To see the endpoints and journal of h8, open");
         await Expect(page.Locator("#detail-body")).ToContainTextAsync("ssh -L");
     }
 

@@ -51,13 +51,13 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         await page.Locator("#list [role=rowheader]").First.ClickAsync();
 
         await Expect(page.Locator("#detail-title")).ToHaveTextAsync("c1");
-        await Expect(page.Locator("#at-what")).ToContainTextAsync("As at event 2 of 2: EndpointJoined");
+        await Expect(page.Locator("#at-what")).ToContainTextAsync("After event 2 of 2: EndpointJoined");
         await Expect(page.Locator(".state .is-changed", new() { HasTextString = "/run/netns/c1" })).ToHaveCountAsync(1);
-        await page.GetByLabel("One event back").ClickAsync();
-        await Expect(page.Locator("#at-what")).ToContainTextAsync("As at event 1 of 2: EndpointCreated");
+        await page.GetByLabel("Previous event").ClickAsync();
+        await Expect(page.Locator("#at-what")).ToContainTextAsync("After event 1 of 2: EndpointCreated");
         await Expect(page.Locator(".state", new() { HasTextString = "/run/netns/c1" })).ToHaveCountAsync(0);
         await page.Locator("#at").PressAsync("Home");
-        await Expect(page.Locator("#at-what")).ToContainTextAsync("before anything happened");
+        await Expect(page.Locator("#at-what")).ToContainTextAsync("initial state");
         await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.Pictures, "journal.png") });
     }
 
@@ -70,7 +70,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("1");
 
         await _door.Close();
-        await Expect(page.Locator("#connection")).ToContainTextAsync("not live");
+        await Expect(page.Locator("#connection")).ToContainTextAsync("disconnected since");
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("1");
         await Start();
         await _node.Join("web", _host.Container("c2"));

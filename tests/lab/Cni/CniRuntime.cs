@@ -99,7 +99,7 @@ internal sealed class CniFactAttribute : FactAttribute
         Skip = Machine.Missing
             ?? (
                 programs.FirstOrDefault(p => !File.Exists(p)) is { } missing
-                    ? $"there is no {missing} (packages containernetworking-plugins, podman, busybox-static)"
+                    ? $"{missing} not found. Install containernetworking-plugins, podman and busybox-static."
                     : null
             );
 }

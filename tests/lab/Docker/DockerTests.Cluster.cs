@@ -46,7 +46,7 @@ public partial class DockerTests
             "network create -d ipvland --ipam-driver ipvland --subnet=10.4.0.0/24 -o parent=eth0.33 three"
         );
         await Docker.Must("run --net=one --name=web -id alpine /bin/sh");
-        await Docker.Must("network connect two web"); // Docker's own driver fails here: file exists
+        await Docker.Must("network connect two web"); // Docker's built-in driver fails here with EEXIST.
         await Docker.Must("network connect three web");
 
         var view = await Docker.Look("web");

@@ -116,14 +116,14 @@ public partial class DockerTests(OneDocker fixture) : OnOneDocker(fixture)
         await Refuses(
             "network create -d ipvland --subnet=192.168.113.0/24 -o parent=eth0 -o ipvlan_mode=bogus e1",
             "requested ipvlan mode 'bogus' is not valid",
-            "say l2, l3 or l3s"
+            "must be l2, l3 or l3s"
         );
         await Refuses("network create -d ipvland --subnet=192.168.113.0/24 -o parent=nope.10 e3", "nope");
         await Refuses("network create -d ipvland --subnet=192.168.113.0/24 -o parent=eth0.4095 e4", "4095");
         await Refuses("network create -d ipvland --subnet=192.168.113.0/24 -o parent=lo e6", "loopback");
         await Refuses(
             "network create -d ipvland --subnet=192.168.113.0/24 -o parent=eth0 -o bogus=1 e7",
-            "'bogus' is not an option of ipvlan networks"
+            "unknown network option 'bogus'"
         );
         await Refuses(
             "network create -d ipvland --ipam-driver ipvland --ipam-opt network=green -o network=green e8",

@@ -34,7 +34,7 @@ public partial class DockerTests
         var running = Docker.Type("run --net=net --name=second -id alpine /bin/sh");
         await Host.Daemon.Ended(60);
         await Host.Daemon.Start();
-        Assert.Contains("do it again", (await running).Err, StringComparison.Ordinal);
+        Assert.Contains("Retry the command", (await running).Err, StringComparison.Ordinal);
         Assert.Single(await Host.Ctl.Endpoints());
         await Docker.Must("start second");
         Assert.Matches("^10.6.0.[0-9]+/24$", Assert.Single((await Docker.Look("second")).Link("eth0").Global));
@@ -55,7 +55,7 @@ public partial class DockerTests
         await Eventually.Holds(async () => Assert.Equal(2, (await Host.Ctl.Endpoints()).Count), 20, Host);
         Assert.DoesNotContain((await Host.Space.Look()).Links, l => l.Kind == "ipvlan");
 
-        // dockerd is killed, and cleans up when it is back
+        // Kill dockerd. It removes its stale endpoints when it restarts.
         await Docker.Kill();
         await Docker.Start();
         await Eventually.Holds(async () => Assert.Empty(await Host.Ctl.Endpoints()), 40, Host);

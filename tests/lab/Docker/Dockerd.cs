@@ -95,7 +95,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
     /// <summary>Returns the PID of the container's init process, or 0 if it is not running.</summary>
     public async Task<int> Process(string container) =>
         (await Get($"/containers/{container}/json"))?["State"]!["Pid"]!.GetValue<int>()
-        ?? throw new LabException($"There is no container {container}.\n{LogTail()}");
+        ?? throw new LabException($"Container {container} not found.\n{LogTail()}");
 
     /// <summary>Pings an address from a container, retrying for up to <paramref name="seconds"/> seconds.</summary>
     public async Task<bool> Pings(string container, string address, double seconds = 5)
@@ -249,7 +249,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
         }
         catch (HttpRequestException e)
         {
-            throw new LabException($"dockerd does not answer: {e.Message}\n{LogTail()}", e);
+            throw new LabException($"dockerd is not responding: {e.Message}\n{LogTail()}", e);
         }
     }
 

@@ -107,7 +107,7 @@ public abstract class OnOneDocker(OneDocker fixture) : IClassFixture<OneDocker>,
     protected async Task Refuses(string line, params string[] words)
     {
         var said = await Docker.Type(line);
-        Assert.True(said.Code != 0, $"{said} was done");
+        Assert.True(said.Code != 0, $"Expected the command to fail: {said}");
         Assert.All(words, w => Assert.Contains(w, said.Err, StringComparison.Ordinal));
     }
 }

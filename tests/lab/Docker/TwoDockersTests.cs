@@ -39,14 +39,14 @@ public sealed class TwoDockersTests() : OnTwoDockers(autoCreate: false)
             block is { Block: "10.7.0.9/32", Host: "h2" }
         );
 
-        await Addresses_that_Docker_chose_collide_and_are_refused();
+        await AssertDefaultIpamConflictIsRejected();
     }
 
     /// <summary>
     /// Docker's built-in IPAM is per host, so both hosts pick the same address. The error on the second host names the
     /// owner and the fix.
     /// </summary>
-    private async Task Addresses_that_Docker_chose_collide_and_are_refused()
+    private async Task AssertDefaultIpamConflictIsRejected()
     {
         await Dockers[1]
             .Must(
@@ -60,7 +60,7 @@ public sealed class TwoDockersTests() : OnTwoDockers(autoCreate: false)
         await Dockers[0].Must("network create -d ipvland --subnet=10.8.0.0/24 -o network=green mine");
         await Dockers[0].Must("run --net=mine --name=ee -id alpine /bin/sh");
         var said = await Dockers[1].Type("run --net=mine --name=ff -id alpine /bin/sh");
-        Assert.True(said.Code != 0, $"{said} was done");
+        Assert.True(said.Code != 0, $"Expected the command to fail: {said}");
         Assert.Contains("10.8.0.2", said.Err, StringComparison.Ordinal);
         Assert.Contains("h1", said.Err, StringComparison.Ordinal);
         Assert.Contains("--ipam-driver", said.Err, StringComparison.Ordinal);

@@ -22,8 +22,8 @@ public class HostAccessTests(OneHost fixture) : OnOneHost(fixture)
 
         var second = await Host.Run("open"); // Adds a route incrementally, without a full kernel scan.
         Assert.True(await Host.Space.Reaches(Of((await second.Look()).Link("eth0"))));
-        Assert.True(await Host.Space.Reaches("192.168.1.1"), "what is outside is reached as ever");
-        Assert.True(await Router.Reaches("192.168.1.250"), "and the host from there");
+        Assert.True(await Host.Space.Reaches("192.168.1.1"), "The host can no longer reach the router.");
+        Assert.True(await Router.Reaches("192.168.1.250"), "The router can no longer reach the host.");
 
         string Of(Link link) =>
             Assert

@@ -55,7 +55,7 @@ public class L3Tests(OneHost fixture) : OnOneHost(fixture)
     }
 
     [LabFact]
-    public async Task A_gateway_is_ignored_as_a_next_hop()
+    public async Task L3_default_route_ignores_the_configured_gateway()
     {
         await Host.Create(
             "--subnet=192.168.120.0/24 --gateway=192.168.120.254 -o parent=eth0 -o ipvlan_mode=l3 ipnet120"

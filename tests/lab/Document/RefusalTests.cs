@@ -21,7 +21,7 @@ public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests
             { "--subnet=192.168.113.0/24 -o parent=eth0 -o bogus=1 bad", "bogus", "option" },
             { "--subnet=192.168.113.0/24 -o parent=eth0 -o mtu=12 bad", "12", "mtu|MTU" },
             { "--subnet=192.168.113.0/24 -o parent=eth0 -o mtu=abc bad", "abc", "mtu|MTU" },
-            // parents: every one is checked before anything changes
+            // parents, which are validated before any change is made
             { "--subnet=192.168.113.0/24 -o parent=lo bad", "lo", "loopback" },
             { "--subnet=192.168.113.0/24 -o parent=lo.10 bad", "lo", "loopback" },
             { "--subnet=192.168.113.0/24 -o parent=nope bad", "nope", "exist|not found|no link" },
@@ -100,12 +100,12 @@ public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests
 
     [LabTheory]
     [MemberData(nameof(BadNetworks))]
-    public Task A_bad_network_is_refused(string words, string input, string rule) =>
+    public Task Network_create_rejects_invalid_arguments(string words, string input, string rule) =>
         Refuses($"network create {words}", input, rule);
 
     [LabTheory]
     [MemberData(nameof(BadJoins))]
-    public async Task A_bad_join_is_refused(string words, string input, string rule)
+    public async Task Endpoint_join_rejects_invalid_arguments(string words, string input, string rule)
     {
         await Refuses(LabHost.JoinLine(there.Empty, words), input, rule);
         Assert.Equal(["lo"], (await there.Empty.Look()).Links.Select(l => l.Name));

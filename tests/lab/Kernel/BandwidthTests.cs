@@ -127,7 +127,7 @@ public sealed class BandwidthTests : IDisposable
         Assert.Single(_host.Kernel.Observe([sandbox]).Sandboxes.Single().Slaves).Bandwidth;
 
     private static void AssertSlow(long limited, long unlimited) =>
-        Assert.True(limited > 0 && limited * 10 < unlimited, $"{limited} bytes came with a limit, {unlimited} without");
+        Assert.True(limited > 0 && limited * 10 < unlimited, $"Got {limited} bytes with a limit, {unlimited} without");
 
     /// <summary>Returns the number of bytes a TCP connection transfers in <see cref="Time"/>.</summary>
     private static long Bytes(Sandbox from, Sandbox to, string address)

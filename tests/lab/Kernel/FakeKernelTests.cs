@@ -76,7 +76,7 @@ public sealed class FakeKernelTests : IDisposable
             var (truth, claim) = (_host.Apply(realOps[i]), _fake.Apply([fakeOps[i]])[0]);
             Assert.True(
                 (truth?.Errno, truth?.Class) == (claim?.Errno, claim?.Class),
-                $"operation {i}, {KernelText.Format(realOps[i])}: the kernel says '{truth?.Text}', the fake "
+                $"operation {i}, {KernelText.Format(realOps[i])}: the kernel returned '{truth?.Text}', the fake "
                     + $"'{claim?.Text}'"
             );
             Assert.Equal(Comparable(truth), Comparable(claim));

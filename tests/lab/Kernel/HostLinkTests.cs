@@ -93,13 +93,13 @@ public sealed class HostLinkTests : IDisposable
     {
         var missing = _host.Apply(new CreateVlan(Sub, LinkName.Parse("nope"), KernelHost.Vlan(10), Alias));
         Assert.Equal(FaultClass.NotFound, missing!.Class);
-        Assert.Contains("there is no link nope", missing.Text, StringComparison.Ordinal);
+        Assert.Contains("link nope not found", missing.Text, StringComparison.Ordinal);
         var lo = _host.Apply(new CreateVlan(LinkName.Parse("lo.10"), LinkName.Parse("lo"), KernelHost.Vlan(10), Alias));
         Assert.Equal(FaultClass.Unsupported, lo!.Class);
     }
 
     [KernelFact]
-    public void A_link_is_set_up_by_name()
+    public void SetLinkUp_brings_a_link_up_and_fails_for_an_unknown_name()
     {
         _host.Ip("link set eth0 down");
         _host.Do(new SetLinkUp(KernelHost.Eth0));
@@ -116,7 +116,7 @@ public sealed class HostLinkTests : IDisposable
         _host.Ip("link set eth0 alias precious");
         var other = _host.Apply(new DeleteLink(KernelHost.Eth0, Alias));
         Assert.Equal(FaultClass.Exists, other!.Class);
-        Assert.Contains("not ours: its alias is 'precious'", other.Text, StringComparison.Ordinal);
+        Assert.Contains("has another owner: its alias is 'precious'", other.Text, StringComparison.Ordinal);
         _host.Ip($"link set eth0 alias {Alias}");
         _host.Do(new DeleteLink(KernelHost.Eth0, Alias));
         Assert.Equal(FaultClass.NotFound, _host.Apply(new DeleteLink(KernelHost.Eth0, Alias))!.Class);

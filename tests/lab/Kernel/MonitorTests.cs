@@ -101,7 +101,7 @@ public sealed class MonitorTests : IDisposable
     }
 
     private KernelChanges Next() =>
-        _heard.TryTake(out var changes, Patience) ? changes : throw new TimeoutException("Nothing was heard.");
+        _heard.TryTake(out var changes, Patience) ? changes : throw new TimeoutException("No change was reported.");
 
     private void AddRoutes(int count) =>
         _host.Do([

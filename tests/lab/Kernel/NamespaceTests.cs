@@ -49,7 +49,7 @@ public sealed class NamespaceTests : IDisposable
         using var there = NetworkNamespace.Open(web.Path);
         using var thread = new NamespaceThread(home);
         Assert.Throws<InvalidOperationException>(() =>
-            thread.Run<int>(there, () => throw new InvalidOperationException("on purpose"))
+            thread.Run<int>(there, () => throw new InvalidOperationException("injected failure"))
         );
         Assert.Equal(web.Inode, thread.Run(there, () => Inode("/proc/thread-self/ns/net")));
         Assert.Equal(home.Inode, thread.Run(home, () => Inode("/proc/thread-self/ns/net")));
@@ -86,7 +86,7 @@ public sealed class NamespaceTests : IDisposable
     }
 
     [KernelFact]
-    public void A_sandbox_of_an_earlier_boot_is_not_touched()
+    public void Sandbox_from_a_previous_boot_is_treated_as_missing()
     {
         var web = _host.AddSandbox("web");
         AssertGone(web with { BootId = "00000000-0000-0000-0000-000000000000" });

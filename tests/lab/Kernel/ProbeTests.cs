@@ -22,7 +22,7 @@ public sealed class ProbeTests : IDisposable
     public void Probe_passes_when_all_modules_exist() => Assert.Empty(_host.Kernel.Probe().Problems);
 
     [KernelFact]
-    public void A_probe_leaves_nothing_behind()
+    public void Kernel_feature_probe_leaks_no_links()
     {
         _host.Kernel.Probe();
         Assert.Equal(["eth0", "peer0"], _host.LinksOf());

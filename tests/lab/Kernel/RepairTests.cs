@@ -18,7 +18,8 @@ public sealed class RepairTests : IDisposable
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64") with { Mtu = 1400 };
         _host.Ip(
-            $"link add link eth0 name {slave.TemporaryName} netns {KernelText.GetNamespaceName(web)} type ipvlan mode l3"
+            $"link add link eth0 name {slave.TemporaryName} netns {KernelText.GetNamespaceName(web)} "
+                + "type ipvlan mode l3"
         );
         Assert.True(
             Ownership.IsTemporaryName(Assert.Single(_host.Kernel.Observe([web]).Sandboxes[0].Slaves).Link.Name.Value)
@@ -34,7 +35,8 @@ public sealed class RepairTests : IDisposable
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64") with { Mode = IpvlanMode.L2 };
         _host.Ip(
-            $"link add link eth0 name {slave.TemporaryName} netns {KernelText.GetNamespaceName(web)} type ipvlan mode l2"
+            $"link add link eth0 name {slave.TemporaryName} netns {KernelText.GetNamespaceName(web)} "
+                + "type ipvlan mode l2"
         );
         _host.Do(new RepairSlave(slave));
         Assert.Equal("1", Setting("ipv4/conf/eth0/arp_notify"));
@@ -71,7 +73,7 @@ public sealed class RepairTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void A_slave_that_was_renamed_gets_its_name_back()
+    public void Repair_restores_the_name_of_a_renamed_slave()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64");

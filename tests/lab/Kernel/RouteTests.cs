@@ -13,7 +13,7 @@ public sealed class RouteTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact]
-    public void Every_kind_of_route_is_added_seen_and_deleted()
+    public void Every_kind_of_route_can_be_added_observed_and_deleted()
     {
         Route[] routes =
         [
@@ -86,7 +86,7 @@ public sealed class RouteTests : IDisposable
         Assert.Equal(ours, overruled.Select(o => o.OwnRoute));
         Assert.Equal(["BIRD", "BIRD", "FRR", "FRR"], overruled.Select(o => o.SourceName));
         Assert.Equal(
-            "a route by BIRD leads elsewhere: 10.2.0.0/26 via 10.0.0.9 dev eth0 proto 12 metric 32",
+            "a route added by BIRD takes precedence: 10.2.0.0/26 via 10.0.0.9 dev eth0 proto 12 metric 32",
             overruled[0].ToString()
         );
     }
@@ -115,7 +115,7 @@ public sealed class RouteTests : IDisposable
         );
         Assert.Equal(
             (FaultClass.NotFound, true),
-            (missing!.Class, missing.Text.Contains("there is no link nope", StringComparison.Ordinal))
+            (missing!.Class, missing.Text.Contains("link nope not found", StringComparison.Ordinal))
         );
         _host.Ip("link set eth0 down");
         // Without the connected route the gateway is not on-link, so only routes with no gateway fail with ENETDOWN.

@@ -93,14 +93,14 @@ public sealed class SlaveTests : IDisposable
         );
         Assert.Equal(
             (FaultClass.NotFound, true),
-            (fault!.Class, fault.Text.EndsWith($"{web.Path} has no link peer0", StringComparison.Ordinal))
+            (fault!.Class, fault.Text.EndsWith($"link peer0 not found in {web.Path}", StringComparison.Ordinal))
         );
         _host.Do(new UnplugSlave(slave.Network, slave.Endpoint, web));
         Assert.Equal(before, _host.LinksOf(web));
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Without_an_ipv6_address_a_slave_has_no_ipv6()
+    public void IPv6_is_disabled_on_a_slave_without_an_IPv6_address()
     {
         var web = _host.AddSandbox("web");
         _host.Do(new PlugSlave(KernelHost.Slave('b', web, V4)));
@@ -200,7 +200,7 @@ public sealed class SlaveTests : IDisposable
         var before = _host.Ip("-d link show", web);
         var fault = _host.Apply(new PlugSlave(KernelHost.Slave('b', web, V4)));
         Assert.Equal(FaultClass.Exists, fault!.Class);
-        Assert.EndsWith($"{web.Path} has a link eth0 already", fault.Text, StringComparison.Ordinal);
+        Assert.EndsWith($"link eth0 already exists in {web.Path}", fault.Text, StringComparison.Ordinal);
         Assert.Equal(["eth0", "other"], _host.LinksOf(web));
         Assert.Equal(LinesWithoutLo(before), LinesWithoutLo(_host.Ip("-d link show", web)));
         Assert.Equal(["eth0", "peer0"], _host.LinksOf());
@@ -267,7 +267,7 @@ public sealed class SlaveTests : IDisposable
         if (fault is not null)
         {
             Assert.Equal(FaultClass.Exists, fault.Class);
-            Assert.Contains($"has a link {slave.TemporaryName} already", fault.Text, StringComparison.Ordinal);
+            Assert.Contains($"link {slave.TemporaryName} already exists", fault.Text, StringComparison.Ordinal);
             Assert.Empty(_host.LinksOf(web));
         }
 

@@ -119,7 +119,7 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
             foreach (var address in (await container.Look()).Links.Where(l => l.Name != "lo").SelectMany(l => l.Global))
             {
                 if (!await client.Reaches(address.Split('/')[0], 20))
-                    Assert.Fail($"the client does not reach {container.Name} at {address}\n{await Situation()}");
+                    Assert.Fail($"The client cannot reach {container.Name} at {address}\n{await Situation()}");
             }
         }
     }
@@ -173,7 +173,7 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         foreach (var host in new[] { pair.H1, pair.H2 })
         {
             await host.Space.Ip(
-                "neigh flush dev eth0", // the router of an earlier test had the same address
+                "neigh flush dev eth0", // An earlier test's router used the same address.
                 "route add default via 10.0.0.254",
                 "route add default via fd00::fe"
             );

@@ -12,7 +12,7 @@ public sealed class RouterFactAttribute : FactAttribute
         Skip = Machine.Missing
             ?? (
                 new[] { RoutingDaemons.Bird, RoutingDaemons.Frr + "bgpd" }.FirstOrDefault(p => !File.Exists(p)) is { } p
-                    ? $"there is no {p}: apt-get install bird2 frr (tests/run does, as root)"
+                    ? $"{p} not found. Run 'apt-get install bird2 frr', or run 'tests/run' as root."
                     : null
             );
 }

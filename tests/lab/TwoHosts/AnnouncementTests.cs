@@ -29,7 +29,7 @@ public class AnnouncementTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         await pair.H1.Run($"lan --ip {Addresses[0]} --ip6 {Addresses[1]}");
         await Eventually.Holds(async () => await Knows(neighbour, await MacOf(pair.H1)), seconds: 2, pair.H1, pair.H2);
         foreach (var address in Addresses)
-            Assert.True(await neighbour.Space.Answers(address), $"the first ping to {address} is lost");
+            Assert.True(await neighbour.Space.Answers(address), $"The first ping to {address} got no reply.");
     }
 
     /// <summary>

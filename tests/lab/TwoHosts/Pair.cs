@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.TwoHosts;
 
-/// <summary>Two hosts on one segment, one cluster; the registry is on the first.</summary>
+/// <summary>A two-host cluster on one network segment. The first host runs the registry.</summary>
 public class Pair : IAsyncLifetime
 {
     private readonly List<LabHost> _hosts = [];

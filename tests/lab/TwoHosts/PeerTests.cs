@@ -98,14 +98,14 @@ public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     [LabFact]
     public async Task Doctor_detects_a_low_switch_MTU_on_both_hosts()
     {
-        await Joined(); // next hops of both families
+        await Joined(); // Creates IPv4 and IPv6 next hops for doctor to probe.
 
-        await Says(pair.H1, "packets of 1500 bytes reach h2 by eth0");
+        await Says(pair.H1, "packets of 1500 bytes reach h2 over eth0");
         await pair.Carry(2, 1400);
         foreach (var (host, other, n) in new[] { (pair.H1, "h2", 2), (pair.H2, "h1", 1) })
         {
-            await Says(host, $"to {other} (10.0.0.{n}) none larger than 1400");
-            await Says(host, $"to {other} (fd00::{n}) none larger than 1400");
+            await Says(host, $"largest packet that reached {other} (10.0.0.{n}) was 1400 bytes");
+            await Says(host, $"largest packet that reached {other} (fd00::{n}) was 1400 bytes");
         }
     }
 

@@ -146,7 +146,7 @@ public sealed class ServiceTests : IAsyncLifetime
                 var said = _said.ToArray();
                 Assert.True(
                     said.Skip(behind).Any(s => s.StartsWith(beginning, StringComparison.Ordinal)),
-                    $"the service has not said '{beginning}', but:\n{string.Join('\n', said)}"
+                    $"The service printed no line starting with '{beginning}'. Output:\n{string.Join('\n', said)}"
                 );
                 return Task.CompletedTask;
             },

@@ -61,7 +61,10 @@ public sealed class TlsTests : IAsyncLifetime
         await Eventually.Holds(
             async () => // The host reports which peer it rejects and why.
                 Assert.Contains((await _hosts[2].Ctl.Status()).Problems, p =>
-                    p.Contains("It refuses 10.0.0.1:4053: h1 is signed by ipvland cluster CA", StringComparison.Ordinal)
+                    p.Contains(
+                        "Rejected 10.0.0.1:4053: certificate h1 is signed by ipvland cluster CA",
+                        StringComparison.Ordinal
+                    )
                 ),
             seconds: 30,
             _hosts[2]
@@ -92,7 +95,7 @@ public sealed class TlsTests : IAsyncLifetime
         await Eventually.Holds(
             async () =>
                 Assert.Contains((await client.Ctl.Status()).Problems, p =>
-                    p.Contains("is for the client ci, and this is a host", StringComparison.Ordinal)
+                    p.Contains("issued to the client ci, but a host certificate is required", StringComparison.Ordinal)
                 ),
             seconds: 30,
             client

@@ -119,20 +119,20 @@ public sealed class TunnelTests(Racks racks) : IClassFixture<Racks>, IAsyncLifet
     {
         const string Tunnels = "filter add dev between egress protocol ip flower ip_proto udp dst_port 4055 action";
         await Three(Words);
-        await Says("TCP packets of full size pass through the tunnel to h3");
+        await Says("full-size TCP packets pass through the tunnel to h3");
         await racks.Routers[0].Tc("qdisc add dev between clsact", $"{Tunnels} police rate 1gbit burst 1m mtu 800 drop");
         try
         {
-            await Says("the tunnel to h3 (10.2.0.3) loses or spoils TCP packets of full size");
+            await Says("the tunnel to h3 (10.2.0.3) drops or corrupts full-size TCP packets");
             await racks.Routers[0].Tc("filter del dev between egress", $"{Tunnels} drop");
-            await Says("nothing comes back through the tunnel to h3 (10.2.0.3)");
+            await Says("no response through the tunnel to h3 (10.2.0.3)");
         }
         finally
         {
             await racks.Routers[0].Tc("qdisc del dev between clsact");
         }
 
-        await Says("TCP packets of full size pass through the tunnel to h3");
+        await Says("full-size TCP packets pass through the tunnel to h3");
     }
 
     private Task Says(string finding) =>

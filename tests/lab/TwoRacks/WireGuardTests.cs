@@ -86,8 +86,8 @@ public sealed class WireGuardTests(RacksOverWireGuard racks) : IClassFixture<Rac
                 ?? (
                     File.Exists(RacksOverWireGuard.Program)
                         ? null
-                        : $"there is no {RacksOverWireGuard.Program}: apt-get install wireguard-go wireguard-tools "
-                            + "(tests/run does, as root)"
+                        : $"{RacksOverWireGuard.Program} not found. Run 'apt-get install wireguard-go "
+                            + "wireguard-tools', or run 'tests/run' as root."
                 );
     }
 }

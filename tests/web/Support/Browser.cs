@@ -18,7 +18,7 @@ public sealed class Browser : IAsyncLifetime
     public static string? Missing =>
         File.Exists(Program)
             ? null
-            : $"{Program} is missing: ./tests/run web installs it as root, or apt-get install chromium.";
+            : $"{Program} not found. Run 'apt-get install chromium', or run './tests/run web' as root.";
 
     /// <summary>The directory for screenshots.</summary>
     public static string Pictures { get; } =
@@ -57,7 +57,7 @@ public sealed class Browser : IAsyncLifetime
         context.SetDefaultTimeout(PatienceMs);
         Assertions.SetDefaultExpectTimeout(PatienceMs);
         var page = await context.NewPageAsync();
-        page.PageError += (_, error) => Console.Out.WriteLine($"  the page failed: {error}");
+        page.PageError += (_, error) => Console.Out.WriteLine($"  page error: {error}");
         await page.GotoAsync(address.ToString());
         await page.WaitForSelectorAsync("body.is-drawn");
         return page;

@@ -164,7 +164,7 @@ public sealed class InventedCluster : IAsyncLifetime
             n == 77 ? EndpointStage.Failed : EndpointStage.Joined,
             new($"/run/netns/c{n}", (ulong)n, "boot"),
             Eth0,
-            n == 77 ? "its namespace is no more" : "",
+            n == 77 ? "its namespace no longer exists" : "",
             Noon
         );
 

@@ -27,7 +27,7 @@ internal sealed class WebListener : IAsyncDisposable
         var facts = new DaemonContext(node, settings, 0, DateTimeOffset.UtcNow);
         _telemetry = new(facts, enableScraping: true);
         _web = await WebServer.Start(facts, _telemetry)
-            ?? throw new InvalidOperationException($"port {_port} is taken");
+            ?? throw new InvalidOperationException($"Port {_port} is already in use.");
     }
 
     public async Task Close()

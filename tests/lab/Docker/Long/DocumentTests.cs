@@ -29,7 +29,7 @@ public class DocumentTests(OneDocker fixture) : OnOneDocker(fixture)
             ["192.168.30.0/24 dev eth0 proto kernel scope link src 192.168.30.2", "default via 192.168.30.1 dev eth0"]
         );
         Assert.True(await Docker.Pings("ivlan_test2", "192.168.20.2"));
-        Assert.False(await Docker.Pings("ivlan_test2", "192.168.30.2", seconds: 0)); // no router forwards here
+        Assert.False(await Docker.Pings("ivlan_test2", "192.168.30.2", seconds: 0)); // The router does not forward.
         await Docker.Must("rm -f ivlan_test1 ivlan_test2 ivlan_test3");
         await Docker.Must("network rm ipvlan20 ipvlan30");
         await Host.BecomesAsBefore();

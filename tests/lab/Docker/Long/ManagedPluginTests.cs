@@ -15,7 +15,7 @@ public class ManagedPluginTests
     [DockerFact]
     public async Task Managed_plugin_connects_containers_and_leaks_no_links()
     {
-        Assert.True(Directory.Exists(Folder), $"{Folder} is not there: run host/docker-plugin/build first");
+        Assert.True(Directory.Exists(Folder), $"{Folder} not found. Run 'host/docker-plugin/build' first.");
         Directory.CreateDirectory("/var/lib/ipvland");
         Directory.CreateDirectory("/run/ipvland");
         Directory.CreateDirectory("/etc/ipvland");
