@@ -108,7 +108,7 @@ public sealed class AdmissionTests : TestKit
 
     private void IsRefused() =>
         Assert.Contains(
-            "no member of the cluster yet",
+            "has not joined the cluster yet",
             FishForMessage<RegistryRefused>(static _ => true).Reason.Text,
             StringComparison.Ordinal
         );

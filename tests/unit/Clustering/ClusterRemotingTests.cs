@@ -51,7 +51,7 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
     public async Task Incoming_JSON_is_dropped_without_breaking_the_connection()
     {
         var echo = await Echo(from: Start(Config.Empty));
-        var complaint = Complaint(_systems[^1], "bytes of JSON refused");
+        var complaint = Complaint(_systems[^1], "rejected a JSON message of");
         echo.Tell(new Note("by JSON"));
         await complaint;
         Assert.Equal("ping", await echo.Ask<string>("ping", Patience));
@@ -71,7 +71,7 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
                 )
             )
         );
-        var complaint = Complaint(_systems[^1], "CatalogueUpdate of 3 bytes cannot be read");
+        var complaint = Complaint(_systems[^1], "failed to deserialize CatalogueUpdate (3 bytes)");
         echo.Tell(new Note("a lie"));
         await complaint;
         Assert.Equal("ping", await echo.Ask<string>("ping", Patience));

@@ -50,7 +50,7 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
         var message = ClusterSamples.All[sample];
         var today =
             $"{Serializer().Manifest(message)} {Convert.ToHexStringLower(Serializer().ToBinary(message))}".TrimEnd();
-        Assert.True(sample < ClusterSamples.Lines.Length, $"no line for:\n{today}");
+        Assert.True(sample < ClusterSamples.Lines.Length, $"Add this line to ClusterSamples.Lines:\n{today}");
         var line = ClusterSamples.Lines[sample].Split(' ');
         Same(message, Serializer().FromBinary(Convert.FromHexString(line.Length > 1 ? line[1] : ""), line[0]));
         Assert.Equal(ClusterSamples.Lines[sample], today);
@@ -139,7 +139,7 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
             if (want is IEnumerable and not string)
                 Assert.Equal(((IEnumerable)want).Cast<object>(), ((IEnumerable)have!).Cast<object>());
             else
-                Assert.True(Equals(want, have), $"{property.Name}: {want} became {have}");
+                Assert.True(Equals(want, have), $"{property.Name}: expected {want}, got {have}");
         }
     }
 

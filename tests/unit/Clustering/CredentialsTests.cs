@@ -27,7 +27,7 @@ public sealed class CredentialsTests : IDisposable
             )
         );
 
-        Assert.Contains("is there already", Make("h1", "h2").Output, StringComparison.Ordinal);
+        Assert.Contains("already exists", Make("h1", "h2").Output, StringComparison.Ordinal);
         Assert.Equal(before, Everything());
 
         Assert.Equal(0, Make("h3").Code);
@@ -66,9 +66,9 @@ public sealed class CredentialsTests : IDisposable
     {
         Make("h1", "h2.example.com");
         Make("--role", "client", "ci");
-        Assert.Contains("is for the client ci, and this is a host", Refusal(Files("ci")), StringComparison.Ordinal);
+        Assert.Contains("was issued to the client ci, but a host certificate is required", Refusal(Files("ci")), StringComparison.Ordinal);
         var other = Refusal(Files("h1") with { Host = "h3" });
-        Assert.Contains("is for host h1, and this one is called h3", other, StringComparison.Ordinal);
+        Assert.Contains("is for host h1, but this host is named h3", other, StringComparison.Ordinal);
         HostCredentials.Load(Files("h1") with { Host = "h1.example.com" });
         HostCredentials.Load(Files("h2.example.com") with { Host = "h2" });
         Assert.Contains("h1", Refusal(Files("h1") with { Host = "h2.example.com" }), StringComparison.Ordinal);
@@ -80,7 +80,7 @@ public sealed class CredentialsTests : IDisposable
         var old = new TestAuthority("our CA").Host("old");
         Assert.Null(old.Validate(old.Certificate));
         Assert.Contains(
-            "old has no role, and ipvland.security.tls.require-role is set",
+            "old has no role, but ipvland.security.tls.require-role is set",
             (old with { RequiresRole = true }).Validate(old.Certificate),
             StringComparison.Ordinal
         );
@@ -103,12 +103,12 @@ public sealed class CredentialsTests : IDisposable
     {
         Make("h1", "h2");
         Assert.Contains(
-            "cannot be read",
+            "failed to read",
             Refusal(Files("h1") with { Key = Files("h2").Key }),
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "no certificate in PEM",
+            "contains no PEM certificate",
             Refusal(Files("h1") with { Authorities = Files("h1").Key }),
             StringComparison.Ordinal
         );
@@ -120,7 +120,7 @@ public sealed class CredentialsTests : IDisposable
             StringComparison.Ordinal
         );
         File.WriteAllText(Files("h1").Certificate, "junk");
-        Assert.Contains("cannot be read", Refusal(Files("h1")), StringComparison.Ordinal);
+        Assert.Contains("failed to read", Refusal(Files("h1")), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -129,19 +129,19 @@ public sealed class CredentialsTests : IDisposable
         var (ours, theirs) = (new TestAuthority("our CA"), new TestAuthority("their CA"));
         var judge = ours.Host("judge");
         Assert.Null(judge.Validate(ours.Host("h2").Certificate));
-        Assert.Equal("there is none.", judge.Validate(null));
+        Assert.Equal("no certificate was presented.", judge.Validate(null));
         Assert.Equal(
-            "h2 is signed by their CA, and this host's ca has our CA: all hosts need certificates of one CA, so see "
-                + "which of the two is the cluster's.",
+            "certificate h2 is signed by their CA, but this host trusts our CA. All hosts must use the same CA. "
+                + "Check which one is the cluster's CA.",
             judge.Validate(theirs.Host("h2").Certificate)
         );
         Assert.StartsWith(
-            "h2, or its CA, counts from ",
+            "certificate h2 (valid from ",
             judge.Validate(ours.Expired("h2").Certificate),
             StringComparison.Ordinal
         );
         Assert.EndsWith(
-            ": renew it, or set this host's clock.",
+            "or its CA has expired or is not yet valid. Renew it, or correct this host's clock.",
             judge.Validate(ours.NotYet("h2").Certificate),
             StringComparison.Ordinal
         );
@@ -156,7 +156,7 @@ public sealed class CredentialsTests : IDisposable
     [InlineData("ca = x", "ipvland.security.tls.certificate is not set")]
     [InlineData(
         "ca = /none, certificate = /none, key = /none",
-        "ipvland.security.tls.ca = /none: there is no such file"
+        "ipvland.security.tls.ca = /none: file not found"
     )]
     public void Invalid_TLS_settings_are_rejected_by_name(string tls, string expected)
     {

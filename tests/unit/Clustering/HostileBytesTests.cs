@@ -27,10 +27,10 @@ public class HostileBytesTests : TestKit
     public static TheoryData<string, string, string> Malformed =>
         new()
         {
-            { "SR1", Hex(new Wire.SurrenderRequest()), "a network id has 16 bytes, not 0" },
-            { "SR1", Hex(new Wire.SurrenderRequest { Network = Bytes(17) }), "a network id has 16 bytes, not 17" },
-            { "HK1", Hex(new Wire.HostKnown { Host = Bytes(15) }), "a host id has 16 bytes, not 15" },
-            { "RH1", Hex(new Wire.RegisterHostRequest()), "there is no stamp" },
+            { "SR1", Hex(new Wire.SurrenderRequest()), "network ID must be 16 bytes, got 0" },
+            { "SR1", Hex(new Wire.SurrenderRequest { Network = Bytes(17) }), "network ID must be 16 bytes, got 17" },
+            { "HK1", Hex(new Wire.HostKnown { Host = Bytes(15) }), "host ID must be 16 bytes, got 15" },
+            { "RH1", Hex(new Wire.RegisterHostRequest()), "missing stamp" },
             {
                 "RH1",
                 Hex(
@@ -39,16 +39,16 @@ public class HostileBytesTests : TestKit
                         Stamp = new() { UnixMs = long.MinValue, Host = Id },
                     }
                 ),
-                "is no time"
+                "ms is out of range"
             },
             { "RH1", "0aff", "ended unexpectedly" },
             { "RH1", "1202fffe", "UTF-8" },
-            { "BG1", Hex(Granted("0a0100")), "a prefix has 5 or 17 bytes, not 3" },
-            { "BG1", Hex(Granted("")), "a prefix has 5 or 17 bytes, not 0" },
-            { "BG1", Hex(Granted("0a01000021")), "10.1.0.0/33 is longer than 32" },
-            { "BG1", Hex(Granted("20010db8000000000000000000000000ff")), "2001:db8::/255 is longer than 128" },
+            { "BG1", Hex(Granted("0a0100")), "prefix must be 5 or 17 bytes, got 3" },
+            { "BG1", Hex(Granted("")), "prefix must be 5 or 17 bytes, got 0" },
+            { "BG1", Hex(Granted("0a01000021")), "prefix length of 10.1.0.0/33 must be at most 32" },
+            { "BG1", Hex(Granted("20010db8000000000000000000000000ff")), "prefix length of 2001:db8::/255 must be at most 128" },
             { "BG1", Hex(Granted("0a01000108")), "10.1.0.1/8 has host bits set" },
-            { "BG1", Hex(Granted("0a0100001a", epoch: -1)), "epoch is -1, which is below 0" },
+            { "BG1", Hex(Granted("0a0100001a", epoch: -1)), "epoch must not be negative, got -1" },
             {
                 "CB1",
                 Hex(
@@ -60,19 +60,19 @@ public class HostileBytesTests : TestKit
                         Wanted = Raw("0a0000"),
                     }
                 ),
-                "an address has 4 or 16 bytes, not 3"
+                "address must be 4 or 16 bytes, got 3"
             },
-            { "RR1", Hex(new Wire.RegistryRefused()), "there is no refusal" },
-            { "RR1", Hex(new Wire.RegistryRefused { Reason = new() }), "there is no refusal code" },
-            { "NG1", Hex(new Wire.NetworkGranted { Network = Id }), "there is no spec" },
-            { "NG1", Spec(s => s.Name = ""), "there is no network name" },
-            { "NG1", Spec(s => s.Mode = 0), "0 is no IpvlanMode that this version knows" },
-            { "NG1", Spec(s => s.Mode = (Wire.IpvlanMode)4), "4 is no IpvlanMode that this version knows" },
-            { "NG1", Spec(s => s.Mode = (Wire.IpvlanMode)257), "257 is no IpvlanMode that this version knows" },
-            { "NG1", Spec(s => s.Flag = (Wire.IpvlanFlag)(-1)), "-1 is no IpvlanFlag that this version knows" },
-            { "NG1", Spec(s => s.Mtu = uint.MaxValue), "mtu is 4294967295, which is above 65535" },
-            { "NG1", Spec(s => s.BlockLength4 = 33), "IPv4 block length is 33, which is above 32" },
-            { "NG1", Spec(s => s.BlockLength6 = 129), "IPv6 block length is 129, which is above 128" },
+            { "RR1", Hex(new Wire.RegistryRefused()), "missing refusal" },
+            { "RR1", Hex(new Wire.RegistryRefused { Reason = new() }), "missing refusal code" },
+            { "NG1", Hex(new Wire.NetworkGranted { Network = Id }), "missing spec" },
+            { "NG1", Spec(s => s.Name = ""), "missing network name" },
+            { "NG1", Spec(s => s.Mode = 0), "unknown IpvlanMode value 0" },
+            { "NG1", Spec(s => s.Mode = (Wire.IpvlanMode)4), "unknown IpvlanMode value 4" },
+            { "NG1", Spec(s => s.Mode = (Wire.IpvlanMode)257), "unknown IpvlanMode value 257" },
+            { "NG1", Spec(s => s.Flag = (Wire.IpvlanFlag)(-1)), "unknown IpvlanFlag value -1" },
+            { "NG1", Spec(s => s.Mtu = uint.MaxValue), "mtu must be at most 65535, got 4294967295" },
+            { "NG1", Spec(s => s.BlockLength4 = 33), "IPv4 block length must be at most 32, got 33" },
+            { "NG1", Spec(s => s.BlockLength6 = 129), "IPv6 block length must be at most 128, got 129" },
             {
                 "NG1",
                 Spec(s => s.Options.Add([Pair("a"), Pair("a")])),
@@ -84,8 +84,8 @@ public class HostileBytesTests : TestKit
                 Spec(s => s.ParentsByHost.Add([Pair("b"), Pair("B")])),
                 "parents are out of order: 'B' comes after 'b'"
             },
-            { "NG1", Spec(s => s.Subnets.Add(new Wire.SubnetSpec())), "a prefix has 5 or 17 bytes, not 0" },
-            { "CU1", Hex(new Wire.CatalogueUpdate { Version = -1 }), "version is -1, which is below 0" },
+            { "NG1", Spec(s => s.Subnets.Add(new Wire.SubnetSpec())), "prefix must be 5 or 17 bytes, got 0" },
+            { "CU1", Hex(new Wire.CatalogueUpdate { Version = -1 }), "version must not be negative, got -1" },
             {
                 "CU1",
                 Hex(
@@ -100,7 +100,7 @@ public class HostileBytesTests : TestKit
                 ),
                 "hosts are out of order"
             },
-            { "CU1", Owners(Owner(1)), "there are no blocks" },
+            { "CU1", Owners(Owner(1)), "missing blocks" },
             { "CU1", Owners(Owner(2, "0a00000008"), Owner(1, "0b00000008")), "owners are out of order" },
             {
                 "CU1",
@@ -108,20 +108,20 @@ public class HostileBytesTests : TestKit
                 "blocks are out of order: '10.0.0.0/8' comes after '11.0.0.0/8'"
             },
             { "CU1", Owners(Owner(1, "0a00000008"), Owner(2, "0a00000008")), "block 10.0.0.0/8 has two owners" },
-            { "FT1", Hex(Told(p => p.Feed = "")), "the name of a feed has 1 to 100 characters, not 0" },
-            { "FT1", Hex(Told(p => p.Digest = null)), "there is no digest" },
-            { "FT1", Hex(Told(p => p.Digest.Hash = Bytes(31))), "a hash has 32 bytes, not 31" },
-            { "FT1", Hex(Told(p => p.Digest.Count = uint.MaxValue)), "4294967295 items are more than 2147483647" },
-            { "FT1", Hex(Told(p => p.Digest.Incarnation = -2)), "incarnation is -2, which is below -1" },
-            { "FT1", Hex(Told(p => p.From = -1)), "from is -1, which is below 0" },
-            { "FT1", Hex(Told(p => p.Number = 1)), "1 of 1 is no part" },
-            { "FT1", Hex(Told(p => p.Count = 0)), "0 of 0 is no part" },
-            { "WI2", Hex(new Wire.HostReportPart { Host = Id }), "there is no part" },
-            { "WQ1", Hex(new Wire.HostReportRequest { Part = uint.MaxValue }), "4294967295 is no part" },
-            { "FQ1", Hex(new Wire.FeedRequest { Feed = new string('x', 101) }), "not 101" },
-            { "FQ1", Hex(new Wire.FeedRequest { Feed = "x", Version = -1 }), "version is -1, which is below 0" },
-            { "FD1", "", "a hash has 32 bytes, not 0" },
-            { "FK1", "", "the name of a feed" },
+            { "FT1", Hex(Told(p => p.Feed = "")), "feed name must be 1 to 100 characters, got 0" },
+            { "FT1", Hex(Told(p => p.Digest = null)), "missing digest" },
+            { "FT1", Hex(Told(p => p.Digest.Hash = Bytes(31))), "hash must be 32 bytes, got 31" },
+            { "FT1", Hex(Told(p => p.Digest.Count = uint.MaxValue)), "item count must be at most 2147483647, got 4294967295" },
+            { "FT1", Hex(Told(p => p.Digest.Incarnation = -2)), "incarnation must be at least -1, got -2" },
+            { "FT1", Hex(Told(p => p.From = -1)), "from must not be negative, got -1" },
+            { "FT1", Hex(Told(p => p.Number = 1)), "invalid part number 1 of 1" },
+            { "FT1", Hex(Told(p => p.Count = 0)), "invalid part number 0 of 0" },
+            { "WI2", Hex(new Wire.HostReportPart { Host = Id }), "missing part" },
+            { "WQ1", Hex(new Wire.HostReportRequest { Part = uint.MaxValue }), "invalid part number 4294967295" },
+            { "FQ1", Hex(new Wire.FeedRequest { Feed = new string('x', 101) }), "got 101" },
+            { "FQ1", Hex(new Wire.FeedRequest { Feed = "x", Version = -1 }), "version must not be negative, got -1" },
+            { "FD1", "", "hash must be 32 bytes, got 0" },
+            { "FK1", "", "feed name must be" },
         };
 
     [Theory]
@@ -142,7 +142,7 @@ public class HostileBytesTests : TestKit
     public void Unknown_manifest_is_named_in_the_error(string? manifest)
     {
         var e = Assert.Throws<SerializationException>(() => _serializer.FromBinary([], manifest!));
-        Assert.Equal($"'{manifest}' is no message that this version knows: the sender may be newer.", e.Message);
+        Assert.Equal($"unknown message manifest '{manifest}'. The sender may be running a newer version.", e.Message);
     }
 
     [Fact]
@@ -167,19 +167,19 @@ public class HostileBytesTests : TestKit
         // a million empty networks
         Refused("CU1", [.. Enumerable.Repeat<byte[]>([0x1A, 0x00], 1_000_000).SelectMany(network => network)]);
         var e = Refused("CU1", new byte[ClusterSerializer.MaxBytes + 1]);
-        Assert.Contains("2097153 bytes are more than 2097152", e.Message, StringComparison.Ordinal);
+        Assert.Contains("too large (2097153 bytes, limit 2097152)", e.Message, StringComparison.Ordinal);
         Refused("CU1", [.. Enumerable.Repeat<byte>(0x0B, 10_000)]); // deeply nested groups
     }
 
     [Fact]
     public void Invalid_message_is_rejected_on_serialization()
     {
-        NotSent(new SurrenderRequest(default), "there is no network id");
-        NotSent(new BlockGranted(ClusterSamples.Network, default, 1), "there is no address");
-        NotSent(new BlockGranted(ClusterSamples.Network, ClusterSamples.FullSpec.Subnets[0].Prefix, -1), "epoch is -1");
+        NotSent(new SurrenderRequest(default), "missing network ID");
+        NotSent(new BlockGranted(ClusterSamples.Network, default, 1), "missing address");
+        NotSent(new BlockGranted(ClusterSamples.Network, ClusterSamples.FullSpec.Subnets[0].Prefix, -1), "epoch must not be negative, got -1");
         NotSent(
             new CreateNetworkRequest(ClusterSamples.At, ClusterSamples.Network, ClusterSamples.LeastSpec, default),
-            "cannot be sent"
+            "failed to serialize"
         );
         NotSent(
             new NetworkGranted(
@@ -191,7 +191,7 @@ public class HostileBytesTests : TestKit
                 ClusterSamples.Time,
                 1
             ),
-            "0 is no IpvlanMode"
+            "unknown IpvlanMode value 0"
         );
         var labels = ImmutableSortedDictionary<string, string>.Empty.Add(
             "a",
@@ -207,7 +207,7 @@ public class HostileBytesTests : TestKit
                 ClusterSamples.Time,
                 1
             ),
-            "are more than"
+            "message is too large"
         );
         Assert.Throws<SerializationException>(() => _serializer.Manifest("not of the mesh"));
         Assert.Throws<SerializationException>(() => _serializer.ToBinary("not of the mesh"));
@@ -251,7 +251,7 @@ public class HostileBytesTests : TestKit
         var e = Assert.Throws<SerializationException>(() =>
             Sys.Serialization.Deserialize("{}"u8.ToArray(), 1, typeof(NetworkRequest))
         );
-        Assert.Contains("2 bytes of JSON refused", e.Message, StringComparison.Ordinal);
+        Assert.Contains("rejected a JSON message of 2 bytes", e.Message, StringComparison.Ordinal);
         var json = new RefusingSerializer((ExtendedActorSystem)Sys);
         Assert.Throws<SerializationException>(() =>
         {
@@ -272,7 +272,7 @@ public class HostileBytesTests : TestKit
         }
         catch (SerializationException e)
         {
-            Assert.Contains($"of {bytes.Length} bytes cannot be read: ", e.Message, StringComparison.Ordinal);
+            Assert.Matches($@"failed to deserialize \S+ \({bytes.Length} bytes\): ", e.Message);
             return;
         }
 

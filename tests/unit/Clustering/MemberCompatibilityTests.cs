@@ -34,16 +34,16 @@ public sealed class MemberCompatibilityTests
     [Theory]
     [InlineData("speaks-5-postgresql")]
     [InlineData("speaks-4-sqlite")]
-    [InlineData("some-role-of-before-there-were-such-words")]
+    [InlineData("legacy-role-without-a-protocol")]
     public void Protocol_mismatch_is_rejected_and_names_both_protocols(string theirs)
     {
         var why = MemberCompatibility.FindMismatch(
             MemberFacts("me", Sqlite),
             [MemberFacts("one", Sqlite), MemberFacts("10.0.0.9:4053", theirs)]
         );
-        Assert.Contains("'5-sqlite' and 10.0.0.9:4053", why, StringComparison.Ordinal);
+        Assert.Contains("'5-sqlite', but 10.0.0.9:4053", why, StringComparison.Ordinal);
         Assert.Contains(
-            theirs.StartsWith("speaks-", StringComparison.Ordinal) ? $"'{theirs[7..]}'" : "'nothing'",
+            theirs.StartsWith("speaks-", StringComparison.Ordinal) ? $"'{theirs[7..]}'" : "'none'",
             why,
             StringComparison.Ordinal
         );
@@ -73,24 +73,24 @@ public sealed class MemberCompatibilityTests
     {
         var ports = FreePort.Take(2);
         await using var elder = new BareCluster(ports[0], ports[0], Akka.Configuration.Config.Empty, [Sqlite]);
-        await Eventually.True(() => elder.IsUpWith(1), "the elder is a cluster", seconds: 60);
+        await Eventually.True(() => elder.IsUpWith(1), "the first host forms a cluster", seconds: 60);
         await using var newcomer = new BareCluster(ports[1], ports[0], Akka.Configuration.Config.Empty, [Postgres]);
 
         await Eventually.True(
-            () => newcomer.Cluster.Problem?.Contains("make them equal", StringComparison.Ordinal) == true,
-            "the newcomer says what does not fit",
+            () => newcomer.Cluster.Problem?.Contains("Use the same ipvland version", StringComparison.Ordinal) == true,
+            "the new host reports the mismatch",
             seconds: 60
         );
         await Eventually.True(
             () =>
                 newcomer.Starts >= 2
-                && newcomer.Cluster.Problem?.Contains("make them equal", StringComparison.Ordinal) == true,
-            "it tries again, with the same end",
+                && newcomer.Cluster.Problem?.Contains("Use the same ipvland version", StringComparison.Ordinal) == true,
+            "the new host retries and reports the same mismatch",
             seconds: 60
         );
         await Eventually.True(
             () => elder.IsUpWith(1) && elder.Cluster.Members.Length == 1,
-            "the elder is alone again",
+            "the first host is the only member again",
             seconds: 60
         );
         Assert.Equal(1, elder.Starts);
@@ -108,8 +108,8 @@ public sealed class MemberCompatibilityTests
         await Eventually.True(
             () =>
                 host.Starts >= 2
-                && host.Cluster.Problem?.Contains("takes connections, but nobody", StringComparison.Ordinal) == true,
-            "it tries again",
+                && host.Cluster.Problem?.Contains("joining the cluster timed out", StringComparison.Ordinal) == true,
+            "the host reports the join timeout and retries",
             seconds: 60
         );
         seed.Stop();
@@ -126,7 +126,7 @@ public sealed class MemberCompatibilityTests
             MemberFacts("me", Postgres, MemberRoles.Registry, "store-7.2"),
             [elder]
         );
-        Assert.Contains("database 7.2 here and to 7.1 on 10.0.0.9:4053", why, StringComparison.Ordinal);
+        Assert.Contains("database 7.2 on this host, but to 7.1 on 10.0.0.9:4053", why, StringComparison.Ordinal);
         Assert.Null(
             MemberCompatibility.FindMismatch(MemberFacts("me", Postgres, MemberRoles.Registry, "store-7.1"), [elder])
         );
@@ -148,7 +148,7 @@ public sealed class MemberCompatibilityTests
         await using var elder = new BareCluster(ports[0], ports[0], Akka.Configuration.Config.Empty, roles, store: _ =>
             Task.FromResult("right")
         );
-        await Eventually.True(() => elder.IsUpWith(1), "the elder is a cluster", seconds: 60);
+        await Eventually.True(() => elder.IsUpWith(1), "the first host forms a cluster", seconds: 60);
         await using var newcomer = new BareCluster(
             ports[1],
             ports[0],
@@ -159,20 +159,20 @@ public sealed class MemberCompatibilityTests
                     ? Task.FromException<string>(new IOException("late"))
                     : Task.FromResult("wrong")
         );
-        await Eventually.True(() => newcomer.IsUpWith(2), "the newcomer is a member meanwhile", seconds: 60);
+        await Eventually.True(() => newcomer.IsUpWith(2), "the new host joins while its database is down", seconds: 60);
 
         Volatile.Write(ref isDown, false);
 
         await Eventually.True(
             () =>
-                newcomer.Cluster.Problem?.Contains("database wrong here and to right", StringComparison.Ordinal)
+                newcomer.Cluster.Problem?.Contains("database wrong on this host, but to right", StringComparison.Ordinal)
                 == true,
-            "the newcomer says what does not fit",
+            "the new host reports the mismatch",
             seconds: 60
         );
         await Eventually.True(
             () => elder.IsUpWith(1) && elder.Cluster.Members.Length == 1,
-            "the elder is alone again",
+            "the first host is the only member again",
             seconds: 60
         );
     }

@@ -20,7 +20,7 @@ public sealed class PromotionCheckTests
     public void Missing_host_blocks_only_a_planned_move_with_SQLite()
     {
         var check = Planned with { Missing = ["h3"] };
-        Refuses(check, "without h3");
+        Refuses(check, "these hosts are unreachable: h3");
         Assert.Null((check with { IsPlanned = false }).Evaluate());
         Assert.Null((check with { IsShared = true, HasDatabase = true }).Evaluate());
     }

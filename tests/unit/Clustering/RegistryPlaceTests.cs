@@ -14,7 +14,7 @@ public class RegistryPlaceTests
         var ports = FreePort.Take(2);
         string[] roles = [MemberRoles.ProtocolRole(MemberRoles.PostgresRegistry), MemberRoles.Registry];
         await using var elder = new BareCluster(ports[1], ports[1], Akka.Configuration.Config.Empty, roles);
-        await Eventually.True(() => elder.IsUpWith(1), "the elder is a cluster", seconds: 60);
+        await Eventually.True(() => elder.IsUpWith(1), "the first host forms a cluster", seconds: 60);
         await using var newcomer = new BareCluster(ports[0], ports[1], Akka.Configuration.Config.Empty, roles);
 
         foreach (var host in (BareCluster[])[elder, newcomer])

@@ -24,7 +24,7 @@ public sealed class SilentMembersTests
     {
         var ports = FreePort.Take(2);
         await using var elder = new BareCluster(ports[0], ports[0], Breakable, Roles);
-        await Eventually.True(() => elder.IsUpWith(1), "the elder is a cluster", seconds: 60);
+        await Eventually.True(() => elder.IsUpWith(1), "the first host forms a cluster", seconds: 60);
         await using var newer = new BareCluster(ports[1], ports[0], Breakable, Roles);
         await Eventually.True(() => elder.IsUpWith(2) && newer.IsUpWith(2), "both are members", seconds: 60);
 
@@ -33,7 +33,7 @@ public sealed class SilentMembersTests
             Assert.True(await newer.LoseTouchWith(elder));
             await Eventually.True(
                 () => newer.Starts == starts && elder.IsUpWith(2) && newer.IsUpWith(2),
-                "they are members together again",
+                "the newer host rejoins the cluster",
                 seconds: 60
             );
         }

@@ -64,12 +64,12 @@ public sealed class TlsTests : IAsyncLifetime
                 "client" => Ours.Of(CertificateRole.Client, "ci"),
                 _ => Theirs.Host(),
             });
-        await Eventually.True(() => bad.IsUpWith(1), "the bad host is a cluster by itself", seconds: 60);
+        await Eventually.True(() => bad.IsUpWith(1), "the untrusted host forms its own cluster", seconds: 60);
         var good = Host(1, seed: 0, () => Ours.Host());
 
         await Eventually.True(
             () => good.Refusals >= 3,
-            "it has called, and refused what it was shown, again and again",
+            "the joining host rejects the seed's certificate three times",
             seconds: 60
         );
         Assert.Equal(1, good.Starts);
@@ -90,7 +90,7 @@ public sealed class TlsTests : IAsyncLifetime
     public async Task Peer_without_a_host_certificate_cannot_join(CertificateRole role)
     {
         var good = Host(0, seed: 0, () => Ours.Of(CertificateRole.Host, "h1"));
-        await Eventually.True(() => good.IsUpWith(1), "the good host is a cluster by itself", seconds: 60);
+        await Eventually.True(() => good.IsUpWith(1), "the trusted host forms a cluster", seconds: 60);
         var bad = Host(1, seed: 0, () => Ours.Of(role, "ci"));
         await Task.Delay(TimeSpan.FromSeconds(5));
         Assert.DoesNotContain(good.Cluster.Members, m => !m.IsSelf);
@@ -112,7 +112,7 @@ public sealed class TlsTests : IAsyncLifetime
 
         await Eventually.True(
             () => two.Cluster.Problem?.Contains("it has expired: renew it.", StringComparison.Ordinal) == true,
-            "it says why it is in no cluster",
+            "the host reports its expired certificate",
             seconds: 60
         );
         Volatile.Write(ref renewed, true);

@@ -57,7 +57,7 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
         Assert.NotEqual(old, _two.View.Host.Id);
         await Eventually.True(
             () => _two.View.Endpoints.ContainsKey(was.Endpoint),
-            "the container is an endpoint again"
+            "the container is adopted"
         );
         Assert.Equal(
             (was.Name, was.Sandbox, was.Interface),
@@ -72,7 +72,7 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
             () =>
                 _one.ReadModels.Catalogue.Current.Networks[_network].Blocks.GetValueOrDefault(block).Host
                 == _two.View.Host.Id,
-            "the block is the new identity's"
+            "the new host identity owns the block"
         );
         Assert.DoesNotContain(old, _one.ReadModels.Catalogue.Current.Hosts.Keys);
         Assert.Equal(before, _two.Kernel.ToString());
@@ -84,7 +84,7 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
                         Route.ToPeer(block, Ip.Parse("10.0.0.2"), LinkName.Parse("eth0")).ToString(),
                         StringComparison.Ordinal
                     ),
-            "the other host has a route to it"
+            "the other host has a route to the block"
         );
         Assert.NotEqual(block, await _one.Join("web", "c2"));
     }
@@ -102,12 +102,12 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
         await _one.Start();
         await _two.Start();
 
-        await Eventually.True(() => !_one.View.Host.MustConfirm, "the registry grants again");
+        await Eventually.True(() => !_one.View.Host.MustConfirm, "the registry has recovered");
         await Eventually.True(
             () =>
                 _one.ReadModels.Catalogue.Current.Networks[_network].Blocks.GetValueOrDefault(block).Host
                 == _two.View.Host.Id,
-            "the block is the new identity's"
+            "the new host identity owns the block"
         );
         Assert.NotEqual(block, await _one.Join("web", "c2"));
     }
@@ -121,7 +121,7 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
         await _two.Kill();
         var find = _two.LoseJournal();
         await _two.Start();
-        await Eventually.True(() => _two.View.Endpoints.Count == 1, "the container is an endpoint again");
+        await Eventually.True(() => _two.View.Endpoints.Count == 1, "the container is adopted");
         await _two.Join("web", "c2");
         await _two.Kill();
         find();
@@ -129,12 +129,12 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
         await _two.Start();
 
         Assert.Equal(old, _two.View.Host.Id);
-        await Eventually.True(() => _two.View.Endpoints.Count == 2, "what joined meanwhile is an endpoint too");
+        await Eventually.True(() => _two.View.Endpoints.Count == 2, "the second container is also adopted");
         await Eventually.True(
             () =>
                 _one.ReadModels.Catalogue.Current.Hosts.Keys.Contains(old!.Value)
                 && _one.ReadModels.Catalogue.Current.Hosts.Count == 2,
-            "the host is known by its first id again"
+            "the host is registered under its original ID"
         );
         Assert.All(_two.View.Endpoints.Values, e => Assert.True(e.IsJoined, e.Reason));
         foreach (var line in before.Split('\n'))

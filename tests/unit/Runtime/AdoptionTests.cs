@@ -40,7 +40,7 @@ public sealed class AdoptionTests : IAsyncLifetime
 
         await Eventually.True(
             () => later.All(e => _node.View.Endpoints.ContainsKey(e.Endpoint)),
-            "both are endpoints again"
+            "both containers are adopted"
         );
         foreach (var (was, now) in later.Select(e => (e, _node.View.Endpoints[e.Endpoint])))
         {
@@ -57,8 +57,8 @@ public sealed class AdoptionTests : IAsyncLifetime
             () =>
                 !NodeProblems
                     .List(_node.Context.ReadModels)
-                    .Any(p => p.Contains("journal does not know", StringComparison.Ordinal)),
-            "nothing is left to tell"
+                    .Any(p => p.Contains("missing from this node's journal", StringComparison.Ordinal)),
+            "no unknown container is reported"
         );
         Assert.Equal(
             "10.1.0.4/24",
@@ -81,14 +81,14 @@ public sealed class AdoptionTests : IAsyncLifetime
 
         _node = await _host.Start();
 
-        await Eventually.True(() => _node.View.Endpoints.Keys.SequenceEqual([later.Endpoint]), "it is the only one");
+        await Eventually.True(() => _node.View.Endpoints.Keys.SequenceEqual([later.Endpoint]), "only c2 remains");
         var now = _node.View.Endpoints[later.Endpoint];
         Assert.Equal(("c2", later.Sandbox), (now.Name, now.Sandbox));
         await _node.Agrees();
     }
 
     [Fact]
-    public async Task A_container_in_two_networks_keeps_its_routes_as_they_are()
+    public async Task Adopted_container_in_two_networks_keeps_its_routes()
     {
         await _node.Create("db", "10.2.0.0/24", ("parent", "eth0"));
         var backup = _host.Backup();
@@ -99,7 +99,7 @@ public sealed class AdoptionTests : IAsyncLifetime
 
         _node = await _host.Start();
 
-        await Eventually.True(() => _node.View.Endpoints.Count == 3, "both links are endpoints again");
+        await Eventually.True(() => _node.View.Endpoints.Count == 3, "both links are adopted");
         await _node.Agrees();
         Assert.Equal(before, _host.Kernel.ToString());
     }

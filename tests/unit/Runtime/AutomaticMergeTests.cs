@@ -47,7 +47,7 @@ public sealed class AutomaticMergeTests : MergeScenario
     [Theory]
     [InlineData("123")]
     [InlineData("321")]
-    public async Task Used_standalone_hosts_end_in_the_founders_cluster_in_any_start_order(string order)
+    public async Task Standalone_hosts_with_endpoints_merge_into_the_first_seeds_cluster_in_any_order(string order)
     {
         ClusterHost[] hosts = [H1, H2, H3];
         await Task.WhenAll(
@@ -98,14 +98,14 @@ public sealed class AutomaticMergeTests : MergeScenario
     }
 
     [Fact]
-    public async Task Reinstalled_first_seed_that_founded_alone_merges_back()
+    public async Task Reinstalled_first_seed_that_formed_its_own_cluster_merges_back()
     {
         await Found(H1, H2, H3);
         await H2.Join("web", "b", "10.1.0.11");
         var (cluster, port) = (H2.View.Host.Cluster!.Id, H1.Port);
         await H1.Kill();
         H1.LoseJournal();
-        (H1.Port, H1.Seeds) = (H4.Port, []); // out of the others' reach
+        (H1.Port, H1.Seeds) = (H4.Port, []); // unreachable from the other hosts
         await Found(H1);
         await H1.Join("web", "a", "10.1.0.10");
 

@@ -34,15 +34,15 @@ public sealed class AwaitedConfirmationTests()
         var (node, host) = await StartAgain();
         Time.Advance(TimeSpan.FromSeconds(6));
         host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1));
-        await Eventually.True(() => node.View.Current.Host.Cluster is not null, "it is about to join");
+        await Eventually.True(() => node.View.Current.Host.Cluster is not null, "the cluster is journaled");
 
         Time.Advance(TimeSpan.FromSeconds(4));
-        await Eventually.True(() => node.ReadModels.Confirmation.Current.IsCompleted, "who waits is answered");
+        await Eventually.True(() => node.ReadModels.Confirmation.Current.IsCompleted, "the confirmation wait ends");
         Assert.Equal(RefusalCodes.Fenced, node.ReadModels.Fence?.Code);
 
         node.ReadModels.Compared.Current = new CatalogueCompared(7);
         host.Tell(new HostKnown(Self, Version: 7, LaterIncarnation: 0));
-        await Eventually.True(() => node.ReadModels.Fence is null, "the registry has answered");
+        await Eventually.True(() => node.ReadModels.Fence is null, "the host is no longer fenced");
     }
 
     [Fact]
@@ -59,10 +59,10 @@ public sealed class AwaitedConfirmationTests()
         var (node, host) = await StartAgain();
         node.ReadModels.Cluster.Current = ClusterReadModel.Empty;
         await Is(fenced: true, node, host, after: 12); // the connection is still being opened
-        node.ReadModels.Cluster.Current = ClusterReadModel.Empty with { Problem = "this host looks for its cluster" };
+        node.ReadModels.Cluster.Current = ClusterReadModel.Empty with { Problem = "waiting to rejoin the cluster" };
         await Is(fenced: true, node, host, after: 4);
         host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1));
-        await Eventually.True(() => node.View.Current.Host.Cluster is not null, "it is about to join");
+        await Eventually.True(() => node.View.Current.Host.Cluster is not null, "the cluster is journaled");
         await Is(fenced: true, node, host, after: 20);
         node.ReadModels.Cluster.Current = new([new(Self, "h1", "Up", true, false, IsSelf: true)], null);
         await Is(fenced: true, node, host, after: 9);
@@ -75,7 +75,7 @@ public sealed class AwaitedConfirmationTests()
         var (node, host) = await StartAgain();
         await Is(fenced: false, node, host, after: 20);
         host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1));
-        await Eventually.True(() => node.View.Current.Host.Cluster is not null, "it is about to join");
+        await Eventually.True(() => node.View.Current.Host.Cluster is not null, "the cluster is journaled");
         await Is(fenced: true, node, host, after: 1);
     }
 
@@ -97,7 +97,7 @@ public sealed class AwaitedConfirmationTests()
         await first.GracefulStop(TimeSpan.FromSeconds(15));
         var (node, host) = await Start("another boot");
         Assert.False(node.ReadModels.Confirmation.Current.IsCompleted);
-        node.ReadModels.Cluster.Current = ClusterReadModel.Empty with { Problem = "this host looks for its cluster" };
+        node.ReadModels.Cluster.Current = ClusterReadModel.Empty with { Problem = "waiting to rejoin the cluster" };
         return (node, host);
     }
 

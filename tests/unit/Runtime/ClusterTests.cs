@@ -39,7 +39,7 @@ public sealed class ClusterTests : IAsyncLifetime
     {
         await Eventually.True(
             () => _one.ReadModels.Clock.Current.Offset is not null && _two.ReadModels.Clock.Current.Offset is not null,
-            "both have heard the registry's clock"
+            "both hosts have measured their clock offset"
         );
         Assert.False(_one.ReadModels.Clock.Current.Offset!.Exceeds(TimeSpan.FromSeconds(1)));
         var offset = _two.ReadModels.Clock.Current.Offset!;
@@ -82,14 +82,14 @@ public sealed class ClusterTests : IAsyncLifetime
         Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("c2")));
         await Eventually.True(
             () => !_one.Kernel.ToString().Contains("via 10.0.0.2", StringComparison.Ordinal),
-            "the second incarnation's word counts"
+            "the restarted host's route is withdrawn"
         );
 
         Assert.IsType<NetworkReply>(await _one.Ask(new RemoveNetworkCommand("web")));
         await Eventually.True(() => _two.View.Networks.IsEmpty, "the network is detached from the other host");
         await Eventually.True(
             () => !_two.Kernel.ToString().Contains("proto 213", StringComparison.Ordinal),
-            "no route of ours is left"
+            "all ipvland routes are removed"
         );
     }
 
@@ -130,7 +130,7 @@ public sealed class ClusterTests : IAsyncLifetime
                 _one.ReadModels.Cluster.Current.Members.Any(m =>
                     m.OlderDuplicate is not null && m.Address.EndsWith($":{copy.Port}", StringComparison.Ordinal)
                 ),
-            "the first host sees the copy as one",
+            "the first host detects the duplicate",
             seconds: 60
         );
         await Eventually.True(
@@ -144,7 +144,7 @@ public sealed class ClusterTests : IAsyncLifetime
         await Knows(_one, block, via: "10.0.0.2");
 
         await _two.Stop();
-        await Eventually.True(() => copy.ReadModels.Fence is null, "the copy is confirmed once the host has gone");
+        await Eventually.True(() => copy.ReadModels.Fence is null, "the copy is confirmed after the original stops");
         Assert.Equal(block, await copy.Join("web", "c5"));
     }
 
@@ -162,7 +162,7 @@ public sealed class ClusterTests : IAsyncLifetime
         var lost = await _one.Join("web", "c1");
         await Eventually.True(
             () => _two.ReadModels.Catalogue.Current.Networks[web].Blocks.Count == 2,
-            "the other host has heard of both blocks"
+            "the other host's catalogue has both blocks"
         );
         var version = _two.ReadModels.Catalogue.Current.Version;
 
@@ -174,7 +174,7 @@ public sealed class ClusterTests : IAsyncLifetime
         await Eventually.Nothing(() => _one.ReadModels.Fence is { } fence ? [fence.Text] : []);
         await Eventually.True(
             () => _two.ReadModels.Catalogue.Current.Version > version,
-            "the catalogue goes on above what was seen"
+            "the catalogue version exceeds the version before the restore"
         );
         Assert.Equal([theirs, lost], _two.ReadModels.Catalogue.Current.Networks[web].Blocks.Keys);
         await Eventually.True(() => _one.View.Networks.ContainsKey(web), "the network is attached again");

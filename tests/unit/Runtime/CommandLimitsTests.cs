@@ -47,7 +47,7 @@ public class CommandLimitsTests
         if (which.PropertyType == typeof(string))
             return;
         which.SetValue(asked, ImmutableArray.CreateRange(Enumerable.Repeat("10.0.0.0/8", Huge)));
-        Assert.Contains($"{Huge} are too many", CommandLimits.Check(asked)?.Text, StringComparison.Ordinal);
+        Assert.Contains($"{Huge} exceeds the limit", CommandLimits.Check(asked)?.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -90,8 +90,8 @@ public class CommandLimitsTests
             Domains.Refused(
                 RefusalCodes.RequestInvalid,
                 refusal,
-                $"has {Huge} of them, and may have 1000",
-                "make several networks"
+                $"too many values for network n: {Huge} (maximum 1000)",
+                "Split it into several networks"
             );
             Assert.Single(NetworkSpecReader.Read(l).Refusals);
             Assert.NotNull(

@@ -17,7 +17,7 @@ public class ConcurrencyLimitTests
         var (third, fourth) = (_limit.Enter(CancellationToken.None), _limit.Enter(CancellationToken.None));
         var fifth = await _limit.Enter(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(5));
         Assert.Equal(RefusalCodes.Busy, fifth?.Code);
-        const string Text = "2 tests are under way on this host, and 2 more wait. Nothing was done: ask again";
+        const string Text = "2 tests are in progress on this host, and 2 more are queued. Nothing was changed. Retry";
         Assert.Contains(Text, fifth!.Text, StringComparison.Ordinal);
 
         Assert.False(third.IsCompleted || fourth.IsCompleted);
@@ -37,7 +37,7 @@ public class ConcurrencyLimitTests
         Assert.Null(await _limit.Enter(CancellationToken.None));
         var (third, fourth) = (_limit.Enter(gone.Token), _limit.Enter(CancellationToken.None));
         await gone.CancelAsync();
-        Assert.Contains("has gone", (await third)?.Text, StringComparison.Ordinal);
+        Assert.Contains("client disconnected", (await third)?.Text, StringComparison.Ordinal);
         _limit.Release();
         Assert.Null(await fourth);
     }
@@ -48,7 +48,7 @@ public class ConcurrencyLimitTests
         Assert.Null(await _limit.Enter(CancellationToken.None));
         Assert.Null(await _limit.Enter(CancellationToken.None));
         var third = await _limit.Enter(CancellationToken.None);
-        Assert.Contains("has waited 10 s for its turn", third?.Text, StringComparison.Ordinal);
+        Assert.Contains("timed out after 10 s in the queue", third?.Text, StringComparison.Ordinal);
         Assert.Equal(0, _limit.QueuedCount);
     }
 

@@ -192,7 +192,7 @@ public sealed class CrashTests : IAsyncLifetime
                 };
         Assert.False(
             isDone,
-            $"{command} was answered by more than that it may be asked again, though the node crashed at {point}"
+            $"{command} returned a final result although the node crashed at {point}"
         );
         return next;
     }

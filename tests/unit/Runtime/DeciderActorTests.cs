@@ -81,7 +81,7 @@ public sealed class DeciderActorTests : TestKit
         await Writes(1);
         var second = _tally.Ask<TallyAnswer>(new Take(1), Patience);
         await Show();
-        Assert.False(second.IsCompleted, "the refusal rests on what may never come to be");
+        Assert.False(second.IsCompleted, "the refusal was sent before the events it depends on were persisted");
 
         _gate.Open();
 
@@ -139,7 +139,7 @@ public sealed class DeciderActorTests : TestKit
         answers.Add(_tally.Ask<TallyAnswer>(new Take(1), Patience));
         await Show();
 
-        _tally.Tell(new InvalidOperationException("a mistake"));
+        _tally.Tell(new InvalidOperationException("injected fault"));
 
         Assert.All(await Task.WhenAll(answers), a => Assert.True(RefusalCodes.HasStopped(a.Refusal?.Code)));
     }

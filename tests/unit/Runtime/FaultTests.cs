@@ -198,7 +198,7 @@ public sealed class FaultTests : IAsyncLifetime
 
         var answer = await node.Ask(command);
 
-        Assert.True(node.HasFailed, $"nobody passed {point}");
+        Assert.True(node.HasFailed, $"fault point {point} was not reached");
         var isKnown =
             answer is not Refused { Reasons: [{ Code: RefusalCodes.JournalFailed or RefusalCodes.OutcomeUnknown }] };
         for (var life = 0; life < 2; life++)
@@ -208,7 +208,7 @@ public sealed class FaultTests : IAsyncLifetime
             {
                 Assert.True(
                     isDone(node) == answer is not Refused,
-                    $"life {life}: {answer}, but it is {(isDone(node) ? "" : "not ")}done"
+                    $"after {life} restarts: got {answer}, but the command was {(isDone(node) ? "" : "not ")}applied"
                 );
             }
 

@@ -36,7 +36,7 @@ public class FaultsTests()
         var refusal = Faults.ToRefusal(Sys.Log, new AskTimeoutException("50 s"), "POST /v1/networks", isMutating: true);
         Assert.Equal(RefusalCodes.OutcomeUnknown, refusal.Code);
         const string Text =
-            "POST /v1/networks was not finished in time (50 s), and may have taken effect: look, and ask";
+            "POST /v1/networks timed out (50 s) and may have taken effect. Check the current state before retrying";
         Assert.Contains(Text, refusal.Text, StringComparison.Ordinal);
     }
 
@@ -55,10 +55,10 @@ public class FaultsTests()
     public async Task A_command_without_a_handler_is_an_internal_error()
     {
         await using var host = new TestHost();
-        var refusal = await (await host.Start()).IsRefusedWithoutATrace(new OfNobody());
+        var refusal = await (await host.Start()).IsRefusedWithoutATrace(new UnhandledCommand());
         Assert.Equal(RefusalCodes.InternalError, refusal.Code);
-        Assert.Contains("OfNobody failed by an internal error", refusal.Text, StringComparison.Ordinal);
+        Assert.Contains("UnhandledCommand failed with an internal error", refusal.Text, StringComparison.Ordinal);
     }
 
-    private sealed record OfNobody : INodeCommand;
+    private sealed record UnhandledCommand : INodeCommand;
 }

@@ -14,7 +14,7 @@ public sealed class FirstSeedTests
     private readonly int[] _ports = FreePort.Take(2);
 
     [Fact]
-    public async Task First_seed_waits_for_a_silent_seed_and_founds_once_it_refuses()
+    public async Task First_seed_forms_the_cluster_only_after_an_unresponsive_seed_refuses_connections()
     {
         // Linux drops connection attempts while the accept queue is full.
         using var silent = new TcpListener(IPAddress.Loopback, _ports[1]);
@@ -24,26 +24,26 @@ public sealed class FirstSeedTests
 
         await using var host = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports[0]);
         await RestartWithSeeds(host);
-        await AssertWaits(host, "'ipvlanctl cluster form' to found it now");
+        await AssertWaits(host, "'ipvlanctl cluster form' to create it now");
 
         silent.Stop();
-        await Eventually.True(() => host.ReadModels.Cluster.Current.Registry is not null, "it founds the cluster");
+        await Eventually.True(() => host.ReadModels.Cluster.Current.Registry is not null, "the cluster is created");
     }
 
     [Fact]
-    public async Task Second_seed_founds_nothing_until_an_operator_forms_the_cluster()
+    public async Task Second_seed_waits_until_an_operator_forms_the_cluster()
     {
         await using var host = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports[1]);
         await RestartWithSeeds(host);
-        await AssertWaits(host, "Start ipvland on the first host");
+        await AssertWaits(host, "start ipvland on the first host");
 
         Assert.IsType<HostReply>(await host.Ask(new FormClusterCommand()));
-        await Eventually.True(() => host.ReadModels.Cluster.Current.Members.Length == 1, "it is a member");
+        await Eventually.True(() => host.ReadModels.Cluster.Current.Members.Length == 1, "the host is a member");
     }
 
     private static async Task AssertWaits(ClusterHost host, string advice)
     {
-        await Eventually.True(() => host.ReadModels.Cluster.Current.Problem is not null, "it is searching");
+        await Eventually.True(() => host.ReadModels.Cluster.Current.Problem is not null, "the cluster search starts");
         for (
             var waited = Stopwatch.StartNew();
             waited.Elapsed < ClusterSearch.ResponseTimeout * 1.6;
@@ -56,7 +56,7 @@ public sealed class FirstSeedTests
     private async Task RestartWithSeeds(ClusterHost host)
     {
         await host.Start();
-        await Eventually.True(() => host.View.Host.Cluster?.Members.Length == 1, "it has run standalone");
+        await Eventually.True(() => host.View.Host.Cluster?.Members.Length == 1, "the host runs standalone");
         await host.Stop();
         host.Seeds = _ports;
         await host.Start();

@@ -39,7 +39,7 @@ public sealed class HostAccessTests : IAsyncLifetime
         await Reaches("192.168.1.4");
         await _node.Agrees();
         await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c2"));
-        await Eventually.True(() => _host.Kernel.ToString() == before, "nothing is left");
+        await Eventually.True(() => _host.Kernel.ToString() == before, "the original kernel state is restored");
         await _node.Agrees();
     }
 
@@ -99,6 +99,6 @@ public sealed class HostAccessTests : IAsyncLifetime
                     .Where(l => l.Contains($"dev {Link} proto 213", StringComparison.Ordinal))
                     .Select(l => l.Split(' ')[3])
                     .SequenceEqual(containers.Select(c => c + "/32")),
-            $"the host has routes to {string.Join(", ", containers)} alone"
+            $"the host has routes only to {string.Join(", ", containers)}"
         );
 }

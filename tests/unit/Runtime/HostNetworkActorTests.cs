@@ -58,7 +58,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         node.View.Update(v => v.Apply(endpoint, new EndpointRemoved(At())));
         network.Tell(PeriodicCheck.Instance);
 
-        await Eventually.True(() => node.View.Current.Networks[Network('1')].Holders.Count == 1, "one holder");
+        await Eventually.True(() => node.View.Current.Networks[Network('1')].Holders.Count == 1, "one holder remains");
         Assert.Equal(
             reserved.Address,
             Assert.Single(node.View.Current.Networks[Network('1')].Holders.Values.Single().Addresses)
@@ -123,12 +123,12 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         await AnswersNow("02:00:00:00:00:0a");
         await Eventually.True(
             () => Problems().Contains("02:00:00:00:00:0a", StringComparison.Ordinal),
-            "another answers"
+            "the new MAC address is reported"
         );
         await AnswersNow(null);
         await Eventually.True(
             () => !Problems().Contains("10.1.0.2", StringComparison.Ordinal),
-            "nobody answers any more"
+            "the address conflict clears"
         );
 
         var free = await network.Ask<InterfaceAddress>(new Reserve(Network('1'), IpFamily.V4, I("10.1.0.2")), Patience);

@@ -42,7 +42,7 @@ public sealed class IdentityTests : IAsyncLifetime
     public async Task Isolated_node_loads_its_cached_catalogue()
     {
         var last = _node.Context.ReadModels.Catalogue.Current;
-        await Eventually.True(() => Kept().Equals(last), "the catalogue is kept");
+        await Eventually.True(() => Kept().Equals(last), "the catalogue is cached");
         _host.IsAlone = true;
         _node = await _host.Start();
         Assert.Equal(last, _node.Context.ReadModels.Catalogue.Current);
@@ -52,7 +52,7 @@ public sealed class IdentityTests : IAsyncLifetime
     [Fact]
     public async Task Corrupt_cached_catalogue_does_not_prevent_startup()
     {
-        await Eventually.True(() => Kept().Version > 0, "the catalogue is kept");
+        await Eventually.True(() => Kept().Version > 0, "the catalogue is cached");
         await _host.Stop();
         using (var connection = new SqliteConnection($"Data Source={_host.Journal};Pooling=False"))
         {
@@ -73,7 +73,7 @@ public sealed class IdentityTests : IAsyncLifetime
         (_host.IsAlone, _host.Identity) = (true, "another file");
         _node = await _host.Start();
         var refusal = await _node.IsRefusedWithoutATrace(TestNode.Joining("web", "c2"));
-        Refused(RefusalCodes.Fenced, refusal, "copied, moved or restored", "as soon as the registry has confirmed");
+        Refused(RefusalCodes.Fenced, refusal, "copied, moved or restored", "once the registry confirms");
         await _node.Join("web", "c1"); // already has an address
         Assert.IsType<EndpointReply>(await _node.Ask(new LeaveEndpointCommand("c1")));
 
@@ -100,11 +100,11 @@ public sealed class IdentityTests : IAsyncLifetime
         Assert.NotNull(models.Fence);
         Assert.Empty(models.OwnRoutes);
         Assert.Empty(RouteListBuilder.Build(_node.Context));
-        await follower.Until(_node, () => follower.State.Count == 0, "that the route is gone");
+        await follower.Until(_node, () => follower.State.Count == 0, "the route's removal");
 
         models.Cluster.Current = Self(null);
         Assert.Single(models.OwnRoutes);
-        await follower.Until(_node, () => follower.State.Count == 1, "the route again");
+        await follower.Until(_node, () => follower.State.Count == 1, "the restored route");
     }
 
     [Fact]
@@ -120,8 +120,8 @@ public sealed class IdentityTests : IAsyncLifetime
         Refused(
             RefusalCodes.Fenced,
             Fence.Evaluate(sure, Self("10.0.0.2:4053"), nothing),
-            "the member at 10.0.0.2:4053",
-            "stop one of the two"
+            "cluster member at 10.0.0.2:4053",
+            "Stop one of the two"
         );
         Refused(
             RefusalCodes.Fenced,
@@ -131,8 +131,8 @@ public sealed class IdentityTests : IAsyncLifetime
         Refused(
             RefusalCodes.Fenced,
             Fence.Evaluate(sure, Self(null), new(null, 5)),
-            "start 5 of this host on record",
-            "at start 5"
+            "already recorded start 5",
+            "its start count is 5"
         );
         Refused(
             RefusalCodes.Fenced,
@@ -149,7 +149,7 @@ public sealed class IdentityTests : IAsyncLifetime
                 Self(null),
                 new(new(RefusalCodes.RegistryUnreachable, "it is down"), 0)
             ),
-            "waits for the registry, which says: it is down"
+            "Waiting for the registry: it is down"
         );
     }
 

@@ -97,7 +97,7 @@ internal static class Eventually
         while (!await condition())
         {
             if (DateTimeOffset.UtcNow > until)
-                throw new TimeoutException($"after {Patience} s still wrong:\n{what}");
+                throw new TimeoutException($"Timed out after {Patience} s waiting for: {what}");
             await Task.Delay(Step);
         }
     }
@@ -109,7 +109,7 @@ internal static class Eventually
         while (wrong().ToList() is { Count: > 0 } left)
         {
             if (DateTimeOffset.UtcNow > until)
-                throw new TimeoutException($"after {seconds} s still wrong:\n{string.Join("\n", left)}");
+                throw new TimeoutException($"Timed out after {seconds} s. Pending:\n{string.Join("\n", left)}");
             await Task.Delay(Step);
         }
     }

@@ -43,25 +43,25 @@ public sealed class LostRegistryTests : IAsyncLifetime
             .Network;
         await Eventually.True(
             () => _two.View.Networks.ContainsKey(network) && _three.View.Networks.ContainsKey(network),
-            "the network is everywhere"
+            "the network is attached on all hosts"
         );
         await _one.Join("web", "c1");
         var block = await _three.Join("web", "c3");
         await Eventually.True(
             () => _two.ReadModels.Catalogue.Current.Networks[network].Blocks.ContainsKey(block),
-            "all know of it"
+            "h2's catalogue has h3's block"
         );
         await _one.Kill();
         await Eventually.True(
             () => _three.ReadModels.Cluster.Current.Members.Any(m => !m.Reachable),
-            "the registry's host is out of reach"
+            "the registry host is unreachable"
         );
 
         var refused = Assert.IsType<Refused>(await _three.Ask(new ForgetHostCommand("h1")));
         Assert.Contains("ipvlanctl cluster promote", Assert.Single(refused.Reasons).Text, StringComparison.Ordinal);
         await Eventually.True(
             () => _three.ReadModels.Cluster.Current.Members.Length == 2,
-            "the lost host does not count as a member"
+            "the lost host is no longer a member"
         );
         await _two.Stop();
         _two.Seeds = [_two.Port, _three.Port];
@@ -74,7 +74,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
                 _two.ReadModels.Catalogue.Current is var now
                 && !now.Hosts.Values.Any(h => h.Name == "h1")
                 && now.Networks[network].Blocks.Count == 1,
-            "what the lost host had is taken from it",
+            "the lost host is unregistered and its block is reclaimed",
             seconds: 60
         );
         Assert.Equal(
@@ -88,13 +88,13 @@ public sealed class LostRegistryTests : IAsyncLifetime
         await _one.Start();
         await Eventually.True(
             () => _one.ReadModels.Cluster.Current.Members.Count(m => m is { Status: "Up", Reachable: true }) == 3,
-            "it is a member again",
+            "h1 rejoins the cluster",
             seconds: 90
         );
         Assert.Equal(_two.ReadModels.Cluster.Current.Registry, _one.ReadModels.Cluster.Current.Registry);
-        await Eventually.True(() => _one.ReadModels.Fence is null, "the registry has confirmed what it owns");
+        await Eventually.True(() => _one.ReadModels.Fence is null, "the registry has confirmed h1's blocks");
         Assert.Contains(NodeProblems.List(_one.ReadModels), p =>
-            p.Contains("another host has taken the registry over", StringComparison.Ordinal)
+            p.Contains("another host has taken over the registry", StringComparison.Ordinal)
         );
         var again = await _one.Join("web", "c4");
         Assert.False(again.Overlaps(taken) || again.Overlaps(block));
@@ -116,7 +116,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
         );
         await ForgetTheLostHost();
         Assert.DoesNotContain(NodeProblems.List(_two.ReadModels), p =>
-            p.Contains("another host has taken the registry over", StringComparison.Ordinal)
+            p.Contains("another host has taken over the registry", StringComparison.Ordinal)
         );
     }
 
@@ -125,10 +125,10 @@ public sealed class LostRegistryTests : IAsyncLifetime
         await Eventually.True(
             () =>
                 _three.ReadModels.Registration.Current.Refusal?.Text.Contains(
-                    "it waits for h1;",
+                    "Waiting for h1.",
                     StringComparison.Ordinal
                 ) == true,
-            "the new registry lacks nothing but the lost host's word",
+            "the new registry is waiting only for the lost host's report",
             seconds: 90
         );
         Assert.Equal("h1", Assert.IsType<HostReply>(await _three.Ask(new ForgetHostCommand("h1"))).Name);

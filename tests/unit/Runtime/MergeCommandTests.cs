@@ -35,7 +35,7 @@ public sealed class MergeCommandTests : MergeScenario
     }
 
     [Fact]
-    public async Task Hosts_that_were_down_or_are_restored_from_before_the_merge_follow()
+    public async Task Hosts_that_were_down_or_restored_from_an_older_backup_join_the_merged_cluster()
     {
         H3.AutoMerge = H4.AutoMerge = false;
         await Task.WhenAll(Found(H1), Found(H3, H4));

@@ -80,7 +80,7 @@ public abstract class MergeScenario : IAsyncLifetime
                     .Routes.Where(r => r.Destination.Contains(address) && r.Table == 0)
                     .MaxBy(r => r.Destination.Length)
                 where route?.NextHop?.ToString() != $"10.0.0.{owner.Machine[1..]}"
-                select $"{host.Machine} routes {address} of {owner.Machine} by {route}",
+                select $"{host.Machine} routes {address} on {owner.Machine} incorrectly: {route}",
             seconds: 30
         );
 
@@ -92,7 +92,7 @@ public abstract class MergeScenario : IAsyncLifetime
             () =>
                 new[] { string.Join(' ', host.ReadModels.ClusterConflicts.Current.Select(c => $"{c.Text} {c.Advice}")) }
                     .Where(all => !all.Contains(text, StringComparison.Ordinal))
-                    .Select(all => $"{host.Machine} reports '{all}', without '{text}'"),
+                    .Select(all => $"expected {host.Machine} to report '{text}', got '{all}'"),
             seconds: 30
         );
 

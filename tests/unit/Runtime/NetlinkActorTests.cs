@@ -29,7 +29,7 @@ public sealed class NetlinkActorTests : TestKit
         using var held = new ManualResetEventSlim();
         _kernelGate.BeforeApply = _ => held.Wait(Patience);
         var first = Apply(Guard(0));
-        await Eventually.True(() => _kernelGate.Batches.Length == 1, "the lane is in the kernel");
+        await Eventually.True(() => _kernelGate.Batches.Length == 1, "the worker is applying the first batch");
 
         var second = Apply(Guard(1), Guard(0));
         var third = Apply(Guard(2));
@@ -48,7 +48,7 @@ public sealed class NetlinkActorTests : TestKit
         using var held = new ManualResetEventSlim();
         _kernelGate.BeforeApply = _ => held.Wait(Patience);
         var first = Apply(Guard(0));
-        await Eventually.True(() => _kernelGate.Batches.Length == 1, "the lane is in the kernel");
+        await Eventually.True(() => _kernelGate.Batches.Length == 1, "the worker is applying the first batch");
         var second = Apply(Guard(1));
         var look = _lane.Ask<ObservedKernel>(new ObserveKernel([]), Patience);
         held.Set();

@@ -90,12 +90,12 @@ public sealed class NetworksActorTests : TestKit
     {
         var one = Entry("one", "10.1.0.0/24");
         Tell((One, one));
-        await Eventually.True(() => _node.View.Current.Networks.ContainsKey(One), "it is attached");
+        await Eventually.True(() => _node.View.Current.Networks.ContainsKey(One), "the network is attached");
         await Detach();
         Assert.Empty(_node.ReadModels.Catalogue.Current.Networks);
 
         Tell((One, one));
-        await Eventually.True(() => _node.ReadModels.Compared.Current.Version == _version, "it is taken in");
+        await Eventually.True(() => _node.ReadModels.Compared.Current.Version == _version, "the update is processed");
         Assert.Empty(_node.ReadModels.Catalogue.Current.Networks);
     }
 
@@ -122,7 +122,7 @@ public sealed class NetworksActorTests : TestKit
         var answer = Detach();
         await Task.WhenAny(answer, Task.Delay(200));
         Journal.BeforeReplay = static _ => Task.CompletedTask;
-        await AfterSomePasses(() => answer.IsCompletedSuccessfully, "the answer");
+        await AfterSomePasses(() => answer.IsCompletedSuccessfully, "the detach request completes");
         Assert.Empty(_node.View.Current.Networks);
     }
 
@@ -147,7 +147,7 @@ public sealed class NetworksActorTests : TestKit
     {
         var (one, two) = (Entry("one", "10.1.0.0/24"), Entry("two", "10.2.0.0/24"));
         Tell((One, one), (Two, two));
-        await Eventually.True(() => _node.View.Current.Networks.Count == 2, "both are attached");
+        await Eventually.True(() => _node.View.Current.Networks.Count == 2, "both networks are attached");
         Tell((One, one), (Two, two));
         await Processed();
         _compared.Clear();

@@ -34,7 +34,7 @@ public sealed class NodeTests : IAsyncLifetime
             await _node.Join("web", _host.Container($"c{n}"));
         Assert.Single(_node.View.Networks[network].Blocks);
         await _node.Join("web", _host.Container("c7"));
-        await Eventually.True(() => _node.View.Networks[network].Blocks.Count == 2, "a second block");
+        await Eventually.True(() => _node.View.Networks[network].Blocks.Count == 2, "a second block is claimed");
         await _node.Agrees();
     }
 
@@ -349,7 +349,7 @@ public sealed class NodeTests : IAsyncLifetime
                 is var (attached, waiting)
             && attached + waiting == 2 * Parents
                 ? []
-                : [$"{attached} are attached and {waiting} wait"]
+                : [$"{attached} networks are attached and {waiting} are waiting"]
         );
         Assert.Equal(Parents, _node.View.Networks.Values.Select(n => n.Parent!.Name).Distinct().Count());
         Assert.Equal(Parents, _node.View.Networks.Count);

@@ -32,7 +32,7 @@ public sealed class OneClusterTests : IAsyncLifetime
         await AreOne(_hosts);
         await Eventually.True(
             () => _hosts.All(h => h.View.Host.Cluster?.Members.Length == 3),
-            "each host remembers all"
+            "every host has journaled all three members"
         );
         _alone.Clear(); // the first host was alone until the others started
     }
@@ -80,7 +80,7 @@ public sealed class OneClusterTests : IAsyncLifetime
     /// removed.
     /// </summary>
     [Fact]
-    public async Task A_host_comes_back_while_another_is_still_down()
+    public async Task Restarted_host_rejoins_while_another_is_still_down()
     {
         await Task.WhenAll(_hosts[1].Kill(), _hosts[2].Kill());
         await _hosts[1].Start();
@@ -111,7 +111,7 @@ public sealed class OneClusterTests : IAsyncLifetime
                 return others
                     .Select(h => h.ReadModels.Cluster.Current)
                     .Where(c => !c.Members.Any(m => IsFirst(m.Address)))
-                    .Select(c => $"not a member with the first: {string.Join(", ", c.Members)} {c.Problem}");
+                    .Select(c => $"not in h1's cluster: {string.Join(", ", c.Members)} {c.Problem}");
             },
             seconds: 30
         );
@@ -127,8 +127,8 @@ public sealed class OneClusterTests : IAsyncLifetime
         await Task.WhenAll(_hosts.Select(h => h.Kill()));
         await _hosts[0].Start();
         await Eventually.True(
-            () => Problems(_hosts[0]).Contains("looks for its cluster since", StringComparison.Ordinal),
-            "it says so"
+            () => Problems(_hosts[0]).Contains("waiting to rejoin its cluster (since", StringComparison.Ordinal),
+            "h1 reports that it is waiting to rejoin"
         );
         Assert.True(Problems(_hosts[0]).Contains("h2 at 127.0.0.1:", StringComparison.Ordinal), Problems(_hosts[0]));
         for (
@@ -143,7 +143,7 @@ public sealed class OneClusterTests : IAsyncLifetime
         Assert.Equal(RefusalCodes.RegistryUnreachable, Assert.Single(refused.Reasons).Code);
         await Eventually.True(
             () => _hosts[0].ReadModels.Cluster.Current.Registry is not null,
-            "half of the two that are left, with the registry, is enough"
+            "the registry host re-forms the cluster as one of two remaining hosts"
         );
     }
 

@@ -78,7 +78,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("c2")));
         await Eventually.True(
             () => _one.View.Networks[_network].Blocks[Prefix.Parse("10.1.0.0/26")].Lent.IsEmpty,
-            "the address is back"
+            "the borrowed address is returned"
         );
         Assert.DoesNotContain(Prefix.Parse("10.1.0.9/32"), _two.View.Networks[_network].Blocks.Keys);
     }
@@ -112,19 +112,19 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         Assert.Equal([Prefix.Parse("10.9.0.13/32"), Prefix.Parse("10.9.0.14/32")], borrowed.Order());
         var refused = Assert.IsType<Refused>(await _two.TryJoin("small", "b3"));
         Assert.Equal(RefusalCodes.AddressesExhausted, Assert.Single(refused.Reasons).Code);
-        Assert.Contains("remove endpoints of it on this host", refused.Reasons[0].Text, StringComparison.Ordinal);
+        Assert.Contains("Remove some of its endpoints on this host", refused.Reasons[0].Text, StringComparison.Ordinal);
 
         Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("b1")));
         await Eventually.True(
             () => _two.ReadModels.Catalogue.Current.Networks[small].Blocks.Count == 5,
-            "one address is back"
+            "one borrowed address is returned"
         );
         Assert.Contains(await _two.Join("small", "b3"), borrowed);
         foreach (var endpoint in new[] { "b2", "b3" })
             Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand(endpoint)));
         await Eventually.True(
             () => _one.View.Networks[small].Blocks.Values.All(b => b.Lent.IsEmpty),
-            "both addresses are back"
+            "both borrowed addresses are returned"
         );
         Assert.Empty(_two.View.Networks[small].Blocks);
     }
@@ -145,7 +145,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         Assert.Equal(["10.0.0.3/24"], _one.View.GetEndpoints(lan).Single().Addresses.Select(a => a.ToString()));
         var refused = Assert.IsType<Refused>(await _one.TryJoin("lan", "c4", "10.0.0.2"));
         Assert.Contains(
-            "10.0.0.2 is an address of host h2 itself",
+            "10.0.0.2 belongs to host h2",
             Assert.Single(refused.Reasons).Text,
             StringComparison.Ordinal
         );
@@ -157,7 +157,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         var block = await _two.Join("web", "c2");
         await Eventually.True(
             () => _one.ReadModels.Catalogue.Current.Networks[_network].Blocks.ContainsKey(block),
-            "the registry's word is here"
+            "h1's catalogue has h2's block"
         );
         var alive = Assert.IsType<Refused>(await _one.Ask(new ForgetHostCommand("h2")));
         Assert.Equal(RefusalCodes.HostAlive, Assert.Single(alive.Reasons).Code);
@@ -165,22 +165,22 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         await _two.Stop();
         await Eventually.True(
             () => _one.ReadModels.Cluster.Current.Members.All(m => m.Reachable == m.IsSelf),
-            "the other host is out of reach"
+            "the other host is unreachable"
         );
         Assert.Equal("h2", Assert.IsType<HostReply>(await _one.Ask(new ForgetHostCommand("h2"))).Name);
         await Eventually.True(
             () => !_one.Kernel.ToString().Contains("via 10.0.0.2", StringComparison.Ordinal),
-            "its route is withdrawn"
+            "the route to h2 is withdrawn"
         );
         await Eventually.True(
             () => _one.ReadModels.Cluster.Current.Members.Length == 1,
-            "what cannot come back is no member any more"
+            "the forgotten host is no longer a member"
         );
 
         await _two.Start();
         await Eventually.True(
             () => _two.View.Networks[_network].Lost.ContainsKey(block),
-            "it knows that its block was taken"
+            "h2 records its block as lost"
         );
         await Eventually.True(
             () => _two.View.Endpoints.Values.Single().Stage == EndpointStage.Left,
@@ -192,7 +192,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         Assert.Equal(RefusalCodes.Fenced, Assert.Single(fenced.Reasons).Code);
 
         Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("c2")));
-        await Eventually.True(() => _two.ReadModels.Catalogue.Current.Hosts.Count == 2, "it is registered again");
+        await Eventually.True(() => _two.ReadModels.Catalogue.Current.Hosts.Count == 2, "h2 is registered again");
         Assert.NotEqual(block, await _two.Join("web", "c2"));
     }
 
@@ -217,7 +217,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         await _two.Stop();
         await Eventually.True(
             () => _one.ReadModels.Cluster.Current.Members.All(m => m.Reachable == m.IsSelf),
-            "the other host is out of reach"
+            "the other host is unreachable"
         );
         var id = _one.ReadModels.Catalogue.Current.Hosts.Single(h => h.Value.Name == "h2").Key.ToString();
         Assert.IsType<HostReply>(await _one.Ask(new ForgetHostCommand(id[..12]))); // an ID prefix is accepted
@@ -243,11 +243,11 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
             () =>
                 _one.ReadModels.Cluster.Current.Members is { Length: 2 } all
                 && all.All(m => m is { Reachable: true, Status: "Up" }),
-            "the member at the old address is gone, and the new one is one of two"
+            "the member at the new address replaces the old one"
         );
         await Eventually.True(
             () => _two.ReadModels.Fence is null,
-            "the host has heard so too, which it does when it registers next"
+            "h2 registers again and is no longer fenced"
         );
         await _two.Join("web", "c3");
     }
@@ -269,14 +269,14 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         Assert.DoesNotContain("proto 213", _two.Kernel.ToString(), StringComparison.Ordinal);
         await Eventually.True(
             () => _one.ReadModels.Catalogue.Current is { Hosts.Count: 1 } c && c.Networks[_network].Blocks.IsEmpty,
-            "the registry has taken everything back"
+            "h2 is unregistered and its blocks are released"
         );
-        await Eventually.True(() => _one.ReadModels.Cluster.Current.Members.Length == 1, "it is no member any more");
+        await Eventually.True(() => _one.ReadModels.Cluster.Current.Members.Length == 1, "h2 is no longer a member");
         Assert.IsType<Refused>(await _two.Ask(TestNode.Joining("web", "c2")));
 
         await _two.Stop();
         await _two.Start();
-        await Eventually.True(() => _two.View.Networks.ContainsKey(_network), "started again, it is as good as any");
+        await Eventually.True(() => _two.View.Networks.ContainsKey(_network), "h2 attaches the network again");
         await _two.Join("web", "c2");
     }
 }

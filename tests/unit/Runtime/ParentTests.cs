@@ -41,7 +41,7 @@ public sealed class ParentTests : IAsyncLifetime
         var network = await Create(("parent", "eth0"), ("parent@h2", "ens5"));
         await Eventually.True(
             () => _two.ReadModels.AttachFailures.Current.ContainsKey(network),
-            "h2 says what it waits for"
+            "h2 reports the attach failure"
         );
         var why = _two.ReadModels.AttachFailures.Current[network];
         Assert.Equal(RefusalCodes.ParentMissing, why.Code);
@@ -55,7 +55,7 @@ public sealed class ParentTests : IAsyncLifetime
 
         await Eventually.True(
             () => _two.View.Networks.ContainsKey(network) && _two.ReadModels.AttachFailures.Current.IsEmpty,
-            "h2 has attached it"
+            "h2 has attached the network"
         );
         var there = await _two.Join("web", "c2");
         await Shows(_two, $"{here} via 10.0.0.1 dev ens5");
@@ -66,7 +66,7 @@ public sealed class ParentTests : IAsyncLifetime
     public async Task Routes_are_withdrawn_while_the_parent_is_down_or_missing()
     {
         var network = await Create(("parent", "eth0"));
-        await Eventually.True(() => _two.View.Networks.ContainsKey(network), "h2 has attached it");
+        await Eventually.True(() => _two.View.Networks.ContainsKey(network), "h2 has attached the network");
         var there = await _two.Join("web", "c2");
         await Shows(_one, $"{there} via 10.0.0.2 dev eth0");
 
@@ -97,7 +97,7 @@ public sealed class ParentTests : IAsyncLifetime
     public async Task Parent_address_change_is_advertised_immediately()
     {
         await Create(("parent", "eth0"));
-        await Eventually.True(() => !_two.View.Networks.IsEmpty, "h2 has attached it");
+        await Eventually.True(() => !_two.View.Networks.IsEmpty, "h2 has attached the network");
         var there = await _two.Join("web", "c2");
         await Shows(_one, $"{there} via 10.0.0.2 dev eth0");
         _two.Kernel.AddAddress("eth0", "10.0.0.9/24");
@@ -118,7 +118,7 @@ public sealed class ParentTests : IAsyncLifetime
     private Task NoProblem(NetworkId network) =>
         Eventually.True(
             () => !_two.ReadModels.Kernel.Current.Problems.Any(p => p.Networks.Contains(network)),
-            "nothing is wrong with the network any more"
+            "the network's problems clear"
         );
 
     private static Task Shows(ClusterHost host, string text) =>
@@ -128,5 +128,5 @@ public sealed class ParentTests : IAsyncLifetime
         );
 
     private static Task ShowsNot(ClusterHost host, string text) =>
-        Eventually.True(() => !host.Kernel.ToString().Contains(text, StringComparison.Ordinal), $"no '{text}'");
+        Eventually.True(() => !host.Kernel.ToString().Contains(text, StringComparison.Ordinal), $"'{text}' is gone");
 }

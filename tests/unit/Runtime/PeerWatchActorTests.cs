@@ -47,21 +47,21 @@ public sealed class PeerWatchActorTests : TestKit
         Start(_echo.Open);
         await Becomes(
             _ => _echo.Asked.Contains((Hop.Address, _kernel.Observe([]).Link(Hop.Link)!.Index)),
-            "it is asked"
+            "the hop is probed"
         );
         Assert.Empty(_node.ReadModels.Peers.Current.Dead);
 
         _echo.Answers = false;
         _kernel.SetNeighbour(Hop, NeighbourState.Failed);
-        await Becomes(b => b.Dead.SetEquals([Hop]), "dead");
+        await Becomes(b => b.Dead.SetEquals([Hop]), "the hop is marked dead");
 
         _kernel.SetNeighbour(Hop, NeighbourState.Reachable);
-        await Becomes(b => b.Dead.IsEmpty, "alive by the kernel's word");
+        await Becomes(b => b.Dead.IsEmpty, "a reachable neighbour entry revives the hop");
 
         _kernel.SetNeighbour(Hop, NeighbourState.Failed);
-        await Becomes(b => b.Dead.SetEquals([Hop]), "dead again");
+        await Becomes(b => b.Dead.SetEquals([Hop]), "the hop is marked dead again");
         _echo.Answers = true;
-        await Becomes(b => b.Dead.IsEmpty, "alive by the daemon's word");
+        await Becomes(b => b.Dead.IsEmpty, "a probe reply revives the hop");
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class PeerWatchActorTests : TestKit
     {
         _echo.Answers = false;
         Start(_echo.Open);
-        await Becomes(_ => _echo.Asked.Count > 30, "it has been asked often");
+        await Becomes(_ => _echo.Asked.Count > 30, "the hop is probed repeatedly");
         Assert.Empty(_node.ReadModels.Peers.Current.Dead);
     }
 
@@ -79,11 +79,11 @@ public sealed class PeerWatchActorTests : TestKit
         _echo.Answers = false;
         _kernel.SetNeighbour(Hop, NeighbourState.Failed);
         Start(_echo.Open);
-        await Becomes(b => !b.Dead.IsEmpty, "dead");
+        await Becomes(b => !b.Dead.IsEmpty, "the hop is marked dead");
         for (var number = 0UL; number < 1000; number++)
             _echo.Answer(number);
         var asked = _echo.Asked.Count;
-        await Becomes(_ => _echo.Asked.Count > asked + 3, "time has passed");
+        await Becomes(_ => _echo.Asked.Count > asked + 3, "more probes are sent");
         Assert.NotEmpty(_node.ReadModels.Peers.Current.Dead);
     }
 
@@ -95,10 +95,10 @@ public sealed class PeerWatchActorTests : TestKit
         _echo.Answers = false;
         _kernel.SetNeighbour(Hop, NeighbourState.Failed);
         Start(_echo.Open);
-        await Becomes(_ => _echo.Asked.Count > 10, "it has been asked often");
+        await Becomes(_ => _echo.Asked.Count > 10, "the hop is probed repeatedly");
         Assert.Empty(_node.ReadModels.Peers.Current.Dead);
         failing = false;
-        await Becomes(b => !b.Dead.IsEmpty, "dead");
+        await Becomes(b => !b.Dead.IsEmpty, "the hop is marked dead");
     }
 
     [Fact]
@@ -106,9 +106,9 @@ public sealed class PeerWatchActorTests : TestKit
     {
         var taken = true;
         Start(answered => taken ? throw new IOException("UDP port 4054 cannot be used") : _echo.Open(answered));
-        await Becomes(b => b.Problem.Contains("4054", StringComparison.Ordinal), "it is told");
+        await Becomes(b => b.Problem.Contains("4054", StringComparison.Ordinal), "the port conflict is reported");
         taken = false;
-        await Becomes(b => b.Problem.Length == 0 && !_echo.Asked.IsEmpty, "it is open");
+        await Becomes(b => b.Problem.Length == 0 && !_echo.Asked.IsEmpty, "the port opens and probing starts");
     }
 
     [Fact]
@@ -130,7 +130,7 @@ public sealed class PeerWatchActorTests : TestKit
         }
 
         _node.ReadModels.Cluster.Current = ClusterReadModel.Empty;
-        await Becomes(b => b.GetState(Peer) == PeerState.Stale, "stale");
+        await Becomes(b => b.GetState(Peer) == PeerState.Stale, "the peer is stale");
         Assert.Empty(_node.ReadModels.Peers.Current.Dead);
     }
 

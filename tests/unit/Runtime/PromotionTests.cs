@@ -86,7 +86,7 @@ public sealed class PromotionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Previous_registry_host_stays_ordinary_after_losing_its_data()
+    public async Task Previous_registry_host_stays_demoted_after_losing_its_data()
     {
         await Promote(_two);
         await _one.Stop();
@@ -156,7 +156,7 @@ public sealed class PromotionTests : IAsyncLifetime
         await _one.Stop();
         _one.Restore(backup);
         await _one.Start();
-        await Eventually.True(() => _one.View.Host.IsReplaced, "h1 has given the registry up");
+        await Eventually.True(() => _one.View.Host.IsReplaced, "h1 has given up the registry role");
     }
 
     [Fact]
@@ -191,7 +191,7 @@ public sealed class PromotionTests : IAsyncLifetime
         await Eventually.True(() => _two.ReadModels.Cluster.Current.Members.Length == 2, "h3 has left");
         var refusal = Assert.Single(Assert.IsType<Refused>(await Request(_two)).Reasons);
         Assert.Equal(RefusalCodes.HostUnreachable, refusal.Code);
-        Assert.Contains("without h3", refusal.Text, StringComparison.Ordinal);
+        Assert.Contains("these hosts are unreachable: h3", refusal.Text, StringComparison.Ordinal);
         Assert.All(All, h => Assert.Null(h.View.Host.Promotion));
     }
 

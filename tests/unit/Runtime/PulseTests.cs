@@ -66,7 +66,7 @@ public sealed class PulseTests : IAsyncLifetime
                     _system.EventStream.Publish(KernelReport.Empty); // the actor may not be subscribed yet
                 return _beats >= times;
             },
-            "it does not beat"
+            "a heartbeat is sent"
         );
         await Task.Delay(100);
         _beats = times;

@@ -56,7 +56,7 @@ public sealed partial class ReconcilerTests
         _reconciler.Tell(new KernelChanged(KernelChanges.All)); // overrun: notifications were lost
         await Processed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
-        await Eventually.True(() => _kernel.Observations > looks, "a look");
+        await Eventually.True(() => _kernel.Observations > looks, "the kernel is scanned");
     }
 
     [Fact]
@@ -71,12 +71,12 @@ public sealed partial class ReconcilerTests
         {
             _reconciler.Tell(n % 2 == 0 ? Routes([Peer]) : Routes([], Peer));
             await Processed();
-            Assert.True(_kernel.Observations == looks || n >= 119, $"{n * 500} ms");
+            Assert.True(_kernel.Observations == looks || n >= 119, $"unexpected scan after {n * 500} ms");
             Clock.Advance(TimeSpan.FromMilliseconds(500));
             await Processed();
         }
 
-        await Eventually.True(() => _kernel.Observations > looks, "a look although there was no pause");
+        await Eventually.True(() => _kernel.Observations > looks, "the kernel is scanned despite continuous changes");
     }
 
     [Fact]

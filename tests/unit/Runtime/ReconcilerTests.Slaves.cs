@@ -12,7 +12,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 public sealed partial class ReconcilerTests
 {
     [Fact]
-    public async Task A_plug_waits_for_the_pass_and_is_not_done_twice()
+    public async Task Plug_waits_for_a_running_pass_and_creates_the_link_once()
     {
         Attach("eth0");
         using var held = new ManualResetEventSlim();
@@ -48,7 +48,7 @@ public sealed partial class ReconcilerTests
         await Processed();
         var plug = Plug(fresh: true);
         await Processed();
-        Happened(new EndpointJoinFailed(At, "the kernel did not answer"));
+        Happened(new EndpointJoinFailed(At, "the kernel request timed out"));
         Happened(new EndpointRemoved(At));
         held.Set();
 
@@ -67,7 +67,7 @@ public sealed partial class ReconcilerTests
         _kernelGate.BeforeApply = _ => held.Wait(Patience);
         var plug = Plug(fresh: true);
         await Processed();
-        Happened(new EndpointJoinFailed(At, "the kernel did not answer"));
+        Happened(new EndpointJoinFailed(At, "the kernel request timed out"));
         Happened(new EndpointRemoved(At));
         held.Set();
 

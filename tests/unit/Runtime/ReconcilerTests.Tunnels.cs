@@ -56,7 +56,7 @@ public sealed partial class ReconcilerTests
         await Eventually.True(
             () =>
                 _kernel.Observe([]).Tunnels?.Hops.SetEquals(routes.Select(r => TunnelHop.FromRoute(r)!.Value)) == true,
-            "the tunnels follow the routes"
+            "the tunnels match the routes"
         );
     }
 }

@@ -150,7 +150,7 @@ public sealed partial class ReconcilerTests : TestKit
         _reconciler.Tell(Routes([other], Peer));
         await Eventually.True(
             () => _kernel.ToString().Contains(other.ToString(), StringComparison.Ordinal),
-            "the route takes the other's place"
+            "the new route replaces the old one"
         );
         Assert.Equal(looks, _kernel.Observations);
         Assert.Equal(0, (await Pass()).Writes);
@@ -164,7 +164,7 @@ public sealed partial class ReconcilerTests : TestKit
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
         _kernel.FailNext(op => op is AddRoute, Errno.Fault(Errno.ENOBUFS, "injected"));
         _reconciler.Tell(Routes([Peer]));
-        await Eventually.True(() => _kernel.Attempts > 0, "it is tried");
+        await Eventually.True(() => _kernel.Attempts > 0, "the route change is attempted");
         await Processed();
         await AwaitAssertAsync(
             async () =>
@@ -191,7 +191,7 @@ public sealed partial class ReconcilerTests : TestKit
         Assert.Equal(0, (await pass).Writes);
         await Eventually.True(
             () => _kernel.ToString().Contains(Peer.ToString(), StringComparison.Ordinal),
-            "the route is there"
+            "the route is installed"
         );
         Assert.Equal(0, (await Pass()).Writes);
     }

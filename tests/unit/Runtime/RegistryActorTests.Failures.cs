@@ -32,7 +32,7 @@ public sealed partial class RegistryActorTests
     public async Task Network_actor_exception_stops_the_registry_without_losing_state()
     {
         await Create(Id('a'), "web");
-        (_crashAt, _crash) = ("block-claim.journaled", new InvalidOperationException("a mistake"));
+        (_crashAt, _crash) = ("block-claim.journaled", new InvalidOperationException("injected fault"));
         _ = Claim(Two, Id('a'));
         await HasStopped();
         _crashAt = "";
@@ -76,11 +76,11 @@ public sealed partial class RegistryActorTests
     {
         var two = CreateTestProbe();
         _hosts.Known[Two] = two;
-        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
+        Refused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
         await two.ExpectMsgAsync<HostReportRequest>(Patience);
         Gate.Of(Sys).Refused = typeof(ClaimRecovered);
         _hosts.Known[One] = Sys.ActorOf(Props.Create<Willing>(One));
-        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(One), "h1", 1)));
+        Refused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(One), "h1", 1)));
 
         var blocks = PrefixMap<BlockOwner>.Empty.Add(Prefix.Parse("10.1.0.0/28"), new(Two, 4));
         var seen = Seen(version: 20);
@@ -102,7 +102,7 @@ public sealed partial class RegistryActorTests
         _hosts.Known.Remove(One);
         Gate.Of(Sys).Refused = null;
         Start();
-        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
+        Refused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
     }
 
     private async Task StartsAgain()

@@ -117,7 +117,7 @@ public sealed partial class RegistryActorTests
     /// <summary>Injects a fault and asserts that the caller promptly learns that the outcome is unknown.</summary>
     private async Task Fails(string point, Func<Task<IClusterMessage>> request)
     {
-        (_crashAt, _crash) = (point, new InvalidOperationException("a mistake"));
+        (_crashAt, _crash) = (point, new InvalidOperationException("injected fault"));
         var refusal = Assert.IsType<RegistryRefused>(await request().WaitAsync(TimeSpan.FromSeconds(5))).Reason;
         Assert.True(
             RefusalCodes.HasStopped(refusal.Code) || point.StartsWith("host-forget", StringComparison.Ordinal),

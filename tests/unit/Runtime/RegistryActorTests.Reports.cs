@@ -21,7 +21,7 @@ public sealed partial class RegistryActorTests
         Assert.True(parts.Length > 3);
         Assert.All(parts, p => Assert.True(p.Part.Changes.Sum(c => c.Bytes) < 64_000));
 
-        Refused("grants nothing", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
+        Refused("accepts no changes", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
         await Wanted(0);
         two.Reply(HostReportParts.Split(Two, Seen(version: 4_999))[0]); // part of an older report
         await Wanted(1);
@@ -34,19 +34,19 @@ public sealed partial class RegistryActorTests
             if (n == 1)
             {
                 await Wanted(2); // dropped; the next registration requests it again
-                Refused("grants nothing", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
+                Refused("accepts no changes", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
             }
 
             if (n < parts.Length - 1)
                 await Wanted(n + 1);
         }
 
-        Refused("grants nothing", await Ask(new RegisterHostRequest(At(One), "h1", 1)));
+        Refused("accepts no changes", await Ask(new RegisterHostRequest(At(One), "h1", 1)));
         await one.ExpectMsgAsync<HostReportRequest>(Patience);
         one.Reply(HostReportParts.Split(One, Domain.Registry.Catalogue.Empty).Single());
         await Eventually.True(
             async () => await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)) is HostKnown,
-            "the registry grants again"
+            "the registry has recovered"
         );
         Assert.Equal(Blocks, Assert.Single((await Catalogue()).Networks).Value.Blocks.Count);
 
@@ -61,7 +61,7 @@ public sealed partial class RegistryActorTests
         await Stop();
         _node.ReadModels.Catalogue.Current = Seen(version: 5_000);
         Start();
-        Refused("grants nothing", await Claim(Two, Id('a')));
+        Refused("accepts no changes", await Claim(Two, Id('a')));
         await _published.ExpectNoMsgAsync(TimeSpan.Zero);
     }
 
@@ -72,7 +72,7 @@ public sealed partial class RegistryActorTests
         await Stop();
         _node.ReadModels.Catalogue.Current = Seen(version: 5_000);
         _registry = Sys.ActorOf(Props.Create<RegistryActor>(_node, _hosts, CreateTestProbe().Ref));
-        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1)));
+        Refused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1)));
     }
 
     private static Catalogue Seen(long version)

@@ -81,7 +81,7 @@ public sealed partial class RegistryActorTests : TestKit
         Start();
         await Eventually.True(
             () => Gate.Of(Sys).Writes.Any(w => w.Any(e => e is NetworkNameFreed)),
-            "the name of the half-made network is freed"
+            "the name of the partially created network is freed"
         );
         await _published.ExpectNoMsgAsync(TimeSpan.FromMilliseconds(200));
 
@@ -231,19 +231,19 @@ public sealed partial class RegistryActorTests : TestKit
             Domain.Registry.Catalogue.Empty.Networks.Add(Id('a'), new(spec, DateTimeOffset.UnixEpoch, owners, 6))
         );
 
-        Refused("waits for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
+        Refused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
         await two.ExpectMsgAsync<HostReportRequest>(Patience);
-        Refused("grants nothing", await Ask(Creation(Id('b'), "new")));
+        Refused("accepts no changes", await Ask(Creation(Id('b'), "new")));
         two.Reply(HostReportParts.Split(Two, seen).Single());
         await Eventually.True(
             async () =>
                 await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20))
                     is RegistryRefused { Reason.Text: var t }
-                && t.Contains("waits for h1;", StringComparison.Ordinal),
-            "the host that is only known by hearsay is waited for"
+                && t.Contains("Waiting for h1.", StringComparison.Ordinal),
+            "the registry is waiting only for h1's report"
         );
 
-        Refused("waits for h1", await Ask(new RegisterHostRequest(At(One), "h1", 4, SeenVersion: 19)));
+        Refused("Waiting for h1", await Ask(new RegisterHostRequest(At(One), "h1", 4, SeenVersion: 19)));
         await one.ExpectMsgAsync<HostReportRequest>(Patience);
         one.Reply(
             HostReportParts
@@ -263,7 +263,7 @@ public sealed partial class RegistryActorTests : TestKit
 
         await Eventually.True(
             async () => await Ask(new RegisterHostRequest(At(One), "h1", 4, SeenVersion: 20)) is HostKnown,
-            "the registry grants again"
+            "the registry has recovered"
         );
         var catalogue = await Catalogue();
         Assert.True(catalogue.Version > 20);
@@ -307,7 +307,7 @@ public sealed partial class RegistryActorTests : TestKit
         {
             await change();
             var version = (await Catalogue()).Version;
-            Assert.True(version > last, $"{last} was followed by {version}");
+            Assert.True(version > last, $"expected a catalogue version above {last}, got {version}");
             last = version;
         }
     }

@@ -14,16 +14,16 @@ public sealed class RegistryBackupTests
         await using var one = new ClusterHost("h1", "10.0.0.1", ports[0], ports);
         await using var two = new ClusterHost("h2", "10.0.0.2", ports[1], ports);
         await one.Start();
-        await Eventually.True(() => one.ReadModels.Catalogue.Current.Hosts.Count == 1, "the first is registered");
+        await Eventually.True(() => one.ReadModels.Catalogue.Current.Hosts.Count == 1, "h1 is registered");
         var backup = one.Backup();
         await two.Start();
-        await Eventually.True(() => two.ReadModels.Catalogue.Current.Hosts.Count == 2, "both are registered");
+        await Eventually.True(() => two.ReadModels.Catalogue.Current.Hosts.Count == 2, "both hosts are registered");
         var network = Assert
             .IsType<NetworkReply>(
                 await one.Ask(TestNode.Creation("later", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
             )
             .Network;
-        await Eventually.True(() => two.View.Networks.ContainsKey(network), "the other one has the network");
+        await Eventually.True(() => two.View.Networks.ContainsKey(network), "h2 has attached the network");
         var there = await two.Join("later", "c2");
 
         await one.Stop();
@@ -32,7 +32,7 @@ public sealed class RegistryBackupTests
 
         await Eventually.True(
             () => one.View.Networks.ContainsKey(network) && !one.View.Host.MustConfirm,
-            "the restored host has the network again, and gives out addresses"
+            "the restored host has the network again and is confirmed"
         );
         Assert.True(two.View.Networks[network].Blocks.ContainsKey(there));
         Assert.False((await one.Join("later", "c1")).Overlaps(there));

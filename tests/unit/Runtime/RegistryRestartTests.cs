@@ -18,7 +18,7 @@ public sealed class RegistryRestartTests
         await using var one = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports);
         await using var two = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports);
         await Task.WhenAll(one.Start(), two.Start());
-        await Eventually.True(() => two.View.Host.Cluster?.Members.Length == 2, "both are registered");
+        await Eventually.True(() => two.View.Host.Cluster?.Members.Length == 2, "both hosts are registered");
         Assert.IsType<NetworkReply>(
             await one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
@@ -35,11 +35,11 @@ public sealed class RegistryRestartTests
         await using var one = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports);
         await using var two = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports);
         await two.Start();
-        await Eventually.True(() => two.ReadModels.Cluster.Current.Problem is not null, "it is searching");
+        await Eventually.True(() => two.ReadModels.Cluster.Current.Problem is not null, "the cluster search starts");
         Assert.Equal(RefusalCodes.RegistryUnreachable, await JoinError());
 
         await one.Start();
-        await Eventually.True(() => two.ReadModels.Catalogue.Current.Hosts.Count == 2, "it has the catalogue");
+        await Eventually.True(() => two.ReadModels.Catalogue.Current.Hosts.Count == 2, "h2 has the catalogue");
         Assert.Equal(RefusalCodes.NetworkUnknown, await JoinError());
 
         async Task<string> JoinError() => Assert.IsType<Refused>(await two.TryJoin("web", "c1")).Reasons[0].Code;

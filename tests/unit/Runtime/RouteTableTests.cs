@@ -143,7 +143,7 @@ public sealed class RouteTableTests : TestKit
 
     [Theory]
     [InlineData("10.7.0.2", "not on-link")]
-    [InlineData("10.0.0.1", "own address")]
+    [InlineData("10.0.0.1", "is also assigned to this host")]
     public async Task Invalid_next_hop_is_rejected_with_a_reason(string hop, string why)
     {
         Catalogue(Theirs);
@@ -211,7 +211,7 @@ public sealed class RouteTableTests : TestKit
         Hear(Hop("10.0.0.2"));
         await Processed();
         Assert.Empty(_node.ReadModels.Routes.Current.Rejected);
-        await Eventually.True(() => _node.ReadModels.Routes.Current.Rejected.Count > 0, "counted when it stays so");
+        await Eventually.True(() => _node.ReadModels.Routes.Current.Rejected.Count > 0, "the rejection is counted");
         Assert.Equal([("not-attached", 1)], _node.ReadModels.Routes.Current.Rejected.Select(r => (r.Key, r.Value)));
     }
 
@@ -255,13 +255,13 @@ public sealed class RouteTableTests : TestKit
             (
                 "overruled",
                 "router",
-                "a route by BIRD leads elsewhere: 10.1.0.64/26 via 10.0.0.2 dev eth0 proto 12 metric 32"
+                "a route added by BIRD takes precedence: 10.1.0.64/26 via 10.0.0.2 dev eth0 proto 12 metric 32"
             ),
             Shown()
         );
         Assert.Contains(NodeProblems.List(_node.ReadModels), p =>
             p.StartsWith(
-                "block 10.1.0.0/26 is this host's, but a route by BIRD leads elsewhere",
+                "block 10.1.0.0/26 belongs to this host, but a route added by BIRD takes precedence",
                 StringComparison.Ordinal
             )
         );

@@ -189,7 +189,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
         );
         var refusal = await _node.IsRefused(TestNode.Joining("one", "c1"));
         Assert.Equal(RefusalCodes.InterfaceExists, refusal.Code);
-        Assert.Contains("/run/netns/c1 has default via 10.9.0.1 dev veth0", refusal.Text, StringComparison.Ordinal);
+        Assert.Contains("'default via 10.9.0.1 dev veth0 proto 3' already exists in /run/netns/c1", refusal.Text, StringComparison.Ordinal);
         Assert.Contains("-o default_route=no", refusal.Text, StringComparison.Ordinal);
     }
 
@@ -211,7 +211,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
         await _node.Reconcile();
         await Eventually.True(
             () => StateItems.GetEndpoint(Named("c1"), _node.Context.ReadModels).DisplayState == "joined",
-            "its link is back"
+            "the endpoint's link is restored"
         );
     }
 

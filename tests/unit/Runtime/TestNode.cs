@@ -155,7 +155,7 @@ internal sealed class TestNode
             Refused refused => throw new InvalidOperationException(
                 $"{command} was refused: {string.Join("; ", refused.Reasons)}"
             ),
-            var other => throw new InvalidOperationException($"{command} was answered by {other}"),
+            var other => throw new InvalidOperationException($"Unexpected reply to {command}: {other}"),
         };
 
     /// <summary>
@@ -185,7 +185,7 @@ internal sealed class TestNode
         var catalogue = await Catalogue();
         await Eventually.Nothing(() =>
             Context.ReadModels.Catalogue.Current.Version < catalogue.Version
-                ? [$"this host has not heard of version {catalogue.Version} of the catalogue"]
+                ? [$"this host has not received catalogue version {catalogue.Version}"]
                 : Disagreements()
         );
     }
@@ -220,7 +220,7 @@ internal sealed class TestNode
                 _host.IsAlone
                 || View.Host.Cluster is not null
                 || Context.ReadModels.Registration.Current.Refusal is not null,
-            "the registry has answered, and what it says is journaled"
+            "the registration is journaled or refused"
         );
     }
 
@@ -240,7 +240,7 @@ internal sealed class TestNode
     private void Reached(string point)
     {
         if (point == _failAt && Interlocked.Decrement(ref _passes) == 0)
-            throw new InvalidOperationException("a fault at " + point);
+            throw new InvalidOperationException("injected fault at " + point);
         if (point != _crashAt)
             return;
         KernelGate.Shut();
@@ -252,11 +252,11 @@ internal sealed class TestNode
     {
         var stored = HostJournal.LoadView(_host.Journal);
         if (!stored.Endpoints.Keys.ToHashSet().SetEquals(View.Endpoints.Keys))
-            yield return $"the file has {stored.Endpoints.Count} endpoints, the view {View.Endpoints.Count}, or others";
+            yield return $"endpoints differ: {stored.Endpoints.Count} in the journal, {View.Endpoints.Count} in memory";
         var desired = DesiredKernel.From(stored, []);
         var delta = KernelDelta.Between(desired, _host.Kernel.Observe(_host.Sandboxes));
         foreach (var op in delta.Ops)
-            yield return "the kernel lacks: " + KernelText.Format(op);
+            yield return "kernel change not applied: " + KernelText.Format(op);
         foreach (var gone in delta.Gone)
             yield return $"endpoint {gone} has no namespace";
         var catalogue = Context.ReadModels.Catalogue.Current;
@@ -281,7 +281,7 @@ internal sealed class TestNode
         foreach (var (block, own) in network.Blocks)
         {
             if (entry?.Blocks.GetValueOrDefault(block) != new BlockOwner(Context.Host, own.Epoch))
-                yield return $"block {block} at epoch {own.Epoch} is not this host's in the registry";
+                yield return $"the registry does not assign block {block} to this host at epoch {own.Epoch}";
         }
 
         foreach (var (endpoint, holder) in network.Holders)

@@ -32,7 +32,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
         await node.Granted<NetworkReply>(new RemoveNetworkCommand("gone"));
         var kept = await node.Join("web", _host.Container("c1"));
         await Free(web, idle);
-        Assert.Equal(2, Problems().Count(p => p.Contains("without a reserved name", StringComparison.Ordinal)));
+        Assert.Equal(2, Problems().Count(p => p.Contains("has no name reservation", StringComparison.Ordinal)));
 
         node = await _host.Start();
 
@@ -63,7 +63,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
         );
 
         node = await _host.Start();
-        await Eventually.True(() => node.Context.ReadModels.Conflicts.Any(c => c.Network == web), "it is known");
+        await Eventually.True(() => node.Context.ReadModels.Conflicts.Any(c => c.Network == web), "web has a conflict");
 
         Assert.Contains(NodeProblems.List(node.Context.ReadModels), p =>
             p.Contains($"ipvlanctl network rm {web}", StringComparison.Ordinal)
@@ -76,10 +76,10 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
 
         await Eventually.True(
             () => node.Context.ReadModels.Catalogue.Current.Networks.ContainsKey(Newer),
-            "the host has heard of the newer one"
+            "the host's catalogue has the newer network"
         );
         await node.Granted<NetworkReply>(new RemoveNetworkCommand(Newer.Value));
-        await Eventually.True(async () => (await node.Catalogue()).Networks.ContainsKey(web), "it has its name again");
+        await Eventually.True(async () => (await node.Catalogue()).Networks.ContainsKey(web), "web is restored");
         await Eventually.True(() => node.Context.ReadModels.Conflicts.IsEmpty, "the conflict is resolved");
         await _host.Stop();
         Assert.Empty(Problems());

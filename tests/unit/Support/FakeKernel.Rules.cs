@@ -27,7 +27,7 @@ public sealed partial class FakeKernel
     private KernelFault? Create(CreateVlan op)
     {
         if (Find(op.Base) is not { } baseLink)
-            return Errno.Fault(Errno.ENODEV, KernelText.Format(op), $"there is no link {op.Base}");
+            return Errno.Fault(Errno.ENODEV, KernelText.Format(op), $"link {op.Base} not found");
         if (Find(op.Name) is not null)
             return Errno.Fault(Errno.EEXIST, KernelText.Format(op));
         if (baseLink.IsLoopback)
@@ -55,7 +55,7 @@ public sealed partial class FakeKernel
     private KernelFault? Create(CreateRuntimeLink op)
     {
         if (Find(op.Slave.Parent) is not { } parent)
-            return Errno.Fault(Errno.ENODEV, KernelText.Format(op), $"there is no link {op.Slave.Parent}");
+            return Errno.Fault(Errno.ENODEV, KernelText.Format(op), $"link {op.Slave.Parent} not found");
         if (Find(op.Slave.Name) is { } there)
         {
             there.Alias = op.Slave.Alias;
@@ -127,7 +127,7 @@ public sealed partial class FakeKernel
             return Errno.Fault(
                 Errno.EEXIST,
                 KernelText.Format(op),
-                $"it is not ours: its alias is '{link.Alias}', not '{op.Alias}'"
+                $"the link has another owner: its alias is '{link.Alias}', expected '{op.Alias}'"
             );
         }
 
@@ -166,7 +166,7 @@ public sealed partial class FakeKernel
     private static KernelFault? Check(Route route, FakeLink? device, List<Route> table, string words)
     {
         if (route.Device is { } name && device is null)
-            return Errno.Fault(Errno.ENODEV, words, $"there is no link {name}");
+            return Errno.Fault(Errno.ENODEV, words, $"link {name} not found");
         if (
             route.NextHop is { } hop
             && device is not null

@@ -28,7 +28,7 @@ public sealed partial class FakeKernel
             return Errno.Fault(
                 Errno.EEXIST,
                 KernelText.MarkSlave(slave),
-                $"{slave.Sandbox.Path} has a link {slave.Name} already"
+                $"link {slave.Name} already exists in {slave.Sandbox.Path}"
             );
         }
 
@@ -67,7 +67,7 @@ public sealed partial class FakeKernel
             return Errno.Fault(
                 Errno.EEXIST,
                 KernelText.MarkSlave(slave),
-                $"{slave.Sandbox.Path} has a link {slave.Name} already"
+                $"link {slave.Name} already exists in {slave.Sandbox.Path}"
             );
         }
 
@@ -142,5 +142,5 @@ public sealed partial class FakeKernel
         sandbox.Links.Find(l => l.Alias == alias) ?? sandbox.Links.Find(l => l.Name == temporary);
 
     private static KernelFault Gone(Sandbox sandbox, string words) =>
-        Errno.Fault(Errno.ENOENT, words, $"{sandbox.Path} no longer leads to namespace {sandbox.Inode}");
+        Errno.Fault(Errno.ENOENT, words, $"namespace {sandbox.Inode} at {sandbox.Path} no longer exists");
 }

@@ -248,7 +248,7 @@ public sealed partial class FakeKernel : IKernel
             UnplugSlave o => Unplug(o),
             AddRoute o => Add(o),
             DeleteRoute o => Delete(o),
-            _ => throw new ArgumentException($"No rule for {op}.", nameof(op)),
+            _ => throw new ArgumentException($"The fake kernel does not support {op}.", nameof(op)),
         };
 
     private void Change(KernelChanges what, string? line = null)

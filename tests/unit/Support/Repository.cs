@@ -22,8 +22,8 @@ internal static class Repository
             File.WriteAllText(path, text);
         Assert.True(
             File.ReadAllText(path) == text,
-            $"{file} differs from the code that it is made from. Run this test with IPVLAND_WRITE=1, look at what has "
-                + "changed, and commit it."
+            $"Generated file {file} is out of date. Run this test with IPVLAND_WRITE=1, then review and commit "
+                + "the changes."
         );
     }
 
@@ -35,7 +35,7 @@ internal static class Repository
         while (!File.Exists(Path.Combine(folder, "IpvlanActors.sln")))
         {
             folder = Path.GetDirectoryName(folder)
-                ?? throw new InvalidOperationException("No IpvlanActors.sln above the tests.");
+                ?? throw new InvalidOperationException("IpvlanActors.sln not found in any parent directory.");
         }
 
         return folder;
