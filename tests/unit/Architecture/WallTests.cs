@@ -122,7 +122,7 @@ public class WallTests
     }
 
     [Fact]
-    public void Only_netlink_writes_unsafe_code()
+    public void Only_the_netlink_project_contains_unsafe_code()
     {
         // The other two projects allow unsafe blocks only for the code that LibraryImport generates.
         Assert.Equal(
@@ -163,7 +163,7 @@ public class WallTests
                 family
                     .GetConstructors(BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public)
                     .Where(c => !IsCopy(c)),
-                c => Assert.True(c.IsPrivate || c.IsFamilyAndAssembly, $"{family.Name} can be derived from outside")
+                c => Assert.True(c.IsPrivate || c.IsFamilyAndAssembly, $"{family.Name} allows external subclasses")
             );
             var cases = Domain.GetTypes().Where(t => t.BaseType == family).ToList();
             Assert.NotEmpty(cases);

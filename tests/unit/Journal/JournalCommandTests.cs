@@ -27,8 +27,8 @@ public sealed class JournalCommandTests : IDisposable
         Assert.Equal(0, code);
         Assert.Equal(EndpointId_(1), output.Split('\n')[0]);
         Assert.EndsWith(
-            "     2  EndpointJoined      is to have link eth0 in /run/netns/web-1 (inode 4026531841, kernel "
-                + "boot boot-1) [asked by unknown]",
+            "     2  EndpointJoined      interface eth0 in /run/netns/web-1 (inode 4026531841, kernel "
+                + "boot boot-1) [requested by unknown]",
             output.Split('\n')[1],
             StringComparison.Ordinal
         );
@@ -59,7 +59,7 @@ public sealed class JournalCommandTests : IDisposable
     {
         var (code, output, _) = Run("verify");
         Assert.Equal(0, code);
-        Assert.EndsWith("The journal is sound.\n", output, StringComparison.Ordinal);
+        Assert.EndsWith("No problems found.\n", output, StringComparison.Ordinal);
         Assert.StartsWith("ok       SQLite integrity_check: ok\n", output, StringComparison.Ordinal);
 
         _file.AddRow("host", "HostStarted", [1]);
@@ -82,7 +82,7 @@ public sealed class JournalCommandTests : IDisposable
         Assert.Equal(1, code);
         Assert.Contains("exists", error, StringComparison.Ordinal);
         Assert.Equal(
-            "ipvland journal: there is no folder /nonexistent for the copy: make it first.\n",
+            "ipvland journal: backup directory /nonexistent not found. Create it first.\n",
             Run("backup", "/nonexistent/copy.db").Error
         );
     }
@@ -105,8 +105,8 @@ public sealed class JournalCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("'endpoint-' begins 2 persistence ids", "show", "endpoint-")]
-    [InlineData("no persistence id begins with 'x'", "replay", "x")]
+    [InlineData("'endpoint-' is ambiguous: it matches 2 persistence IDs", "show", "endpoint-")]
+    [InlineData("no persistence ID, network or endpoint matches 'x'", "replay", "x")]
     [InlineData("journal export --config FILE", "show", "network-5f")]
     public void Invalid_persistence_ID_is_rejected(string why, params string[] args)
     {
@@ -123,7 +123,7 @@ public sealed class JournalCommandTests : IDisposable
         {
             var error = new StringWriter();
             Assert.Equal(1, JournalCommand.Run([.. args, "--data", "/nonexistent"], TextWriter.Null, error));
-            Assert.Equal("ipvland journal: There is no journal /nonexistent/journal.db.\n", error.ToString());
+            Assert.Equal("ipvland journal: Journal /nonexistent/journal.db not found.\n", error.ToString());
         }
     }
 

@@ -70,7 +70,7 @@ public class JournalInspectionTests
         );
 
         Assert.Contains(
-            $"{EndpointId_(1)} #1: The event 'EndpointCreated' cannot be read",
+            $"{EndpointId_(1)} #1: Failed to read event 'EndpointCreated'",
             Assert.Single(Problems(file)),
             StringComparison.Ordinal
         );
@@ -102,13 +102,13 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void An_address_with_two_holders_is_found()
+    public void Address_allocated_to_two_endpoints_is_reported()
     {
         using var file = new JournalFile(Of(2));
         file.Add((HostNetworkId, new AddressAllocated(At, Address(0), Endpoint(7), "twin", AddressKind.Explicit)));
         Assert.Contains(Problems(file), p =>
             p.Contains(
-                $"{Address(0)} has two holders, endpoints {Endpoint(0)} and {Endpoint(7)}",
+                $"{Address(0)} is allocated twice, to endpoints {Endpoint(0)} and {Endpoint(7)}",
                 StringComparison.Ordinal
             )
         );
@@ -118,27 +118,33 @@ public class JournalInspectionTests
 
     private static readonly Dictionary<string, (string Id, object Event)> DamagesByProblem = new()
     {
-        ["lies in no block of this host"] = (
+        ["is outside this host's blocks"] = (
             HostNetworkId,
             new AddressAllocated(At, Ip.Parse("10.1.9.9"), Endpoint(1), "x", AddressKind.Explicit)
         ),
-        ["10.1.0.1 is no address for an endpoint: the gateway of 10.1.0.0/16"] = (
+        ["10.1.0.1 cannot be allocated to an endpoint: it is the gateway of 10.1.0.0/16"] = (
             HostNetworkId,
             new AddressAllocated(At, Ip.Parse("10.1.0.1"), Endpoint(1), "x", AddressKind.Explicit)
         ),
-        ["was not held by endpoint"] = (HostNetworkId, new AddressReleased(At, Address(0), Endpoint(5))),
-        ["and owned by host a0a1a2a3a4a5a6a7a8a9aaabacadaeaf with epoch 1"] = (
+        ["was not allocated to endpoint"] = (HostNetworkId, new AddressReleased(At, Address(0), Endpoint(5))),
+        ["but the registry assigns it to host a0a1a2a3a4a5a6a7a8a9aaabacadaeaf (epoch 1)"] = (
             HostNetworkId,
             new BlockReceived(At, Prefix.Parse("10.1.0.0/26"), 9)
         ),
-        ["10.1.0.0/26 was not held with epoch 2"] = (HostNetworkId, new BlockLost(At, Prefix.Parse("10.1.0.0/26"), 2)),
-        ["is lent while endpoint"] = (HostNetworkId, new AddressLentOut(At, Address(0), EventSamples.OtherHost, 9)),
+        ["did not own block 10.1.0.0/26 with epoch 2"] = (
+            HostNetworkId,
+            new BlockLost(At, Prefix.Parse("10.1.0.0/26"), 2)
+        ),
+        ["was lent to another host while allocated to endpoint"] = (
+            HostNetworkId,
+            new AddressLentOut(At, Address(0), EventSamples.OtherHost, 9)
+        ),
         ["10.1.0.9 was not lent out with epoch 9"] = (HostNetworkId, new AddressCameBack(At, Ip.Parse("10.1.0.9"), 9)),
-        ["10.1.0.0/26 did not belong to host b0b1"] = (
+        ["10.1.0.0/26 was not owned by host b0b1"] = (
             JournalStory.NetworkId,
             new BlockFenced(At, Prefix.Parse("10.1.0.0/26"), EventSamples.OtherHost, 9)
         ),
-        ["10.1.9.9 lay in no block of host a0a1"] = (
+        ["10.1.9.9 was outside the blocks of host a0a1"] = (
             JournalStory.NetworkId,
             new LoanOffered(At, Ip.Parse("10.1.9.9"), EventSamples.Host, EventSamples.OtherHost, 9)
         ),
@@ -150,11 +156,11 @@ public class JournalInspectionTests
             JournalStory.NetworkId,
             new AddressReturned(At, Ip.Parse("10.1.0.9"), 9)
         ),
-        ["is held here with epoch 7, and owned by nobody"] = (
+        ["(epoch 7), but the registry records no owner"] = (
             HostNetworkId,
             new BlockReceived(At, Prefix.Parse("10.1.4.0/26"), 7)
         ),
-        ["address(es) of 10.1.0.0/26 were still held"] = (
+        ["address(es) in 10.1.0.0/26 were still allocated"] = (
             HostNetworkId,
             new BlockSurrendered(At, Prefix.Parse("10.1.0.0/26"), 1)
         ),
@@ -165,27 +171,27 @@ public class JournalInspectionTests
         ),
         ["the endpoint was not created yet"] = (EndpointId_(3), new EndpointLeft(At, LeaveReason.Asked)),
         ["the endpoint was still joined"] = (EndpointId_(0), new EndpointRemoved(At)),
-        ["goes to host b0b1b2b3b4b5b6b7b8b9babbbcbdbebf, but 10.1.0.0/26 belonged to host a0a1"] = (
+        ["is assigned to host b0b1b2b3b4b5b6b7b8b9babbbcbdbebf, but overlaps 10.1.0.0/26, owned by host a0a1"] = (
             JournalStory.NetworkId,
             new BlockClaimed(At, Prefix.Parse("10.1.0.0/26"), EventSamples.OtherHost, 2)
         ),
-        ["epoch 1 was used before"] = (
+        ["epoch 1 was already used"] = (
             JournalStory.NetworkId,
             new BlockClaimed(At, Prefix.Parse("10.1.1.0/26"), EventSamples.OtherHost, 1)
         ),
-        ["still had owners"] = (JournalStory.NetworkId, new NetworkRemoved(At)),
-        ["start 9 follows start 1"] = (PersistenceIds.Host, new HostStarted(At, 9, "boot-2")),
-        ["the host was born before"] = (PersistenceIds.Host, new HostBorn(At, EventSamples.OtherHost)),
-        ["the name web belonged to network"] = (
+        ["were still assigned to hosts"] = (JournalStory.NetworkId, new NetworkRemoved(At)),
+        ["start count jumps from 1 to 9"] = (PersistenceIds.Host, new HostStarted(At, 9, "boot-2")),
+        ["the host already has an ID"] = (PersistenceIds.Host, new HostBorn(At, EventSamples.OtherHost)),
+        ["the name web was already used by network"] = (
             PersistenceIds.Registry,
             new NetworkNameReserved(At, IpvlanActors.Domain.Addressing.NetworkId.From(Guid.NewGuid()), Spec)
         ),
-        ["decided by host b0b1"] = (
+        ["written by host b0b1"] = (
             EndpointId_(0),
             new EndpointLeft(new(At.At, EventSamples.OtherHost), LeaveReason.Asked)
         ),
-        ["such an event has no place under this id"] = (PersistenceIds.Host, new NetworkRemoved(At)),
-        ["the id belongs to nobody"] = ("pool-7", new NetworkRemoved(At)),
+        ["this event type is not valid for this persistence ID"] = (PersistenceIds.Host, new NetworkRemoved(At)),
+        ["unrecognized persistence ID"] = ("pool-7", new NetworkRemoved(At)),
     };
 
     [Theory]
@@ -204,7 +210,11 @@ public class JournalInspectionTests
         file.Add((HostNetworkId, new AddressAllocated(At, Address(1), Endpoint(1), "late", AddressKind.Dynamic)));
         var report = JournalCheck.Run(file.Path);
         Assert.True(report.IsSound);
-        Assert.Contains("(late) holds 10.1.0.3", Assert.Single(report.Notes), StringComparison.Ordinal);
+        Assert.Contains(
+            $"10.1.0.3 in network {Network.Short} is allocated to endpoint {Endpoint(1)} (late)",
+            Assert.Single(report.Notes),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -229,7 +239,7 @@ public class JournalInspectionTests
     [InlineData("network-c0", 2, "\"10.1.0.0/26\": {")]
     [InlineData("host-a0a1", 2, "\"ownsParent\": true")]
     [InlineData("endpoint-00000001", 1, "\"stage\": \"created\"")]
-    public void A_state_is_shown_as_it_was_after_an_event(string beginning, long to, string part)
+    public void Replay_returns_the_state_at_the_requested_sequence_number(string beginning, long to, string part)
     {
         using var file = new JournalFile(Of(1));
         var (id, why) = JournalReader.Find(file.Path, beginning);
@@ -246,7 +256,7 @@ public class JournalInspectionTests
         Assert.Equal((JournalStory.NetworkId, null), JournalReader.Find(file.Path, "web"));
         Assert.Equal((EndpointId_(0), null), JournalReader.Find(file.Path, "web-0"));
         Assert.Contains(
-            "no network or endpoint is called so",
+            "no persistence ID, network or endpoint matches 'web-1'",
             JournalReader.Find(file.Path, "web-1").Why,
             StringComparison.Ordinal
         );
@@ -257,7 +267,7 @@ public class JournalInspectionTests
 
         file.Add((EndpointId_(7), new EndpointCreated(At, Endpoint(7), Network, "web-0", [])));
         Assert.Contains(
-            "'web-0' is the name of 2 persistence ids (endpoint-",
+            "the name 'web-0' is ambiguous: it matches 2 persistence IDs (endpoint-",
             JournalReader.Find(file.Path, "web-0").Why,
             StringComparison.Ordinal
         );
@@ -280,8 +290,8 @@ public class JournalInspectionTests
     {
         using var file = new JournalFile(Of(1));
         Assert.Equal(
-            "2027-01-15 08:00:00.123Z      4  AddressAllocated    10.1.0.2 to web-0 (000000010000), the lowest free "
-                + "[asked by unknown]",
+            "2027-01-15 08:00:00.123Z      4  AddressAllocated    10.1.0.2 to web-0 (000000010000), lowest free "
+                + "address [requested by unknown]",
             JournalText.FormatLine(JournalReader.Read(file.Path, HostNetworkId).ElementAt(3))
         );
     }

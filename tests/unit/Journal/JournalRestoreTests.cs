@@ -112,7 +112,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
 
         using var empty = new JournalFile([]);
         AssertRefused(empty.Path, "is not a usable backup");
-        AssertRefused(_backup + ".missing", "There is no journal");
+        AssertRefused(_backup + ".missing", $"Journal {_backup}.missing not found");
         AssertRefused(_host.Journal, "is the journal itself");
     }
 

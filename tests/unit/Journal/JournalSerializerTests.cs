@@ -39,7 +39,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     {
         var @event = EventSamples.All[sample];
         var today = $"{JournalEvents.Manifest(@event)} {Convert.ToHexStringLower(JournalEvents.Write(@event))}";
-        Assert.True(sample < EventSamples.Lines.Length, $"no line for:\n{today}");
+        Assert.True(sample < EventSamples.Lines.Length, $"Add this line to EventSamples.Lines:\n{today}");
         var line = EventSamples.Lines[sample].Split(' ');
         Assert.Equal(@event, JournalEvents.Read(line[0], Convert.FromHexString(line[1])));
         Assert.Equal(EventSamples.Lines[sample], today);
@@ -96,12 +96,12 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     public void Unknown_manifest_is_named_in_the_error()
     {
         var e = Assert.Throws<UnreadableEventException>(() => JournalEvents.Read("AddressSold", []));
-        Assert.Equal("The event 'AddressSold' cannot be read: this version knows no such event.", e.Message);
+        Assert.Equal("Failed to read event 'AddressSold': this version does not support the event type.", e.Message);
     }
 
     [Theory]
-    [InlineData("HostBorn", "", "it has no stamp")]
-    [InlineData("HostBorn", "0a021200", "a host id has 16 bytes, not 0")]
+    [InlineData("HostBorn", "", "required field 'stamp' is missing")]
+    [InlineData("HostBorn", "0a021200", "a host ID must be 16 bytes, not 0")]
     [InlineData("HostBorn", "0a", "ended unexpectedly")]
     public void Corrupt_bytes_are_rejected_with_a_reason(string manifest, string hex, string why)
     {
@@ -116,7 +116,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
         var bytes = JournalEvents.Write(new EndpointLeft(EventSamples.At, LeaveReason.SandboxGone));
         bytes[^1] = 9;
         var e = Assert.Throws<UnreadableEventException>(() => JournalEvents.Read("EndpointLeft", bytes));
-        Assert.Contains("9 is no LeaveReason that this version knows", e.Message, StringComparison.Ordinal);
+        Assert.Contains("this version does not support LeaveReason value 9", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

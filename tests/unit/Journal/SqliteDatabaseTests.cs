@@ -19,7 +19,7 @@ public class SqliteDatabaseTests : SqliteFolder
                 using var refused = SqliteDatabase.Open(Database);
                 var e = await Assert.ThrowsAsync<DatabaseInUseException>(refused.WhenReady);
                 Assert.Contains(Database, e.Message, StringComparison.Ordinal);
-                Assert.Contains("Another process", e.Message, StringComparison.Ordinal);
+                Assert.Contains("in use by another process", e.Message, StringComparison.Ordinal);
                 await Assert.ThrowsAsync<DatabaseInUseException>(() => Write(refused, "a", 1, 1));
                 await Assert.ThrowsAsync<DatabaseInUseException>(() =>
                     refused.File.Read(c => c.HighestSequenceNr("a"))
@@ -86,7 +86,7 @@ public class SqliteDatabaseTests : SqliteFolder
     }
 
     [Fact]
-    public async Task A_second_opener_with_other_settings_is_refused()
+    public async Task Opening_an_open_file_with_different_settings_throws()
     {
         using var database = SqliteDatabase.Open(Database, new() { Synchronous = Synchronous.Normal });
         await database.WhenReady();

@@ -176,7 +176,7 @@ public class SqliteJournalFileTests : SqliteFolder
     }
 
     [Fact]
-    public async Task Each_backup_has_a_unique_copy_number_and_the_original_has_none()
+    public async Task Each_backup_has_a_unique_backup_ID_and_the_original_has_none()
     {
         await Filled();
         var (one, two) = (Path.Combine(Folder, "one.db"), Path.Combine(Folder, "two.db"));

@@ -181,7 +181,7 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
         await Create(_one, "other");
         await Eventually.True(
             () => _one.ReadModels.Catalogue.Current.Tombstones.IsRemoved(web),
-            "the removal is listed"
+            "the catalogue has a tombstone for the network"
         );
 
         var refused = Assert.IsType<Refused>(await _one.Ask(new RecoverNetworkCommand("web")));
@@ -283,7 +283,7 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
     {
         await Eventually.True(
             () => _one.View.Endpoints.Count + _two.View.Endpoints.Count == count,
-            "all containers are endpoints"
+            "every container has an endpoint"
         );
         await Eventually.Nothing(() => Unrouted(_one, _two).Concat(Unrouted(_two, _one)), seconds: 30);
         var endpoints = _one.View.Endpoints.Values.Concat(_two.View.Endpoints.Values);

@@ -120,7 +120,7 @@ internal sealed class RecoveryWorld
                 cluster.Hosts.ForEach(CheckHost);
                 if (cluster.State.Conflicts is not [var conflict, ..])
                     break;
-                Assert.True(round < MaxRounds * 2, $"following the advice does not resolve: {conflict.Text}");
+                Assert.True(round < MaxRounds * 2, $"the suggested fix did not resolve: {conflict.Text}");
                 _sim.Count($"{conflict.Kind}Conflict");
                 Resolve(cluster, conflict);
             }
@@ -292,7 +292,7 @@ internal sealed class RecoveryWorld
         if (conflict.Kind == ConflictKind.Network)
             Remove(cluster, conflict.Network);
         else
-            Assert.True(stopped.Count > 0, $"the conflict is not real: {conflict.Text}");
+            Assert.True(stopped.Count > 0, $"a conflict was reported, but affects no container: {conflict.Text}");
     }
 
     private List<SimHost> Subset(SimHost host, int choice) =>

@@ -48,7 +48,7 @@ public sealed class ClientApiActorTests : IAsyncLifetime
             Assert.Equal(before, (_node.View.Events, _host.Kernel.ToString()));
         }
 
-        Assert.True(refused > 300, $"{refused} were refused");
+        Assert.True(refused > 300, $"expected more than 300 refused requests, but got {refused}");
     }
 
     [Fact]

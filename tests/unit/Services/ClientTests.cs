@@ -60,7 +60,7 @@ public sealed class ClientTests : ServedCluster
         Assert.Equal(web, await Client.RemoveNetwork(web.Id[..6]));
         await Eventually.True(
             async () => (await Client.On("h2").Networks()).Count == 0,
-            "it is gone on the other host too"
+            "the network is removed from h2"
         );
     }
 
@@ -163,7 +163,10 @@ public sealed class ClientTests : ServedCluster
         var listed = await Client.On("h2").Endpoints();
         Assert.Equal(400, listed.Select(e => e.Id).Distinct().Count());
         await using var follower = new Follower(Client.On("h2"), new() { Kinds = [ItemKind.Endpoint] });
-        await Eventually.True(() => follower.State.Count == 400 && !follower.News.Last().More, "all were told");
+        await Eventually.True(
+            () => follower.State.Count == 400 && !follower.News.Last().More,
+            "the follower receives all endpoints"
+        );
         Assert.All(follower.State.Keys, k => Assert.Equal(ItemKind.Endpoint, k.Item1));
         Assert.Equal(
             [true, .. Enumerable.Repeat(false, follower.News.Count - 1)],
@@ -185,14 +188,14 @@ public sealed class ClientTests : ServedCluster
         );
         await Eventually.True(
             () => follower.Names.Contains("EndpointJoined") && follower.State.Values.OfType<EndpointInfo>().Any(),
-            "it has heard of the first"
+            "the follower receives the first endpoint"
         );
 
         await HostNamed(contact).Stop();
         await Join(followed, "c2");
         await Eventually.True(
             () => follower.State.Values.OfType<EndpointInfo>().Count(e => e.State == "joined") == 2,
-            "it hears by another host",
+            "the follower receives updates through another contact host",
             seconds: 60
         );
         Assert.Single(follower.News, n => n.StateReset);
@@ -202,14 +205,14 @@ public sealed class ClientTests : ServedCluster
         // Removals are not retried, so wait until the restarted host has rejoined.
         await Eventually.True(
             async () => (await Client.Cluster()).Hosts.Count(h => h is { Status: "Up", Reachable: true }) == 2,
-            "both are members"
+            "both running hosts are members"
         );
         await Client.On(followed).RemoveEndpoint("c1");
         await Eventually.True(
             () =>
                 follower.Names.Contains("EndpointRemoved")
                 && follower.State.Values.OfType<EndpointInfo>().Select(e => e.Name).SequenceEqual(["c2"]),
-            "it goes on where it was",
+            "the follower resumes from its cursor",
             seconds: 60
         );
 
@@ -228,7 +231,7 @@ public sealed class ClientTests : ServedCluster
         FollowFrom next;
         await using (var first = new Follower(Client.On("h2"), new() { Events = FollowFrom.Now, Network = "web" }))
         {
-            await Eventually.True(() => first.News.Any(n => !n.More), "it has all");
+            await Eventually.True(() => first.News.Any(n => !n.More), "the follower has caught up");
             next = first.Next;
         }
 
@@ -236,7 +239,7 @@ public sealed class ClientTests : ServedCluster
         await using var second = new Follower(Client.On("h2"), next);
         await Eventually.True(
             () => second.Names.Contains("EndpointJoined") && second.State.Values.OfType<EndpointInfo>().Any(),
-            "it has what happened meanwhile"
+            "the new follower receives the missed changes"
         );
         Assert.DoesNotContain(second.News, n => n.StateReset || n.EventsReset);
     }
@@ -272,7 +275,7 @@ public sealed class ClientTests : ServedCluster
         await Hosts[1].Start(); // the older service member must not prevent the host from rejoining
         await Eventually.True(
             () => Hosts[1].ReadModels.Cluster.Current is { Problem: null, Members.Length: >= 4 },
-            "a host that is younger than the service is a member again",
+            "the restarted host rejoins although the service is an older member",
             seconds: 60
         );
         Assert.Equal("h2", (await member.On("h2").Cluster()).Self.Name);

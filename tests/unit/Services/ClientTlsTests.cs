@@ -71,7 +71,7 @@ public sealed class ClientTlsTests
 
     /// <summary>Uses raw Akka remoting with a client certificate instead of the client library.</summary>
     [Fact]
-    public async Task A_client_reaches_no_actor_but_the_API_whatever_it_sends()
+    public async Task Client_certificate_cannot_reach_internal_actors_or_stop_the_receptionist()
     {
         var port = FreePort.Next();
         await using var host = new ClusterHost("h1", "10.0.0.1", port, port)
@@ -129,7 +129,7 @@ public sealed class ClientTlsTests
             TimeSpan Left() =>
                 TimeSpan.FromSeconds(wait) - asked.Elapsed is var left && left > TimeSpan.Zero
                     ? left
-                    : throw new AskTimeoutException("nobody answered");
+                    : throw new AskTimeoutException("Timed out waiting for a reply.");
         }
         catch (AskTimeoutException)
         {
@@ -155,12 +155,12 @@ public sealed class ClientTlsTests
         };
         await first.Start();
         await second.Start();
-        await Eventually.True(() => first.ReadModels.Catalogue.Current.Hosts.Count == 2, "both are registered", 60);
+        await Eventually.True(() => first.ReadModels.Catalogue.Current.Hosts.Count == 2, "both hosts registered", 60);
         await using var client = Client(two, Of(Ours.Of(CertificateRole.Client, "ci")), 12);
         Assert.NotEmpty((await client.Cluster()).Self.Name);
 
         Assert.IsType<AccessReply>(await first.Ask(new ChangeAccessCommand("ci", IsRevoked: true)));
-        await Eventually.True(() => second.ReadModels.IsRevoked("ci", ""), "the other host has heard of it");
+        await Eventually.True(() => second.ReadModels.IsRevoked("ci", ""), "h2 receives the revocation");
         await Assert.ThrowsAsync<TimeoutException>(() => client.Cluster());
 
         Assert.IsType<AccessReply>(await first.Ask(new ChangeAccessCommand("ci", IsRevoked: false)));
@@ -186,10 +186,10 @@ public sealed class ClientTlsTests
         await Eventually.True(
             () =>
                 other.ReadModels.Fence?.Text.Contains(
-                    "calls itself h3, and shows the certificate of host h2",
+                    "its name is h3, but its certificate was issued to h2",
                     StringComparison.Ordinal
                 ) == true,
-            "the registry refuses it, and names both",
+            "the host is fenced with a reason that includes both names",
             seconds: 60
         );
         Assert.DoesNotContain(host.ReadModels.Catalogue.Current.Hosts, h => h.Value.Name == "h3");

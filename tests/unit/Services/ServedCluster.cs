@@ -31,7 +31,7 @@ public abstract class ServedCluster : IAsyncLifetime
                     h.ReadModels.Catalogue.Current.Hosts.Count == 3
                     && h.ReadModels.Cluster.Current.Members.Count(m => m is { Status: "Up", Reachable: true }) == 3
                 ),
-            "all are members",
+            "all hosts are cluster members",
             seconds: 60
         );
     }

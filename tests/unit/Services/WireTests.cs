@@ -30,7 +30,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
         var message = WireSamples.All[sample];
         var serializer = Serializer();
         var today = $"{serializer.Manifest(message)} {Convert.ToHexStringLower(serializer.ToBinary(message))}";
-        Assert.True(sample < WireSamples.Lines.Length, $"no line for:\n{today}");
+        Assert.True(sample < WireSamples.Lines.Length, $"Add this line to WireSamples.Lines:\n{today}");
         var line = WireSamples.Lines[sample].Split(' ');
         Assert.Equal(message, serializer.FromBinary(Convert.FromHexString(line[1]), line[0]));
         Assert.Equal(WireSamples.Lines[sample], today);
@@ -136,16 +136,16 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     [Fact]
     public void Invalid_payloads_are_reported_as_unreadable()
     {
-        Assert.Contains("cannot be read", Unreadable("Q1", 0xFF), StringComparison.Ordinal);
-        Assert.Contains("'Q2' is not known here", Unreadable("Q2"), StringComparison.Ordinal);
-        Assert.Contains("is larger than", Unreadable("A1", new byte[70_000]), StringComparison.Ordinal);
+        Assert.Contains("failed to parse", Unreadable("Q1", 0xFF), StringComparison.Ordinal);
+        Assert.Contains("unknown message type 'Q2'", Unreadable("Q2"), StringComparison.Ordinal);
+        Assert.Contains("is too large", Unreadable("A1", new byte[70_000]), StringComparison.Ordinal);
     }
 
     /// <summary>
     /// Deserialization must always terminate, and every resulting request or reply must be convertible.
     /// </summary>
     [Fact]
-    public void Truncated_corrupted_and_random_bytes_yield_a_message_or_Unreadable()
+    public void Truncated_corrupted_and_random_bytes_yield_a_message_or_UnreadableMessage()
     {
         foreach (var message in WireSamples.All)
         {

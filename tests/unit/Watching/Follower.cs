@@ -48,7 +48,10 @@ internal sealed class Follower(WatchCommand command)
         var until = DateTime.UtcNow.AddSeconds(20);
         while (!seen())
         {
-            Assert.True(DateTime.UtcNow < until, $"never saw {what}; last: {string.Join(", ", Names.TakeLast(5))}");
+            Assert.True(
+                DateTime.UtcNow < until,
+                $"Timed out waiting for {what}. Last events: {string.Join(", ", Names.TakeLast(5))}"
+            );
             await Ask(node, TimeSpan.FromSeconds(1));
         }
     }

@@ -33,12 +33,12 @@ public class ShownHostsTests
         Member(reachable: false);
         Thought(PeerState.Suspect);
         Assert.Equal(
-            ("suspect", "unreachable since 2026-11-25 12:00:00Z; its routes stay while its next hops answer"),
+            ("suspect", "unreachable since 2026-11-25 12:00:00Z; its routes are kept while its next hops respond"),
             Shown("h2")
         );
         Thought(PeerState.Stale);
         Assert.Equal(
-            ("stale", "it has not been reached since 2026-11-25 12:00:00Z; its routes stay while its next hops answer"),
+            ("stale", "unreachable since 2026-11-25 12:00:00Z; its routes are kept while its next hops respond"),
             Shown("h2")
         );
     }
@@ -53,7 +53,8 @@ public class ShownHostsTests
         Assert.Equal(
             (
                 "withdrawn",
-                "neither its daemon nor its kernel answers at 10.0.0.2 on eth0: 1 of its routes wait until one does"
+                "neither its daemon nor its kernel responds at 10.0.0.2 on eth0; 1 of its routes withdrawn until "
+                    + "either responds"
             ),
             Shown("h2")
         );
@@ -65,7 +66,7 @@ public class ShownHostsTests
         var gone = HostListBuilder.Build(_models).Single(h => h.Name == "h3");
         Assert.Equal(("gone", "stale", Host('c').ToString()), (gone.Status, gone.State, gone.Key));
         Assert.Equal(
-            "it has been no member since this node started; its routes stay while its next hops answer",
+            "not a cluster member since this node started; its routes are kept while its next hops respond",
             gone.Reason
         );
     }

@@ -43,7 +43,7 @@ public class StateTableTests
                     {
                         news = Ask(table, mark, limit, held);
                         mark = news.Mark;
-                        Assert.True(questions++ < 100, "never ends");
+                        Assert.True(questions++ < 100, "paging did not finish within 100 requests");
                     } while (news.More);
                     Assert.Equal(
                         last.Values.OrderBy(b => b.Key, StringComparer.Ordinal),

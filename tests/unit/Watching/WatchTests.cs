@@ -37,7 +37,7 @@ public sealed class WatchTests : IAsyncLifetime
         var file = SqliteJournalFile.Read(_host.Journal).ToList(); // a newly started node is still appending
         await follower.CatchUp(_node);
 
-        Assert.True(file.Count > 50, $"{file.Count} events");
+        Assert.True(file.Count > 50, $"expected more than 50 events, but got {file.Count}");
         Assert.Equal(
             file.Select(r => (r.PersistenceId, r.SequenceNr, r.Manifest)),
             follower.Events.Select(e => (e.PersistenceId, e.SequenceNr, e.Name)).Take(file.Count)
@@ -66,7 +66,7 @@ public sealed class WatchTests : IAsyncLifetime
         await Eventually.True(
             async () =>
                 await follower.Ask(_node, TimeSpan.FromMilliseconds(300)) is { Events: [], State: [], More: false },
-            "an empty answer"
+            "a long poll returns an empty reply"
         );
     }
 
@@ -187,7 +187,7 @@ public sealed class WatchTests : IAsyncLifetime
         await follower.Until(
             _node,
             () => follower.State.Keys.All(k => k.Item1 is StateItemKind.Node or StateItemKind.Host),
-            "nothing left"
+            "the network and its endpoints to be removed"
         );
         Assert.Equal(1, follower.Resets);
     }
@@ -212,7 +212,7 @@ public sealed class WatchTests : IAsyncLifetime
     public async Task Concurrent_followers_all_receive_the_same_events()
     {
         var first = new Follower(new() { Events = WatchCommand.Beginning });
-        await first.Until(_node, () => first.Names.Contains("HostRegistered"), "the start, which may still be news");
+        await first.Until(_node, () => first.Names.Contains("HostRegistered"), "the host to register");
         var followers = Enumerable
             .Range(0, 200)
             .Select(_ => new Follower(new() { Events = WatchCommand.Now, State = WatchCommand.Now }))

@@ -34,7 +34,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task An_unknown_id_has_no_events_and_no_highest_number()
+    public async Task Unknown_persistence_ID_has_no_events_and_sequence_number_zero()
     {
         await Written(Id, 1, 3);
 
@@ -177,7 +177,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     [InlineData(6)]
     [InlineData(100)]
     [InlineData(long.MaxValue)]
-    public async Task The_highest_number_is_kept_when_all_events_are_deleted(long to)
+    public async Task Highest_sequence_number_is_kept_when_all_events_are_deleted(long to)
     {
         await Written(Id, 1, 6);
 
@@ -239,7 +239,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
         Assert.Equal(1, (await probe.ExpectMsgAsync<WriteMessageSuccess>()).Persistent.SequenceNr);
         Assert.Equal(2, (await probe.ExpectMsgAsync<WriteMessageRejected>()).Persistent.SequenceNr);
         var rejected = await probe.ExpectMsgAsync<WriteMessageRejected>();
-        Assert.Contains("an event that cannot be written", rejected.Cause.ToString(), StringComparison.Ordinal);
+        Assert.Contains("simulated serialization failure", rejected.Cause.ToString(), StringComparison.Ordinal);
         Assert.Equal(4, (await probe.ExpectMsgAsync<WriteMessageSuccess>()).Persistent.SequenceNr);
         var (events, _) = await Replayed(Id);
         Assert.Equal([1, 4], Numbers(events));

@@ -95,7 +95,7 @@ public abstract class PluginSpec(Plugin plugin)
                 case ReplayMessagesFailure failure:
                     throw new InvalidOperationException("The replay failed.", failure.Cause);
                 case var other:
-                    throw new InvalidOperationException($"{other} came instead of a replay.");
+                    throw new InvalidOperationException($"Unexpected message during replay: {other}.");
             }
         }
     }

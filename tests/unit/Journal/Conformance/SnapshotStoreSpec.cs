@@ -17,7 +17,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task The_latest_snapshot_is_the_one_with_the_highest_number()
+    public async Task Latest_snapshot_has_the_highest_sequence_number()
     {
         await SavedFive(Id);
 
@@ -64,7 +64,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task A_snapshot_of_the_same_number_replaces_the_older_one()
+    public async Task Snapshot_with_the_same_sequence_number_replaces_the_older_one()
     {
         await Saved(Id, 10, Noon, State(1));
         await Saved(Id, 10, Noon.AddHours(1), State(2));
@@ -78,7 +78,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task One_snapshot_is_deleted_by_its_number()
+    public async Task Single_snapshot_is_deleted_by_sequence_number()
     {
         await SavedFive(Id);
         await SavedFive(Id + "-other");
@@ -92,7 +92,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     [Fact]
-    public async Task Snapshots_are_deleted_by_highest_number_and_latest_time()
+    public async Task Snapshots_are_deleted_up_to_a_sequence_number_or_timestamp()
     {
         await SavedFive(Id);
         await SavedFive(Id + "-other");
@@ -117,7 +117,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
 
         var failure = await probe.ExpectMsgAsync<SaveSnapshotFailure>();
 
-        Assert.Contains("an event that cannot be written", failure.Cause.ToString(), StringComparison.Ordinal);
+        Assert.Contains("simulated serialization failure", failure.Cause.ToString(), StringComparison.Ordinal);
         Assert.Equal(50, Number(await Loaded(Id, SnapshotSelectionCriteria.Latest)));
     }
 

@@ -34,7 +34,7 @@ public sealed class TestEventSerializer(ExtendedActorSystem system) : Serializer
     public override byte[] ToBinary(object obj) =>
         obj is Noted noted
             ? Encoding.UTF8.GetBytes(noted.Text)
-            : throw new NotSupportedException("an event that cannot be written");
+            : throw new NotSupportedException("simulated serialization failure");
 
     public override object FromBinary(byte[] bytes, string manifest) =>
         manifest == "N1"

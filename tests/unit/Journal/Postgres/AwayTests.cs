@@ -46,25 +46,27 @@ public sealed class AwayTests : IAsyncLifetime
         {
             await Eventually.True(
                 () => Problems(host).Contains("database ipvland at /", StringComparison.Ordinal),
-                "the host names the database"
+                "the host reports the database outage"
             );
-            Assert.Contains("is away since 20", Problems(host), StringComparison.Ordinal);
+            Assert.Contains("has been unavailable since 20", Problems(host), StringComparison.Ordinal);
             Assert.DoesNotContain("geheim", Problems(host), StringComparison.Ordinal);
             await Eventually.True(
                 () => !host.ReadModels.Registration.Current.IsRegistryAvailable,
-                "the host knows that the registry cannot write"
+                "the host considers the registry unavailable"
             );
             await Eventually.True(
                 () =>
-                    NodeProblems.GetClusterProblem(host.ReadModels).Contains("is away since", StringComparison.Ordinal),
-                "cluster status names it too"
+                    NodeProblems
+                        .GetClusterProblem(host.ReadModels)
+                        .Contains("has been unavailable since", StringComparison.Ordinal),
+                "cluster status reports the database outage"
             );
         }
 
         Assert.IsType<EndpointReply>(await _hosts[1].TryJoin("web", "b"));
         var refused = Assert.IsType<Refused>(await Create(_hosts[1], "refused", 2)).Reasons[0];
         Assert.Equal(RefusalCodes.JournalFailed, refused.Code);
-        Assert.Contains("is away since", refused.Text, StringComparison.Ordinal);
+        Assert.Contains("has been unavailable since", refused.Text, StringComparison.Ordinal);
 
         await _server.Start();
         var first = await Create(_hosts[1], "first", 3);
@@ -73,7 +75,7 @@ public sealed class AwayTests : IAsyncLifetime
         {
             await Eventually.True(
                 () => !Problems(host).Contains("database", StringComparison.Ordinal),
-                "the host has no problem with the database any more"
+                "the host no longer reports a database problem"
             );
         }
     }

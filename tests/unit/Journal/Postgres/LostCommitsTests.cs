@@ -49,7 +49,7 @@ public sealed class LostCommitsTests : IAsyncLifetime
             "the second host has a block"
         );
         var block = two.View.Networks.Values.Single().Blocks.Keys.First();
-        await Eventually.True(() => Owner(one, block) is not null, "the first host knows it");
+        await Eventually.True(() => Owner(one, block) is not null, "h1's catalogue lists h2's block");
 
         await _server.FailOver();
         if (next == "the same network")
@@ -73,7 +73,7 @@ public sealed class LostCommitsTests : IAsyncLifetime
         await Creates(one, "later", "10.3.0.0/16");
         await Eventually.True(
             () => two.ReadModels.Catalogue.Current.Networks.Values.Any(n => n.Spec.Name == "later"),
-            "the second host hears the registry"
+            "h2 receives the new network from the registry"
         );
         Assert.Equal(Owner(two, block), two.View.Host.Id);
         Assert.Empty(two.View.Networks.Values.Single(n => n.Spec!.Name == "web").Lost);

@@ -16,8 +16,8 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
 
     /// <summary>The reason PostgreSQL is unavailable, or null if it is available.</summary>
     public static string? Missing { get; } =
-        Programs() is null ? $"there is no PostgreSQL under {Installed} (apt-get install postgresql)"
-        : IsRoot && !Knows("postgres") ? "root may not run PostgreSQL, and there is no user postgres"
+        Programs() is null ? $"PostgreSQL not found in {Installed}. Install it with 'apt-get install postgresql'."
+        : IsRoot && !Knows("postgres") ? "PostgreSQL cannot run as root, and user 'postgres' does not exist."
         : null;
 
     private static bool IsRoot => Environment.UserName == "root";
@@ -150,6 +150,6 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
         )!;
         await process.WaitForExitAsync();
         if (process.ExitCode != 0)
-            throw new InvalidOperationException($"{string.Join(' ', command)} ended with {process.ExitCode}.");
+            throw new InvalidOperationException($"'{string.Join(' ', command)}' exited with code {process.ExitCode}.");
     }
 }

@@ -52,7 +52,7 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
         var ports = FreePort.Take(3);
         foreach (var port in ports)
             _hosts.Add(Start(port, ports[0]));
-        await Eventually.True(() => _hosts.TrueForAll(h => h.IsUpWith(3)), "all three are up", seconds: 60);
+        await Eventually.True(() => _hosts.TrueForAll(h => h.IsUpWith(3)), "all three hosts are up", seconds: 60);
         var network = Id('a');
         Assert.IsType<NetworkGranted>(await _hosts[1].Answer(h => Creation(h.Host, network, "web", "10.1.0.0/24")));
         var first = Assert.IsType<BlockGranted>(await _hosts[1].Answer(h => Claim(h.Host, network)));
@@ -61,7 +61,7 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
 
         var second = Assert.IsType<BlockGranted>(await _hosts[2].Answer(h => Claim(h.Host, network)));
         Assert.NotEqual(first.Block, second.Block);
-        Assert.True(second.Epoch > first.Epoch, $"{second} came after {first}");
+        Assert.True(second.Epoch > first.Epoch, $"{second} must have a higher epoch than {first}");
         var refused = Assert.IsType<RegistryRefused>(
             await _hosts[2].Answer(h => Creation(h.Host, Id('b'), "web", "10.2.0.0/24"))
         );

@@ -36,13 +36,13 @@ public sealed class TermTests : IAsyncLifetime
         var two = await Start("h2");
         await two.BeginsTerm();
 
-        Assert.Contains("host h2 has taken over", await one.IsRefused("a", 2), StringComparison.Ordinal);
-        Assert.Contains("host h2 has taken over", await one.IsRefused("untouched", 1), StringComparison.Ordinal);
+        Assert.Contains("host h2 took over", await one.IsRefused("a", 2), StringComparison.Ordinal);
+        Assert.Contains("host h2 took over", await one.IsRefused("untouched", 1), StringComparison.Ordinal);
         await two.Writes("a", 2);
 
         await one.BeginsTerm();
         await one.Writes("a", 3);
-        Assert.Contains("host h1 has taken over", await two.IsRefused("a", 4), StringComparison.Ordinal);
+        Assert.Contains("host h1 took over", await two.IsRefused("a", 4), StringComparison.Ordinal);
         Assert.Equal(3L, TestPostgres.Ask(_database, "SELECT count(*) FROM journal"));
         Assert.Equal(3L, TestPostgres.Ask(_database, "SELECT term FROM journal_term"));
     }
@@ -154,15 +154,7 @@ public sealed class TermTests : IAsyncLifetime
 
         var advice = _plugins[1].Told.Last().Advice;
         Assert.Contains("CREATE TABLE", advice, StringComparison.Ordinal);
-        TestPostgres.Ask(
-            _database,
-            advice[
-                advice.IndexOf("CREATE TABLE", StringComparison.Ordinal)..advice.IndexOf(
-                    "; and",
-                    StringComparison.Ordinal
-                )
-            ]
-        );
+        TestPostgres.Ask(_database, advice[advice.IndexOf("CREATE TABLE", StringComparison.Ordinal)..]);
         await guest.BeginsTerm();
         await guest.Writes("a", 3);
         Assert.Equal("h2", TestPostgres.Ask(_database, "SELECT host FROM journal_term"));
@@ -200,7 +192,7 @@ public sealed class TermTests : IAsyncLifetime
         var problem = IpvlanActors.Postgres.PostgresPersistence.Validate(
             "Host=db1;Database=x;Username=x;Password=semi;colon=secret"
         );
-        Assert.Contains("needs quotes", problem, StringComparison.Ordinal);
+        Assert.Contains("Quote values that contain", problem, StringComparison.Ordinal);
         Assert.DoesNotContain("colon", problem, StringComparison.Ordinal);
         Assert.Contains(
             "databse",
