@@ -218,7 +218,7 @@ public sealed class AddTests : IAsyncLifetime
         var (kernel, events) = (_cni.Host.Kernel.ToString(), _cni.Node.View.Events);
         var (code, text) = (await _cni.Add(_cni.Conf(), "c1")).Error();
         Assert.Equal(100, code);
-        Assert.Contains("exists already in network pods", text, StringComparison.Ordinal);
+        Assert.Contains("already exists in network pods", text, StringComparison.Ordinal);
         Assert.Equal((kernel, events), (_cni.Host.Kernel.ToString(), _cni.Node.View.Events));
     }
 
@@ -288,8 +288,8 @@ public sealed class AddTests : IAsyncLifetime
     [Theory]
     [InlineData("10.1.0.0/16", "overlaps")]
     [InlineData("10.1.4.0/24", "overlaps")]
-    [InlineData("10.3.0.0", "is not a prefix")]
-    [InlineData("224.0.0.0/8", "no container can have")]
+    [InlineData("10.3.0.0", "invalid --subnet 10.3.0.0. Use CIDR notation")]
+    [InlineData("224.0.0.0/8", "multicast addresses. Use a unicast prefix")]
     public async Task ADD_with_an_invalid_subnet_fails_without_creating_a_network(string subnet, string text)
     {
         _cni.Host.Container("c1");
@@ -301,13 +301,13 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("IP=10.1.0.2", 100, "Address already in use: 10.1.0.2 is held by endpoint cni.eth0.c1")]
+    [InlineData("IP=10.1.0.2", 100, "Address already in use: 10.1.0.2 is assigned to endpoint cni.eth0.c1")]
     [InlineData("IP=10.9.0.2", 7, "no configured subnet contains IP address 10.9.0.2")]
     [InlineData("IP=10.1.0.1", 100, "is reserved")]
     [InlineData("IP=ten", 7, "invalid IPv4 address")]
-    [InlineData("COLOUR=red", 4, "'COLOUR' is not known here")]
+    [InlineData("COLOUR=red", 4, "unknown key 'COLOUR'")]
     [InlineData("IP", 4, "not of the form KEY=VALUE")]
-    [InlineData("MAC=02:00:00:00:00:09", 2, "has its parent's MAC address")]
+    [InlineData("MAC=02:00:00:00:00:09", 2, "share their parent's MAC address")]
     public async Task ADD_with_an_unavailable_address_fails_without_side_effects(string args, int code, string text)
     {
         _cni.Host.Container("c1");

@@ -37,10 +37,10 @@ public sealed class BandwidthTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("""{"ingressRate":"10M"}""", 7, "ingressRate: must be a whole number")]
-    [InlineData("""{"ingressRate":1000}""", 7, "--ingress-rate 1000: give 20kbit")]
-    [InlineData("""{"egressBurst":1000000}""", 7, "add --egress-rate")]
-    [InlineData("""{"egressRate":1000000,"shapedSubnets":["10.0.0.0/8"]}""", 2, "leave shapedSubnets out")]
+    [InlineData("""{"ingressRate":"10M"}""", 7, "ingressRate: must be an integer")]
+    [InlineData("""{"ingressRate":1000}""", 7, "--ingress-rate 1000: must be between 20kbit")]
+    [InlineData("""{"egressBurst":1000000}""", 7, "requires --egress-rate")]
+    [InlineData("""{"egressRate":1000000,"shapedSubnets":["10.0.0.0/8"]}""", 2, "Remove shapedSubnets")]
     public async Task ADD_with_invalid_limits_fails_without_creating_an_endpoint(
         string bandwidth,
         int code,

@@ -12,16 +12,30 @@ public class ContractTests
         """{"cniVersion":"1.0.0","name":"pods","type":"ipvland","master":"eth0","socket":"/nowhere"}""";
 
     [Theory]
-    [InlineData("", "c1", "/x", "eth0", 4, "CNI_COMMAND: '' is none of ADD, CHECK, DEL, GC, STATUS, VERSION")]
-    [InlineData("MOVE", "c1", "/x", "eth0", 4, "CNI_COMMAND: 'MOVE'")]
-    [InlineData("ADD", "", "", "eth0", 4, "ADD needs the environment variables CNI_CONTAINERID, CNI_NETNS")]
-    [InlineData("DEL", "c1", "", "", 4, "DEL needs the environment variables CNI_IFNAME")]
-    [InlineData("ADD", "../c1", "/x", "eth0", 4, "CNI_CONTAINERID: '../c1'")]
-    [InlineData("ADD", "c1", "/x", "eth0/../x", 4, "CNI_IFNAME: 'eth0/../x'")]
+    [InlineData(
+        "",
+        "c1",
+        "/x",
+        "eth0",
+        4,
+        "CNI_COMMAND: unknown command ''. Must be one of ADD, CHECK, DEL, GC, STATUS, VERSION"
+    )]
+    [InlineData("MOVE", "c1", "/x", "eth0", 4, "CNI_COMMAND: unknown command 'MOVE'")]
+    [InlineData("ADD", "", "", "eth0", 4, "missing environment variables for ADD: CNI_CONTAINERID, CNI_NETNS")]
+    [InlineData("DEL", "c1", "", "", 4, "missing environment variables for DEL: CNI_IFNAME")]
+    [InlineData("ADD", "../c1", "/x", "eth0", 4, "CNI_CONTAINERID: invalid value '../c1'")]
+    [InlineData("ADD", "c1", "/x", "eth0/../x", 4, "CNI_IFNAME: invalid interface name 'eth0/../x'")]
     [InlineData("ADD", "c1", "/x", "an-interface-too-long", 4, "CNI_IFNAME")]
-    [InlineData("STATUS", "", "", "", 1, "STATUS needs cniVersion 1.1.0 or later; the configuration says 1.0.0")]
-    [InlineData("GC", "", "", "", 1, "GC needs cniVersion 1.1.0")]
-    [InlineData("ADD", "c1", "/x", "eth0", 11, "not reached at /nowhere")]
+    [InlineData(
+        "STATUS",
+        "",
+        "",
+        "",
+        1,
+        "STATUS requires cniVersion 1.1.0 or later, but the configuration specifies 1.0.0"
+    )]
+    [InlineData("GC", "", "", "", 1, "GC requires cniVersion 1.1.0")]
+    [InlineData("ADD", "c1", "/x", "eth0", 11, "unreachable at /nowhere")]
     public async Task Invalid_call_fails_with_the_expected_error(
         string command,
         string container,
@@ -32,14 +46,18 @@ public class ContractTests
     ) => await Fails(command, container, netns, ifName, Conf, code, text);
 
     [Theory]
-    [InlineData("", 6, "is no JSON")]
-    [InlineData("[]", 6, "is no JSON object")]
-    [InlineData("""{"name":"pods","type":"ipvland"}""", 1, "cniVersion '' is none of 0.3.1, 0.4.0, 1.0.0, 1.1.0")]
+    [InlineData("", 6, "is not valid JSON")]
+    [InlineData("[]", 6, "on stdin must be an object")]
+    [InlineData(
+        """{"name":"pods","type":"ipvland"}""",
+        1,
+        "unsupported cniVersion ''. Supported versions: 0.3.1, 0.4.0, 1.0.0, 1.1.0"
+    )]
     [InlineData("""{"cniVersion":"2.0.0","name":"pods"}""", 1, "cniVersion '2.0.0'")]
-    [InlineData("""{"cniVersion":"1.0.0"}""", 7, "name: ''")]
-    [InlineData("""{"cniVersion":"1.0.0","name":"a/b"}""", 7, "name: 'a/b'")]
-    [InlineData("""{"cniVersion":"1.0.0","name":"n","master":7}""", 7, "master: must be a text")]
-    [InlineData("""{"cniVersion":"1.0.0","name":"n","mtu":"big"}""", 7, "mtu: must be a whole number")]
+    [InlineData("""{"cniVersion":"1.0.0"}""", 7, "name: invalid value ''")]
+    [InlineData("""{"cniVersion":"1.0.0","name":"a/b"}""", 7, "name: invalid value 'a/b'")]
+    [InlineData("""{"cniVersion":"1.0.0","name":"n","master":7}""", 7, "master: must be a string")]
+    [InlineData("""{"cniVersion":"1.0.0","name":"n","mtu":"big"}""", 7, "mtu: must be an integer")]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","runtimeConfig":{"mac":"02:00:00:00:00:01"}}""",
         2,
@@ -48,32 +66,32 @@ public class ContractTests
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"type":"ipvland","colour":"red"}}""",
         2,
-        "ipam: 'colour' is not known here"
+        "ipam: unknown key 'colour'"
     )]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"gateway":"10.1.0.1"}}""",
         7,
-        "without the subnet that it lies in"
+        "no subnet specified for 10.1.0.1"
     )]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"subnet":"10.1.0.0/16","rangeStart":"10.1.0.10","rangeEnd":"10.1.0.20"}}""",
         2,
-        "10.1.0.10 to 10.1.0.20 is no prefix"
+        "10.1.0.10 to 10.1.0.20 is not a CIDR prefix"
     )]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"subnet":"10.1.0.0/16","rangeStart":"10.1.0.16","rangeEnd":"10.1.0.15"}}""",
         2,
-        "is no prefix"
+        "is not a CIDR prefix"
     )]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"subnet":"10.1.0.0/16","rangeStart":"10.1.0.16"}}""",
         7,
-        "must be two addresses of one family"
+        "must be IP addresses of the same family"
     )]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"subnet":"10.1.0.0/16","routes":[{"dst":"10.0.0.0/8","scope":7}]}}""",
         2,
-        "scope 7 of 10.0.0.0/8 is not supported"
+        "unsupported scope 7 for 10.0.0.0/8"
     )]
     [InlineData("""{"cniVersion":"1.0.0","name":"n","ipam":"host-local"}""", 7, "ipam: must be an object")]
     [InlineData("""{"cniVersion":"1.0.0","name":"n","ipam":["host-local"]}""", 7, "ipam: must be an object")]
@@ -85,18 +103,18 @@ public class ContractTests
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"ranges":[["10.1.0.0/16"]]}}""",
         7,
-        "ipam.ranges: \"10.1.0.0/16\" has no subnet; write a range like {\"subnet\":\"10.1.0.0/16\"}"
+        "ipam.ranges: \"10.1.0.0/16\" has no subnet. Use a range such as {\"subnet\":\"10.1.0.0/16\"}"
     )]
     [InlineData("""{"cniVersion":"1.0.0","name":"n","ipam":{"ranges":[{}]}}""", 7, "ipam.ranges: {} has no subnet")]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"ranges":[[{"subnett":"10.1.0.0/16"}]]}}""",
         2,
-        "ipam.ranges: 'subnett' is not known here; there are subnet, gateway"
+        "ipam.ranges: unknown key 'subnett'. Valid keys: subnet, gateway"
     )]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"ranges":[[{"subnet":"10.1.0.0/16","gatway":"10.1.0.9"}]]}}""",
         2,
-        "ipam.ranges: 'gatway'"
+        "ipam.ranges: unknown key 'gatway'"
     )]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"subnet":"10.1.0.0/16","routes":["10.0.0.0/8"]}}""",
@@ -112,25 +130,25 @@ public class ContractTests
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"ranges":[[{"subnet":"10.1.0.0/16"}],[{"subnet":"10.0.0.0/16"},{"subnet":"10.3.0.0/16"}]]}}""",
         2,
-        "10.0.0.0/16, 10.3.0.0/16 cannot be one set of ranges, as the smallest prefix around them, 10.0.0.0/14, "
-            + "also holds 10.1.0.0/16 of another set"
+        "10.0.0.0/16, 10.3.0.0/16 cannot form one range set, because their smallest enclosing prefix, 10.0.0.0/14, "
+            + "also contains 10.1.0.0/16 from another set"
     )]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"ranges":[[{"subnet":"10.1.0.0/16"}],[{"subnet":"10.2.0.0"}]]}}""",
         7,
-        "subnet '10.2.0.0' is not a prefix"
+        "invalid subnet '10.2.0.0'"
     )]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"subnets":["2001:db8::/64"],"ranges":[[{"subnet":"10.1.0.0/16"}],[{"subnet":"10.2.0.0/16"}]]}}""",
         2,
-        "one address of any of 2001:db8::/64"
+        "subnets (2001:db8::/64) cannot be combined with multiple range sets"
     )]
     [InlineData(
         """{"cniVersion":"1.0.0","name":"n","ipam":{"type":"host-local"}}""",
         4,
-        "plugin host-local is not in CNI_PATH"
+        "plugin host-local not found in CNI_PATH"
     )]
-    [InlineData("""{"cniVersion":"1.0.0","name":"n","ipam":{"type":"../x"}}""", 7, "is a path")]
+    [InlineData("""{"cniVersion":"1.0.0","name":"n","ipam":{"type":"../x"}}""", 7, "must be a plugin name, not a path")]
     public async Task Invalid_configuration_fails_with_the_expected_error(string conf, int code, string text) =>
         await Fails("ADD", "c1", "/x", "eth0", conf, code, text);
 

@@ -27,7 +27,11 @@ public class InputTests
                 }));
         var error = JsonNode.Parse(output.ToArray())!;
         Assert.Equal((1, 7), (code, (int)error["code"]!));
-        Assert.Contains("configuration on stdin is larger than 4 MiB", (string)error["msg"]!, StringComparison.Ordinal);
+        Assert.Contains(
+            "configuration on stdin exceeds the size limit of 4 MiB",
+            (string)error["msg"]!,
+            StringComparison.Ordinal
+        );
         Assert.InRange(endless.Position, 4 << 20, 5 << 20);
     }
 

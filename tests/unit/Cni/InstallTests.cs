@@ -30,7 +30,7 @@ public sealed class InstallTests : IDisposable
         Assert.Equal("plugin 2", Read("bin/ipvland"));
         using var old = new StreamReader(running);
         Assert.Equal("plugin 1", old.ReadToEnd());
-        Assert.Contains("is there already", Install().Said, StringComparison.Ordinal);
+        Assert.Contains("is up to date", Install().Output, StringComparison.Ordinal);
         Assert.Equal(["ipvland"], Directory.GetFiles(In("bin")).Select(Path.GetFileName));
     }
 
@@ -45,9 +45,9 @@ public sealed class InstallTests : IDisposable
     }
 
     [Theory]
-    [InlineData("10-pods.conflist", "{ \"name\": ", "is no JSON")]
-    [InlineData("10-pods.conf", Network, "has no \"type\"")]
-    [InlineData("10-pods.conflist", "[]", "has no \"plugins\"")]
+    [InlineData("10-pods.conflist", "{ \"name\": ", "is not valid JSON")]
+    [InlineData("10-pods.conf", Network, "is missing the required field \"type\"")]
+    [InlineData("10-pods.conflist", "[]", "is missing the required field \"plugins\"")]
     public void Install_changes_nothing_when_a_network_configuration_is_invalid(string name, string text, string why)
     {
         Write("networks/05-fine.conflist", Network);
@@ -68,7 +68,7 @@ public sealed class InstallTests : IDisposable
         Assert.Contains(In("bin"), said, StringComparison.Ordinal);
     }
 
-    private (int Code, string Said) Install()
+    private (int Code, string Output) Install()
     {
         using var said = new StringWriter();
         var code = InstallCommand.Run(In("built"), In("bin"), In("networks"), In("conf"), said, said);

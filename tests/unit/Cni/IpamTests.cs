@@ -141,7 +141,7 @@ public sealed class IpamTests : IAsyncLifetime
     [InlineData(
         """{"ips":[{"address":"10.1.2.5/24"}],"routes":[{"dst":"2001:db8:9::/64"}]}""",
         7,
-        "has no IPv6 address to send from"
+        "has no IPv6 source address"
     )]
     [InlineData(
         """{"ips":[{"address":"10.1.2.5/24"}],"routes":[{"dst":"10.0.0.0/8","gw":"10.9.9.9"}]}""",
@@ -151,10 +151,10 @@ public sealed class IpamTests : IAsyncLifetime
     [InlineData(
         """{"ips":[{"address":"10.1.2.5/24"}],"routes":[{"dst":"10.0.0.0/8","scope":7}]}""",
         2,
-        "scope 7 of 10.0.0.0/8"
+        "unsupported scope 7 for 10.0.0.0/8"
     )]
-    [InlineData("""{"ips":[]}""", 7, "their-ipam gave no address")]
-    [InlineData("""{"ips":[{"address":"10.1.2.5"}]}""", 7, "without a prefix length")]
+    [InlineData("""{"ips":[]}""", 7, "their-ipam provided no IP address")]
+    [InlineData("""{"ips":[{"address":"10.1.2.5"}]}""", 7, "has no prefix length")]
     [InlineData("""{"ips":["10.1.2.5/24"]}""", 7, "ips: must be a list of objects")]
     [InlineData("""{"ips":[{"address":"10.1.2.0/24"}]}""", 100, "is the network address")]
     public async Task Unusable_IPAM_result_is_rolled_back(string answer, int code, string text)

@@ -129,7 +129,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
         Container("c1", "vif");
         await _cni.Added(Conf(), "c1", ifName: "net1");
         Assert.Contains(
-            "is an ipvlan link itself",
+            "is itself an ipvlan interface",
             (await _cni.Add(Named("on", "10.2.0.0/16", ("master", "net1")), "c1", ifName: "net2")).Error().Text,
             StringComparison.Ordinal
         );
@@ -152,7 +152,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
 
         _cni.Host.Kernel.RemoveSandboxLink("/run/netns/c1", "net1");
         Assert.Contains(
-            "has no link net1",
+            $"link net1 of endpoint {_cni.Node.View.Endpoints.Keys.Single().Short} not found",
             (await _cni.Check(conf, result, "c1", "net1")).Error().Text,
             StringComparison.Ordinal
         );
@@ -175,7 +175,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
         var result = await _cni.Added(conf, Container("c1", "vif"), ifName: "net1");
         _cni.Host.Kernel.SetSandboxLink("/run/netns/c1", "vif", up: false);
         Assert.Contains(
-            "parent link vif is down in /run/netns/c1: ip -n c1 link set vif up",
+            "parent link vif is down in /run/netns/c1. Run 'ip -n c1 link set vif up'",
             Problem(await _cni.Node.Reconcile()),
             StringComparison.Ordinal
         );

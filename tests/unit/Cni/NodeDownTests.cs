@@ -32,8 +32,8 @@ public sealed class NodeDownTests : IAsyncLifetime
         );
         var error = (await _cni.Run(command, conf, command is "ADD" or "CHECK" ? "c1" : "")).Error();
         Assert.Equal(code, error.Code);
-        Assert.Contains($"not reached at {_cni.Socket} (no such file)", error.Text, StringComparison.Ordinal);
-        Assert.Contains("start it", error.Text, StringComparison.Ordinal);
+        Assert.Contains($"unreachable at {_cni.Socket} (no such file)", error.Text, StringComparison.Ordinal);
+        Assert.Contains("Start it", error.Text, StringComparison.Ordinal);
         Assert.False(Directory.Exists(_cni.Notes));
     }
 
@@ -137,9 +137,9 @@ public sealed class NodeDownTests : IAsyncLifetime
                     + $"{Body.Length}\r\n\r\n{Body}"
             )
         );
-        await Eventually.True(() => joining.IsSet, "it joins");
-        await Eventually.True(() => _cni.Node.View.Endpoints.Count == 1, "it has joined");
-        await Eventually.True(() => _cni.Node.View.Endpoints.IsEmpty, "nobody heard of it, so it went");
+        await Eventually.True(() => joining.IsSet, "the join reaches the kernel");
+        await Eventually.True(() => _cni.Node.View.Endpoints.Count == 1, "the endpoint is created");
+        await Eventually.True(() => _cni.Node.View.Endpoints.IsEmpty, "the abandoned endpoint is removed");
         await _cni.Node.Agrees();
     }
 

@@ -143,7 +143,7 @@ public sealed class NodeJsonTests
         using var document = JsonDocument.Parse(actual);
         Assert.True(
             JsonElement.DeepEquals(expected, document.RootElement),
-            $"{expected} is not {document.RootElement}"
+            $"expected {expected}, but got {document.RootElement}"
         );
     }
 }

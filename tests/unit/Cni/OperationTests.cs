@@ -104,7 +104,7 @@ public sealed class OperationTests : IAsyncLifetime
         await _cni.Added(conf, "c1"); // 10.2.0.1 is the gateway, so this takes the only address, 10.2.0.2
         var (code, text) = (await _cni.Run("STATUS", conf)).Error();
         Assert.Equal(50, code);
-        Assert.Contains("no address of 10.2.0.0/30 is left", text, StringComparison.Ordinal);
+        Assert.Contains("no free address in 10.2.0.0/30", text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -127,7 +127,7 @@ public sealed class OperationTests : IAsyncLifetime
         }
 
         Assert.Contains(
-            "no address of 10.2.0.0/29 is left",
+            "no free address in 10.2.0.0/29",
             (await _cni.Run("STATUS", conf)).Error().Text,
             StringComparison.Ordinal
         );
@@ -173,7 +173,7 @@ public sealed class OperationTests : IAsyncLifetime
         await _cni.Added(conf, "c1");
         var (code, text) = (await _cni.Run("STATUS", conf)).Error();
         Assert.Equal(50, code);
-        Assert.Contains("no IPv4 address is left", text, StringComparison.Ordinal);
+        Assert.Contains("no free IPv4 address", text, StringComparison.Ordinal);
         var error = (await _cni.Add(conf, "c2")).Error();
         Assert.Equal(100, error.Code);
         Assert.Contains("no available IPv4 addresses", error.Text, StringComparison.Ordinal);
@@ -203,7 +203,7 @@ public sealed class OperationTests : IAsyncLifetime
     [InlineData("mode", "\"l3\"", "has ipvlan_mode=l2, not ipvlan_mode=l3")]
     [InlineData("flag", "\"vepa\"", "has ipvlan_flag=bridge, not ipvlan_flag=vepa")]
     [InlineData("mtu", "1400", "has the default mtu (the parent's), not mtu=1400")]
-    [InlineData("master", "\"eth0.7\"", "is on eth0 on host h1, not on eth0.7")]
+    [InlineData("master", "\"eth0.7\"", "has parent eth0 on host h1, but eth0.7 was requested")]
     [InlineData("ipam", """{"subnet":"10.2.0.0/16"}""", "has 10.1.0.0/16, but not the subnet 10.2.0.0/16")]
     [InlineData(
         "ipam",
@@ -222,7 +222,7 @@ public sealed class OperationTests : IAsyncLifetime
         var (code, text) = (await _cni.Add(_cni.Conf(keys: (key, JsonNode.Parse(value))), "c2")).Error();
         Assert.Equal(7, code);
         Assert.Contains("network pods " + difference, text, StringComparison.Ordinal);
-        Assert.Contains("take another name", text, StringComparison.Ordinal);
+        Assert.Contains("use a different name", text, StringComparison.Ordinal);
         Assert.Single(_cni.Node.View.Endpoints);
     }
 

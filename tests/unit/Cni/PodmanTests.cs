@@ -114,7 +114,11 @@ public sealed class PodmanTests : IAsyncLifetime
         await Created("""{"subnet":"10.1.0.0/16","lease_range":{"start_ip":"10.1.4.1","end_ip":"10.1.4.255"}}""");
         Assert.Equal("10.1.4.0/24", $"{Assert.Single(_cni.Node.View.Networks).Value.Spec!.Subnets[0].Range}");
         var odd = Network("""{"subnet":"10.2.0.0/16","lease_range":{"start_ip":"10.2.4.7","end_ip":"10.2.4.9"}}""");
-        Assert.Contains("10.2.4.7-10.2.4.9 is no prefix", Error(await Run(odd, "create")), StringComparison.Ordinal);
+        Assert.Contains(
+            "10.2.4.7-10.2.4.9 is not a CIDR prefix",
+            Error(await Run(odd, "create")),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
@@ -171,7 +175,7 @@ public sealed class PodmanTests : IAsyncLifetime
         await Run(Container(network), "setup", "/run/netns/c1");
         await _cni.Down();
         Assert.Contains(
-            "start it",
+            "Start it",
             Error(await Run(Container(network), "setup", "/run/netns/c1")),
             StringComparison.Ordinal
         );
@@ -195,12 +199,12 @@ public sealed class PodmanTests : IAsyncLifetime
         );
 
         Assert.Contains(
-            "db_net:default_route=maybe: say yes or no",
+            "db_net:default_route=maybe: must be yes or no",
             Error(await Run(With("""{"default_route":"maybe"}"""), "setup", "/run/netns/c1")),
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "'gateway' is not known",
+            "unknown option 'gateway'",
             Error(await Run(With("""{"gateway":"10.1.0.1"}"""), "setup", "/run/netns/c1")),
             StringComparison.Ordinal
         );
@@ -222,8 +226,8 @@ public sealed class PodmanTests : IAsyncLifetime
         using var warnings = new MemoryStream();
         (await Run(Container(network, ("port_mappings", ports)), ["setup", "/run/netns/c1"], warnings)).Result();
         Assert.Equal(
-            "ipvland: -p 8080:80 publishes nothing in network db_net: its containers are reached at their own "
-                + "addresses and ports, this one at 10.1.0.2\n",
+            "ipvland: -p 8080:80 has no effect in network db_net. Connect directly to the container's own "
+                + "ports at 10.1.0.2\n",
             Encoding.UTF8.GetString(warnings.ToArray())
         );
     }
@@ -234,7 +238,7 @@ public sealed class PodmanTests : IAsyncLifetime
         var map = Path.Combine(_cni.Plugins, "uid_map");
         await File.WriteAllTextAsync(map, "         0       1000          1\n         1     100000      65536\n");
         var ran = await Run(Network(""), ["create"], Stream.Null, map);
-        Assert.Contains("run this with sudo", Error(ran), StringComparison.Ordinal);
+        Assert.Contains("Run Podman with sudo", Error(ran), StringComparison.Ordinal);
     }
 
     private IEnumerable<DoctorFinding> Findings() =>

@@ -72,7 +72,7 @@ public class BgpTests
     }
 
     [Fact]
-    public async Task Status_reports_prefixes_not_advertised_to_a_router()
+    public async Task BIRD_peer_state_and_announced_prefixes_are_parsed()
     {
         var bird = new Dictionary<string, string>
         {
@@ -99,8 +99,8 @@ public class BgpTests
     }
 
     [Theory]
-    [InlineData("bgp config bird --as 0 --router 192.0.2.1", "'0' is no AS number")]
-    [InlineData("bgp config bird --as 65001 --router nowhere", "'nowhere' is no IPv4 or global IPv6 address")]
+    [InlineData("bgp config bird --as 0 --router 192.0.2.1", "invalid AS number '0'")]
+    [InlineData("bgp config bird --as 65001 --router nowhere", "'nowhere' is not a valid IPv4 or global IPv6 address")]
     [InlineData("bgp config quagga --as 65001 --router 192.0.2.1", "quagga")]
     public async Task Invalid_arguments_are_rejected_before_contacting_the_node(string line, string says)
     {

@@ -104,12 +104,12 @@ public class EventsTests
 
         Assert.Equal(("1042", 0), (last, ran.Code));
         Assert.StartsWith(
-            "ipvlanctl: note: that place is not in this node's journal",
+            "ipvlanctl: note: cursor not found in this node's journal",
             ran.Error,
             StringComparison.Ordinal
         );
         Assert.Equal(
-            (2, "ipvlanctl: --from: 'yesterday' is neither a number nor a cursor [usage]"),
+            (2, "ipvlanctl: --from: 'yesterday' is not a valid event number or cursor [usage]"),
             await Tool.Run(node, "events --from yesterday") is var wrong
                 ? (wrong.Code, wrong.Error.Split('\n')[0])
                 : default
@@ -166,7 +166,7 @@ public class EventsTests
         foreach (
             var expected in (string[])
                 [
-                    "h1  degraded  start 3  1 problems",
+                    "h1  degraded  incarnation 3  1 problems",
                     "eth0 [is] down?[2J",
                     "1 hosts  1 networks",
                     "unreachable",

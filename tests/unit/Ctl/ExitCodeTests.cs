@@ -8,7 +8,8 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 public class ExitCodeTests
 {
     private const string Start =
-        "start it: systemctl start ipvland, or ./host/run; or name another socket with --socket [unreachable]\n";
+        "Start ipvland with 'systemctl start ipvland' or './host/run', or specify another socket with --socket "
+        + "[unreachable]\n";
 
     [Fact]
     public async Task Every_reason_of_a_refusal_has_a_line_with_its_code()
@@ -75,7 +76,7 @@ public class ExitCodeTests
             new Ran(
                 1,
                 "",
-                "ipvlanctl: the node answered 404 to GET /v1/status; are ipvlanctl and ipvland of one version? "
+                "ipvlanctl: GET /v1/status returned HTTP 404. Check that ipvlanctl and ipvland are the same version "
                     + "[http-404]\n"
             ),
             ran
@@ -104,7 +105,7 @@ public class ExitCodeTests
     {
         var ran = await Tool.Run("network rm a b", socket: "/nowhere/api.sock");
 
-        Assert.Equal(new Ran(3, "", $"ipvlanctl: /nowhere/api.sock: no such file; {Start}"), ran);
+        Assert.Equal(new Ran(3, "", $"ipvlanctl: /nowhere/api.sock: no such file. {Start}"), ran);
     }
 
     [Fact]
@@ -118,7 +119,7 @@ public class ExitCodeTests
         var ran = await Tool.Run("status", path);
 
         File.Delete(path);
-        Assert.Equal(new Ran(3, "", $"ipvlanctl: {path}: connection refused (no ipvland listens); {Start}"), ran);
+        Assert.Equal(new Ran(3, "", $"ipvlanctl: {path}: connection refused (ipvland is not listening). {Start}"), ran);
     }
 
     [Fact]
@@ -127,7 +128,7 @@ public class ExitCodeTests
         var ran = await Tool.Run("status", "/" + new string('x', 200));
 
         Assert.Equal(3, ran.Code);
-        Assert.Contains("at most 107 bytes", ran.Error, StringComparison.Ordinal);
+        Assert.Contains("maximum 107 bytes", ran.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -143,7 +144,7 @@ public class ExitCodeTests
         var ran = await Tool.Run(node, "status");
 
         Assert.Equal(3, ran.Code);
-        Assert.Contains($"{node.Socket}: the connection broke", ran.Error, StringComparison.Ordinal);
+        Assert.Contains($"{node.Socket}: connection closed before the response", ran.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -160,7 +161,7 @@ public class ExitCodeTests
         );
 
         Assert.Equal(3, ran.Code);
-        Assert.Contains("no answer in time", ran.Error, StringComparison.Ordinal);
+        Assert.Contains("timed out waiting for a response", ran.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -177,19 +178,23 @@ public class ExitCodeTests
     [Theory]
     [InlineData(
         "",
-        "a command is missing: network, endpoint, route, bgp, cluster, access, journal, events, top, status, doctor, "
-            + "reload, uninstall, version, completions",
+        "missing command. Available commands: network, endpoint, route, bgp, cluster, access, journal, events, top, "
+            + "status, doctor, reload, uninstall, version, completions",
         "ipvlanctl"
     )]
     [InlineData("netwrok ls", "unknown command: netwrok; did you mean ipvlanctl network?", "ipvlanctl")]
-    [InlineData("network", "a command is missing: create, ls, inspect, rm, removed, recover", "ipvlanctl network")]
+    [InlineData(
+        "network",
+        "missing command. Available commands: create, ls, inspect, rm, removed, recover",
+        "ipvlanctl network"
+    )]
     [InlineData(
         "network ls --format xml",
-        "--format: 'xml' is neither table nor json, nor a template such as '{{.id}} {{.name}}'",
+        "--format: 'xml' must be table, json or a template such as '{{.id}} {{.name}}'",
         "ipvlanctl network ls"
     )]
-    [InlineData("network rm a --format xml", "--format: 'xml' is none of table, json", "ipvlanctl network rm")]
-    [InlineData("network rm", "NETWORK is missing (name, id, or a unique beginning of an id)", "ipvlanctl network rm")]
+    [InlineData("network rm a --format xml", "--format: 'xml' must be table or json", "ipvlanctl network rm")]
+    [InlineData("network rm", "NETWORK is missing (name, ID or unique ID prefix)", "ipvlanctl network rm")]
     [InlineData(
         "ls",
         "unknown command: ls; did you mean ipvlanctl network ls, ipvlanctl endpoint ls, ipvlanctl route ls, "
@@ -199,19 +204,20 @@ public class ExitCodeTests
     [InlineData("network rm --sokcet x a", "unknown flag: --sokcet; did you mean --socket?", "ipvlanctl network rm")]
     [InlineData(
         "endpoint join n",
-        "--netns is missing (the namespace: a path, a name under /run/netns, pid:N, or machine:NAME of systemd-nspawn)",
+        "--netns is missing (network namespace: a path, a name under /run/netns, pid:N, or machine:NAME for "
+            + "systemd-nspawn)",
         "ipvlanctl endpoint join"
     )]
     [InlineData(
         "endpoint join n web --netns web",
-        "one word too many: web; write ipvlanctl endpoint join NETWORK --netns PATH [options]",
+        "unexpected argument: web. Usage: ipvlanctl endpoint join NETWORK --netns PATH [options]",
         "ipvlanctl endpoint join"
     )]
-    [InlineData("endpoint rm ..", "ENDPOINT: '..' is neither a name nor an id", "ipvlanctl endpoint rm")]
-    [InlineData("status now", "one word too many: now; write ipvlanctl status [options]", "ipvlanctl status")]
+    [InlineData("endpoint rm ..", "ENDPOINT: '..' is not a valid name or ID", "ipvlanctl endpoint rm")]
+    [InlineData("status now", "unexpected argument: now. Usage: ipvlanctl status [options]", "ipvlanctl status")]
     [InlineData(
         "journal show",
-        "PERSISTENCE-ID is missing (the stream, as 'journal ls' names it, or the name of a network or an endpoint)",
+        "PERSISTENCE-ID is missing (a stream listed by 'ipvlanctl journal ls', or a network or endpoint name)",
         "ipvlanctl journal show"
     )]
     [InlineData("journal show x --from ten", "--from: 'ten' is not a number", "ipvlanctl journal show")]

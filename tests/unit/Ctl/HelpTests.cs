@@ -44,7 +44,7 @@ public class HelpTests
     public async Task The_help_of_network_create_has_every_driver_option()
     {
         var (_, refusals) = NetworkSpecReader.Read(Domains.Request(options: "none=such"));
-        var known = refusals.Single().Text.Split("there are ")[1].TrimEnd('.').Split(", ");
+        var known = refusals.Single().Text.Split("Valid options: ")[1].TrimEnd('.').Split(", ");
         var help = (await Tool.Run("network create --help", "/nowhere")).Out;
 
         Assert.True(known.Length > 10);

@@ -75,7 +75,7 @@ public sealed class JournalTests : IDisposable
     [Theory]
     [InlineData("backup")]
     [InlineData("restore")]
-    public async Task Journal_of_an_unreachable_node_is_not_guessed(string command)
+    public async Task Backup_and_restore_require_the_data_option_when_the_node_is_unreachable(string command)
     {
         var ran = await Tool.Run($"--socket {_home}/missing.sock journal {command} b.db");
         Assert.Equal(3, ran.Code);
@@ -88,7 +88,11 @@ public sealed class JournalTests : IDisposable
         var ran = await Tool.Run(["journal", "ls"], null, around => around with { BinaryDirectory = _home });
 
         Assert.Equal((1, ""), (ran.Code, ran.Out));
-        Assert.StartsWith($"ipvlanctl: ipvland is neither in {_home} nor in PATH", ran.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"ipvlanctl: this command requires ipvland, which was not found in {_home} or PATH",
+            ran.Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -115,18 +115,24 @@ public sealed class ListTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("network ls --format {{.Foo}}", "'{{.Foo}}': there is no field 'Foo'; there are id, name, mode,")]
-    [InlineData("network ls --format '{{upper .Name}}'", "'{{upper .Name}}' is not known here: a template has text,")]
-    [InlineData("network ls --format '{{.Name'", "'{{.Name' has no end; write it as in '{{.id}} {{.name}}'")]
-    [InlineData("network ls --format {{.Subnets.Gateway}}", "'subnets' has no fields of its own")]
-    [InlineData("network ls -q --format {{.Name}}", "--quiet: contradicts --format '{{.Name}}'")]
-    [InlineData("events --format 'table {{.Name}}'", "leave out 'table'")]
-    [InlineData("network ls --filter colour=red", "'colour=red' has no key that is known here; there are id, name,")]
-    [InlineData("network ls --filter state=redy", "'state=redy': state is one of ready, degraded, attaching")]
-    [InlineData("network ls --filter name=", "'name=' has no value; write name=VALUE")]
-    [InlineData("network ls --filter endpoints=many", "'endpoints=many' needs a number, such as endpoints=0")]
-    [InlineData("cluster ls --filter reachable=perhaps", "is neither reachable=yes nor reachable=no")]
-    [InlineData("route ls --watch", "--watch needs a terminal")]
+    [InlineData("network ls --format {{.Foo}}", "'{{.Foo}}': unknown field 'Foo'. Valid fields: id, name, mode,")]
+    [InlineData(
+        "network ls --format '{{upper .Name}}'",
+        "unsupported expression '{{upper .Name}}'. Templates support text,"
+    )]
+    [InlineData(
+        "network ls --format '{{.Name'",
+        "'{{.Name' is missing its closing braces. Example: '{{.id}} {{.name}}'"
+    )]
+    [InlineData("network ls --format {{.Subnets.Gateway}}", "'subnets' has no nested fields")]
+    [InlineData("network ls -q --format {{.Name}}", "--quiet: cannot be combined with --format '{{.Name}}'")]
+    [InlineData("events --format 'table {{.Name}}'", "Remove the 'table' prefix")]
+    [InlineData("network ls --filter colour=red", "unknown key in 'colour=red'. Valid keys: id, name,")]
+    [InlineData("network ls --filter state=redy", "'state=redy': state must be one of ready, degraded, attaching")]
+    [InlineData("network ls --filter name=", "'name=' has no value. Use name=VALUE")]
+    [InlineData("network ls --filter endpoints=many", "'endpoints=many' requires a number, such as endpoints=0")]
+    [InlineData("cluster ls --filter reachable=perhaps", "must be reachable=yes or reachable=no")]
+    [InlineData("route ls --watch", "--watch requires a terminal")]
     public async Task Invalid_options_are_rejected_before_contacting_the_node(string line, string text)
     {
         var ran = await Tool.Run(Tool.Words(line), _node.Socket, around => around with { Terminal = () => null });
@@ -244,7 +250,7 @@ public sealed class ListTests : IAsyncLifetime
         Assert.StartsWith("\e[?1049h\e[?25l", ran.Out, StringComparison.Ordinal);
         Assert.EndsWith("\e[?25h\e[?1049l", ran.Out, StringComparison.Ordinal);
         Assert.Equal(2, ran.Out.Split("1f           n1").Length - 1);
-        Assert.Contains("this is what it last was:", ran.Out, StringComparison.Ordinal);
+        Assert.Contains("Last known state:", ran.Out, StringComparison.Ordinal);
     }
 
     private Task<Ran> At(int width, string line, bool noColour) =>

@@ -146,25 +146,25 @@ public class NetworkCreateTests
 
     [Theory]
     [InlineData("", "NAME is missing (the network's name)")]
-    [InlineData("a b", "one word too many: b; write ipvlanctl network create NAME [options]")]
+    [InlineData("a b", "unexpected argument: b. Usage: ipvlanctl network create NAME [options]")]
     [InlineData("--attachable n", "unknown flag: --attachable")]
     [InlineData("--attachable", "unknown flag: --attachable")]
     [InlineData("n --scope=local", "unknown flag: --scope")]
-    [InlineData("-d bridge n", "-d: 'bridge' is none of ipvlan, ipvland")]
-    [InlineData("-o parent n", "-o: 'parent' is not key=value")]
-    [InlineData("--opt =eth0 n", "--opt: '=eth0' is not key=value")]
-    [InlineData("--label =v n", "--label: '=v' is not key=value")]
-    [InlineData("--aux-address 10.0.0.1 n", "--aux-address: '10.0.0.1' is not name=address")]
+    [InlineData("-d bridge n", "-d: 'bridge' must be one of ipvlan, ipvland")]
+    [InlineData("-o parent n", "-o: 'parent' must have the form key=value")]
+    [InlineData("--opt =eth0 n", "--opt: '=eth0' must have the form key=value")]
+    [InlineData("--label =v n", "--label: '=v' must have the form key=value")]
+    [InlineData("--aux-address 10.0.0.1 n", "--aux-address: '10.0.0.1' must have the form name=address")]
     [InlineData(
         "--aux-address a=10.0.0.1 --aux-address a=10.0.0.2 n",
-        "--aux-address: 'a' is given twice, with different values"
+        "--aux-address: 'a' is specified twice with different values"
     )]
-    [InlineData("--gateway= n", "--gateway: the value is empty")]
-    [InlineData("--subnet 10.0.0.0/24,, n", "--subnet: the value is empty")]
-    [InlineData("n --subnet", "--subnet: a value is missing; write --subnet CIDR")]
-    [InlineData("--internal=maybe n", "--internal: 'maybe' is neither true nor false")]
-    [InlineData("--ipv6=false --subnet fd00::/64 n", "--ipv6=false: contradicts --subnet fd00::/64")]
-    [InlineData("..", "NAME: '..' is neither a name nor an id")]
+    [InlineData("--gateway= n", "--gateway: the value must not be empty")]
+    [InlineData("--subnet 10.0.0.0/24,, n", "--subnet: the value must not be empty")]
+    [InlineData("n --subnet", "--subnet: missing value. Usage: --subnet CIDR")]
+    [InlineData("--internal=maybe n", "--internal: 'maybe' must be true or false")]
+    [InlineData("--ipv6=false --subnet fd00::/64 n", "--ipv6=false: conflicts with --subnet fd00::/64")]
+    [InlineData("..", "NAME: '..' is not a valid name or ID")]
     public async Task Usage_error_names_the_flag_and_sends_no_request(string flags, string text)
     {
         var (ran, request) = await Create($"network create {flags}");
@@ -177,12 +177,12 @@ public class NetworkCreateTests
     /// Docker's documentation contains such a line. The shell passes the escaped space as an argument.
     /// </summary>
     [Fact]
-    public async Task A_space_after_a_backslash_is_recognised()
+    public async Task Blank_name_error_suggests_checking_for_a_space_after_a_backslash()
     {
         var ran = await Tool.Run(["network", "create", "--subnet=192.168.1.0/24", " "], "/nowhere", around => around);
 
         Assert.Equal(2, ran.Code);
-        Assert.Contains("a space after the backslash at a line's end?", ran.Error, StringComparison.Ordinal);
+        Assert.Contains("a space after a trailing backslash", ran.Error, StringComparison.Ordinal);
     }
 
     [Fact]

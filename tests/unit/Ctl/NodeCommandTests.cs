@@ -62,7 +62,7 @@ public class NodeCommandTests
         );
         Assert.Equal(
             """
-            Taken:             ipvland.log.level = ERROR
+            Applied:           ipvland.log.level = ERROR
             Needs a restart:   ipvland.cluster.port
                                ipvland.web.port
 
@@ -70,7 +70,7 @@ public class NodeCommandTests
             (await Tool.Run(node, "reload")).Out
         );
         node.On("POST /v1/reload", new ReloadReply([], []), c => c.ReloadReply);
-        Assert.Equal("nothing has changed\n", (await Tool.Run(node, "reload")).Out);
+        Assert.Equal("configuration unchanged\n", (await Tool.Run(node, "reload")).Out);
     }
 
     [Theory]
@@ -166,7 +166,7 @@ public class NodeCommandTests
         var json = await Tool.Run("version --format json", "/nowhere");
 
         Assert.Equal((0, 0, ""), (table.Code, json.Code, table.Error));
-        Assert.Contains("ipvland:     not reached: /nowhere: no such file", table.Out, StringComparison.Ordinal);
+        Assert.Contains("ipvland:     unreachable: /nowhere: no such file", table.Out, StringComparison.Ordinal);
         Assert.EndsWith("\"ipvland\": null\n}\n", json.Out, StringComparison.Ordinal);
     }
 }

@@ -93,7 +93,7 @@ public class ShownTests
             Created:    2026-11-23 12:00:00Z
             State:      degraded: eth0 is down
             Mode:       l2 bridge
-            Parent:     eth0.10 (vlan, made by ipvland)
+            Parent:     eth0.10 (vlan, created by ipvland)
             Internal:   no
             MTU:        1400
             Subnets:    192.168.1.0/24 gateway 192.168.1.1
@@ -160,7 +160,7 @@ public class ShownTests
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "--ingress-rate: '100M' is no number of bits; write it like 100mbit",
+            "--ingress-rate: invalid bit count '100M'. Examples: 100mbit",
             (await Tool.Run(node, "endpoint join db_net --netns web --ingress-rate 100M")).Error,
             StringComparison.Ordinal
         );

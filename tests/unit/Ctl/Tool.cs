@@ -22,7 +22,7 @@ internal static class Tool
         var around = new CliEnvironment(output, error)
         {
             GetVariable = name => name == "IPVLAND_SOCKET" ? socket : null,
-            Exec = (_, _) => throw new InvalidOperationException("Not in this test."),
+            Exec = (_, _) => throw new InvalidOperationException("Unexpected call to Exec."),
         };
         var code = await CommandLine.Invoke(words, change(around));
         return new Ran(code, output.ToString(), error.ToString());

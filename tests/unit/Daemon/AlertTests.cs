@@ -30,6 +30,6 @@ public class AlertTests
     private sealed class NeedsPromtoolFactAttribute : FactAttribute
     {
         public NeedsPromtoolFactAttribute() =>
-            Skip = File.Exists(Tool) ? null : "needs promtool, of Debian's package prometheus";
+            Skip = File.Exists(Tool) ? null : "requires promtool from the Debian package 'prometheus'";
     }
 }

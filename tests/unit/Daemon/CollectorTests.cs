@@ -20,7 +20,7 @@ public class CollectorTests
     [InlineData("http://127.0.0.1:4318/?key=1")]
     public void Invalid_collector_URL_is_rejected(string collector) =>
         Assert.Contains(
-            $"ipvland.telemetry.collector = {collector} is no URL",
+            $"ipvland.telemetry.collector = {collector} must be the URL of an OTLP/HTTP collector",
             Assert.Throws<ConfigException>(() => Read(collector)).Message,
             StringComparison.Ordinal
         );

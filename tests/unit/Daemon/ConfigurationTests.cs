@@ -14,16 +14,16 @@ public sealed class ConfigurationTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     [Theory]
-    [InlineData("ipvland.cluster.prot = 5", "there is no setting ipvland.cluster.prot")]
-    [InlineData("cluster.port = 5", "there is no setting cluster.port; it is called ipvland.cluster.port")]
-    [InlineData("ipvlan { cluster.port = 5 }", "there is no setting ipvlan.cluster.port")]
-    [InlineData("ipvland {\n  cluster {\n    port = 5\n", "begins in line 2")]
-    [InlineData("ipvland.cluster.seeds = [\"10.0.0.1:4053\",", "begins in line 1")]
-    [InlineData("ipvland.host.name = \"h1", "begins in line 1")]
-    [InlineData("include \"/nope.conf\"", "includes another file")]
-    [InlineData("ipvland.addresses.rest = 5 bananas", "ipvland.addresses.rest = 5 bananas is no time")]
-    [InlineData("ipvland.cluster.registry = maybe", "ipvland.cluster.registry = maybe is none of")]
-    [InlineData("ipvland.docker.auto-create = maybe", "ipvland.docker.auto-create = maybe is neither")]
+    [InlineData("ipvland.cluster.prot = 5", "unknown setting ipvland.cluster.prot")]
+    [InlineData("cluster.port = 5", "unknown setting cluster.port. Did you mean ipvland.cluster.port?")]
+    [InlineData("ipvlan { cluster.port = 5 }", "unknown setting ipvlan.cluster.port")]
+    [InlineData("ipvland {\n  cluster {\n    port = 5\n", "opened on line 2")]
+    [InlineData("ipvland.cluster.seeds = [\"10.0.0.1:4053\",", "opened on line 1")]
+    [InlineData("ipvland.host.name = \"h1", "opened on line 1")]
+    [InlineData("include \"/nope.conf\"", "'include' is not supported")]
+    [InlineData("ipvland.addresses.rest = 5 bananas", "ipvland.addresses.rest = 5 bananas must be a duration")]
+    [InlineData("ipvland.cluster.registry = maybe", "ipvland.cluster.registry = maybe must be auto, true or false")]
+    [InlineData("ipvland.docker.auto-create = maybe", "ipvland.docker.auto-create = maybe must be true or false")]
     public void Invalid_or_ineffective_configuration_is_rejected(string text, string why)
     {
         File.WriteAllText(_file, text);
@@ -58,12 +58,12 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Theory]
-    [InlineData("ipvland.cluster.probe.interval = 10ms", "interval = 10ms is not between 0.05 s and 60 s")]
-    [InlineData("ipvland.cluster.port = 65536", "port = 65536 is not a number from 0 to 65535")]
-    [InlineData("ipvland.log.level = loud", "ipvland.log.level = loud is none of DEBUG, INFO, WARNING, ERROR")]
+    [InlineData("ipvland.cluster.probe.interval = 10ms", "interval = 10ms must be between 0.05 s and 60 s")]
+    [InlineData("ipvland.cluster.port = 65536", "port = 65536 must be a number from 0 to 65535")]
+    [InlineData("ipvland.log.level = loud", "ipvland.log.level = loud must be one of DEBUG, INFO, WARNING, ERROR")]
     [InlineData("ipvland.docker.socket = \"\"", "ipvland.docker.socket =  is empty")]
-    [InlineData("ipvland.cluster.seeds = [\"fd00::1:4053\"]", "has fd00::1:4053, which is not ADDRESS:PORT")]
-    [InlineData("ipvland.fabric.between-racks = vpn", "between-racks = vpn is none of off, tunnel, routed")]
+    [InlineData("ipvland.cluster.seeds = [\"fd00::1:4053\"]", "invalid seed 'fd00::1:4053'. Use ADDRESS:PORT")]
+    [InlineData("ipvland.fabric.between-racks = vpn", "between-racks = vpn must be one of off, tunnel, routed")]
     public void Invalid_value_error_describes_the_allowed_values(string text, string why)
     {
         File.WriteAllText(_file, text);
@@ -155,11 +155,11 @@ public sealed class ConfigurationTests : IDisposable
         );
         Assert.Equal(
             [
-                $"{_file}:2: ipvland.cluster.port = 70000 is not a number from 0 to 65535.",
-                $"{_file}:2: there is no setting ipvland.cluster.prot; hocon/reference.conf has all of them.",
-                $"{_file}:3: ipvland.log.level = loud is none of DEBUG, INFO, WARNING, ERROR.",
-                $"{_file}:4: ipvland.addresses.cooldown = soon is no time: write it like 30s, 500ms or 5m.",
-                "IPVLAND_WEB_PORT: ipvland.web.port = http is not a number from 0 to 65535.",
+                $"{_file}:2: ipvland.cluster.port = 70000 must be a number from 0 to 65535.",
+                $"{_file}:2: unknown setting ipvland.cluster.prot. See hocon/reference.conf for all settings.",
+                $"{_file}:3: ipvland.log.level = loud must be one of DEBUG, INFO, WARNING, ERROR.",
+                $"{_file}:4: ipvland.addresses.cooldown = soon must be a duration, such as 30s, 500ms or 5m.",
+                "IPVLAND_WEB_PORT: ipvland.web.port = http must be a number from 0 to 65535.",
             ],
             problems.Order(StringComparer.Ordinal)
         );

@@ -21,7 +21,7 @@ public sealed class DoctorClusterTests : DoctorScene
         var copy = new ClusterMember(HostB, "10.0.0.9:4053", "Up", true, false, false, OlderDuplicate: "10.0.0.2:4053");
         models.Cluster.Current = models.Cluster.Current with { Members = models.Cluster.Current.Members.Add(copy) };
         Has(
-            Doctor.CheckNode(models).Where(f => f.Text.Contains("copy", StringComparison.Ordinal)),
+            Doctor.CheckNode(models).Where(f => f.Text.Contains("copied", StringComparison.Ordinal)),
             "node",
             "error",
             "10.0.0.9:4053",
@@ -73,7 +73,7 @@ public sealed class DoctorClusterTests : DoctorScene
         File.SetUnixFileMode(settings.Tls!.Key, UnixFileMode.UserRead | UnixFileMode.OtherRead);
         Has(ClusterChecks.CheckListeners(settings, now), "tls", "warning", "chmod 600");
         File.Delete(settings.Tls.Key);
-        Has(ClusterChecks.CheckListeners(settings, now), "tls", "error", "renew the files");
+        Has(ClusterChecks.CheckListeners(settings, now), "tls", "error", "Renew the TLS files");
     }
 
     [Fact]
@@ -110,13 +110,13 @@ public sealed class DoctorClusterTests : DoctorScene
         {
             Hosts = Scene.Catalogue.Hosts.Add(HostA, new("web", 1)).Add(HostB, new("web", 1)),
         };
-        Has(ClusterChecks.CheckHostNames(models), "names", "warning", "2 hosts are called web", "host.name");
+        Has(ClusterChecks.CheckHostNames(models), "names", "warning", "2 hosts are named web", "host.name");
     }
 
     [Theory]
     [InlineData(5, "behind that of h2", "warning")]
     [InlineData(-3600 * 24, "24 hours ahead of", "warning")]
-    [InlineData(1, "to 1.5 s", "ok")]
+    [InlineData(1, "within 1.5 s", "ok")]
     public void Clock_skew_relative_to_the_registry_host_is_reported(int ahead, string words, string level)
     {
         var models = Cluster();

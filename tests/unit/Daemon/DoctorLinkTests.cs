@@ -26,8 +26,8 @@ public sealed class DoctorLinkTests : DoctorScene
             "1400",
             "ip link set eth0 mtu 1400"
         );
-        Has(PathChecks.Evaluate([(ends[0], 1500)]), "path-mtu", "ok", "1500 bytes reach h2 by eth0");
-        Has(PathChecks.Evaluate([(ends[0], 0)]), "path-mtu", "warning", "answers no ping");
+        Has(PathChecks.Evaluate([(ends[0], 1500)]), "path-mtu", "ok", "1500 bytes reach h2 over eth0");
+        Has(PathChecks.Evaluate([(ends[0], 0)]), "path-mtu", "warning", "does not respond to ping");
     }
 
     [Fact]
@@ -40,13 +40,18 @@ public sealed class DoctorLinkTests : DoctorScene
             Of(TunnelProbeResult.Everything),
             "tunnel",
             "ok",
-            "full size pass through the tunnel to h3",
-            "1 of 40 tunnels were tried"
+            "full-size TCP packets pass through the tunnel to h3",
+            "1 of 40 tunnels were tested"
         );
         const string Offload = "ethtool -K eth0 tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off";
-        Has(Of(TunnelProbeResult.SmallPackets), "tunnel", "error", "to h3 (10.2.0.3) loses or spoils", Offload);
-        Has(Of(TunnelProbeResult.PingsOnly), "tunnel", "error", "no TCP connection opens", "TCP port 4055", Offload);
-        Has(Of(TunnelProbeResult.Nothing), "tunnel", "error", "UDP port 4055 pass between 10.1.0.1 and 10.2.0.3");
+        Has(Of(TunnelProbeResult.SmallPackets), "tunnel", "error", "to h3 (10.2.0.3) drops or corrupts", Offload);
+        Has(Of(TunnelProbeResult.PingsOnly), "tunnel", "error", "TCP connections fail", "TCP port 4055", Offload);
+        Has(
+            Of(TunnelProbeResult.Nothing),
+            "tunnel",
+            "error",
+            "UDP port 4055 in both directions between 10.1.0.1 and 10.2.0.3"
+        );
     }
 
     /// <summary>
@@ -97,7 +102,7 @@ public sealed class DoctorLinkTests : DoctorScene
         Scene.Kernel.SetLink("eth0", up: false);
         Has(Links(), "parent", "error", "is down", "ip link set eth0 up");
         Scene.Kernel.RemoveLink("eth0");
-        Has(Links(), "parent", "error", "is not there");
+        Has(Links(), "parent", "error", "does not exist");
     }
 
     [Fact]
@@ -117,7 +122,7 @@ public sealed class DoctorLinkTests : DoctorScene
         var eth0 = kernel.Link(Link("eth0"))!;
         var bridge = eth0 with { Index = 77, Name = Link("br0"), Kind = "bridge" };
         kernel = kernel with { Links = [.. kernel.Links.Replace(eth0, eth0 with { MasterIndex = 77 }), bridge] };
-        Has(LinkChecks.Check(Scene.View, kernel, Machine), "parent", "error", "belongs to br0", "take br0", "nomaster");
+        Has(LinkChecks.Check(Scene.View, kernel, Machine), "parent", "error", "a port of br0", "use br0", "nomaster");
     }
 
     [Theory]
@@ -174,7 +179,7 @@ public sealed class DoctorLinkTests : DoctorScene
         const string Heading = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT";
         const string Elsewhere = "wan0\t00000000\t0100000A\t0003\t0\t0\t0\t00000000\t0\t0\t0";
         Put("/proc/net/route", Heading, Elsewhere, "eth0\t0000000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0");
-        Has(Links(), "default-route", "warning", "by wan0, and none by eth0", "dev eth0 metric");
+        Has(Links(), "default-route", "warning", "uses wan0, not eth0", "dev eth0 metric");
         Assert.DoesNotContain(
             LinkChecks.Check(
                 new RouteScene("parent=eth0 ipvlan_mode=l3 default_route=no").View,

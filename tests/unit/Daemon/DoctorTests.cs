@@ -45,7 +45,7 @@ public sealed class DoctorTests : DoctorScene
     }
 
     [Theory]
-    [InlineData("tmpfs", "error", "a reboot takes the journal")]
+    [InlineData("tmpfs", "error", "the journal and the host's identity are lost on reboot")]
     [InlineData("nfs4", "warning", "locks")]
     public void Journal_not_on_a_local_disk_is_reported(string type, string level, string word)
     {
@@ -108,7 +108,7 @@ public sealed class DoctorTests : DoctorScene
             "neighbours",
             "warning",
             "16 of 1024 IPv6",
-            "full 18 times",
+            "overflowed 18 times",
             "ipv6.neigh"
         );
         Put("/proc/sys/net/ipv6/neigh/default/gc_thresh3", "8192");
@@ -123,7 +123,7 @@ public sealed class DoctorTests : DoctorScene
             "disk",
             "error",
             "99 MiB left",
-            "every change is refused"
+            "all changes are rejected"
         );
         Has(MachineChecks.CheckDisk("/var/lib/ipvland", 200L << 20), "disk", "ok", "200 MiB");
     }
@@ -135,7 +135,7 @@ public sealed class DoctorTests : DoctorScene
             Doctor.CheckKernel(new(false, true, true, ["modprobe ipvlan"])),
             "kernel",
             "error",
-            "lacks",
+            "kernel feature is missing",
             "modprobe ipvlan"
         );
         Has(Doctor.CheckKernel(new(true, true, true, [])), "kernel", "ok", "802.1q");

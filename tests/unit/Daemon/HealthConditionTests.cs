@@ -79,7 +79,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Node_is_ready_only_while_the_registry_responds_and_warnings_do_not_count()
+    public void Node_is_ready_only_while_the_registry_responds_regardless_of_warnings()
     {
         var models = new ReadModels(new HostViewStore(HostView.Empty));
         models.Cluster.Current = new([], "10.0.0.1:4053");

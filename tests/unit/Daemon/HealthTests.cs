@@ -31,9 +31,9 @@ public sealed class HealthTests : IAsyncLifetime
     public async Task Host_is_ready_after_it_has_joined_its_cluster() =>
         await Serving(async http =>
         {
-            await Eventually.True(() => _host.View.Host.Cluster is not null, "the host remembers its cluster");
-            Assert.Equal((HttpStatusCode.OK, "Containers can be connected here.\n"), await Get(http, "/readyz"));
-            Assert.Equal((HttpStatusCode.OK, "The node answers.\n"), await Get(http, "/livez"));
+            await Eventually.True(() => _host.View.Host.Cluster is not null, "the host has recorded its cluster");
+            Assert.Equal((HttpStatusCode.OK, "Ready to connect containers.\n"), await Get(http, "/readyz"));
+            Assert.Equal((HttpStatusCode.OK, "ipvland is responding.\n"), await Get(http, "/livez"));
         });
 
     /// <summary>Liveness must succeed, because a restart does not help a fenced host.</summary>

@@ -43,7 +43,7 @@ public class KernelWatchTests
         );
         await Eventually.True(
             () => NodeProblems.List(models).Count(p => p == "no ipvlan: modprobe ipvlan") == 1,
-            "it is told"
+            "the missing kernel feature is reported"
         );
         Volatile.Write(ref abilities, new(true, true, true, []));
         await watch.WaitAsync(TimeSpan.FromSeconds(30));

@@ -149,7 +149,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     {
         var post = await _http.PostAsync("/v1/networks", new StringContent("{}"));
         Assert.Equal(HttpStatusCode.MethodNotAllowed, post.StatusCode);
-        Assert.Contains("only read", await post.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains("read-only", await post.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         Assert.Empty(_host.View.Networks);
 
         using var rebound = new HttpRequestMessage(HttpMethod.Get, "/v1/status");

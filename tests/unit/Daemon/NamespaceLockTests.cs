@@ -22,7 +22,7 @@ public class NamespaceLockTests
             for (var tries = 0; tries < 1000; tries++)
             {
                 Assert.Contains(
-                    "another ipvland runs",
+                    "another ipvland is running",
                     Assert
                         .Throws<InvalidOperationException>(() => NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _me))
                         .Message,

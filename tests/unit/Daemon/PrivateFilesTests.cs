@@ -68,7 +68,7 @@ public sealed class PrivateFilesTests : IDisposable
         const string Server = "Host=db1;Database=ipvland;Username=ipvland";
         Assert.Contains("'se;cret'", With(Server, file).Replace('"', '\''), StringComparison.Ordinal);
         Assert.Contains(
-            "has a password, too",
+            "also contains a password",
             Assert.Throws<ConfigException>(() => With(Server + ";Password=other", file)).Message,
             StringComparison.Ordinal
         );

@@ -24,7 +24,7 @@ public class ProgramTests
 
     [Theory]
     [InlineData("certs --help", "ipvland certs <NAME>")]
-    [InlineData("journal replay --help", "--to <N>           The last event")]
+    [InlineData("journal replay --help", "--to <N>           Last event")]
     public async Task Help_describes_the_syntax_without_internal_default_values(string line, string text)
     {
         var help = (await Run(line)).Output;
@@ -41,11 +41,11 @@ public class ProgramTests
     public async Task Journal_command_uses_the_configured_data_directory()
     {
         Assert.Equal(
-            (1, "", "ipvland journal: There is no journal /nowhere/at/all/journal.db.\n"),
+            (1, "", "ipvland journal: Journal /nowhere/at/all/journal.db not found.\n"),
             await Run("journal ls", data: "/nowhere/at/all")
         );
         Assert.Equal(
-            (1, "", "ipvland journal: There is no journal /nowhere/else/journal.db.\n"),
+            (1, "", "ipvland journal: Journal /nowhere/else/journal.db not found.\n"),
             await Run("journal ls --data /nowhere/else", data: "/nowhere/at/all")
         );
     }

@@ -72,7 +72,7 @@ public sealed class ReloadTests : IAsyncLifetime
         var wrong = Reload("ipvland.log.level = WARNING\nipvland.cluster.prt = 1\nipvland.web.port = none");
         Assert.Collection(
             wrong.Problems,
-            p => Assert.Contains("there is no setting ipvland.cluster.prt", p, StringComparison.Ordinal),
+            p => Assert.Contains("unknown setting ipvland.cluster.prt", p, StringComparison.Ordinal),
             p => Assert.Contains("ipvland.web.port = none", p, StringComparison.Ordinal)
         );
         File.WriteAllText(In("h1.pem"), "junk");

@@ -12,7 +12,7 @@ public sealed class SocketPathTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public void Clear_deletes_a_stale_socket_but_refuses_a_regular_file()
+    public void Prepare_deletes_a_stale_socket_but_refuses_a_regular_file()
     {
         var path = Path.Combine(_folder, "new", "api.sock");
         SocketPath.Prepare(path);
@@ -25,7 +25,7 @@ public sealed class SocketPathTests : IDisposable
 
         File.WriteAllText(path, "somebody's");
         Assert.Contains(
-            $"{path} is to be a socket",
+            $"{path} already exists and is not a socket",
             Assert.Throws<ConfigException>(() => SocketPath.Prepare(path)).Message,
             StringComparison.Ordinal
         );

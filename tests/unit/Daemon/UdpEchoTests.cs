@@ -23,7 +23,7 @@ public sealed class UdpEchoTests : IDisposable
     {
         _here = new((IPAddress.Parse("127.0.0.1"), null), _port, _answers.Add);
         _there = new((IPAddress.Parse("127.0.0.2"), null), _port, _ =>
-            throw new InvalidOperationException("it asked nothing")
+            throw new InvalidOperationException("received a reply without sending a probe")
         );
     }
 
@@ -127,5 +127,5 @@ public sealed class UdpEchoTests : IDisposable
     }
 
     private ulong Answer() =>
-        _answers.TryTake(out var number, Patience) ? number : throw new TimeoutException("no answer came");
+        _answers.TryTake(out var number, Patience) ? number : throw new TimeoutException("no probe reply received");
 }

@@ -102,7 +102,7 @@ public sealed class PluginRecoveryTests : PluginScene
         Machine.Kernel.AddSlaveLink(link, "eth0", Node.View.Networks.Keys.Single(), EndpointId.Parse(new('b', 32)));
         await Eventually.True(
             () => !Machine.Kernel.ToString().Contains(link, StringComparison.Ordinal),
-            "the leftover is swept"
+            "the orphaned link is deleted"
         );
     }
 
@@ -127,7 +127,7 @@ public sealed class PluginRecoveryTests : PluginScene
 
     [Fact]
     public async Task Retry_with_an_empty_body_is_refused_so_that_dockerd_rolls_back() =>
-        Assert.Contains("do it again", await Refusal("NetworkDriver.Join", ""), StringComparison.Ordinal);
+        Assert.Contains("Retry the command", await Refusal("NetworkDriver.Join", ""), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("endpoint-join.allocated", "NetworkDriver.CreateEndpoint")]
@@ -163,7 +163,7 @@ public sealed class PluginRecoveryTests : PluginScene
         }
 
         Assert.Equal((0, 0), (Node.View.Networks.Count, Node.View.Endpoints.Count));
-        await Eventually.True(() => before == Machine.Kernel.ToString(), $"{before}\nand not\n{Machine.Kernel}");
+        await Eventually.True(() => before == Machine.Kernel.ToString(), $"{before}\nbut got\n{Machine.Kernel}");
         await Node.Agrees();
     }
 }

@@ -57,7 +57,7 @@ public abstract class PluginScene : IAsyncLifetime
     {
         var answer = await Docker.Call(method, body);
         Assert.Equal(answer["Err"]?.GetValue<string>(), answer["Error"]?.GetValue<string>());
-        return answer["Err"]?.GetValue<string>() ?? $"{method} {body} was granted";
+        return answer["Err"]?.GetValue<string>() ?? $"{method} {body} unexpectedly succeeded";
     }
 
     protected static string Text(JsonObject json, string key) => json[key]!.GetValue<string>();

@@ -33,7 +33,7 @@ public sealed class PluginTests : PluginScene
         await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"));
         await Said("IpamDriver.RequestPool", Pool("10.1.0.0/24", "blue"));
         Assert.Contains(
-            "say -o network=NAME as well",
+            "also pass '-o network=NAME'",
             await Refusal("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", "ipvland")),
             StringComparison.Ordinal
         );
@@ -46,7 +46,7 @@ public sealed class PluginTests : PluginScene
     {
         await Created('a', "10.1.0.0/24");
         Assert.Contains(
-            $"default_route={wish} is neither yes nor no",
+            $"default_route={wish} must be yes or no",
             await Refusal(
                 "NetworkDriver.CreateEndpoint",
                 Endpoint('a', 'b', "10.1.0.2/24", options: $$"""{"default_route":"{{wish}}"}""")
@@ -66,17 +66,17 @@ public sealed class PluginTests : PluginScene
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "no subnet of network blue",
+            "not a subnet of network blue",
             await Refusal("IpamDriver.RequestPool", Pool("10.9.0.0/24", "blue")),
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "172.20.0.0/16 is no subnet of network blue",
+            "172.20.0.0/16 is not a subnet of network blue",
             await Refusal("NetworkDriver.CreateNetwork", Network('a', "172.20.0.0/16", ("network", "blue"))),
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "-o parent=eth1 is not what it was created with",
+            "was not created with -o parent=eth1",
             await Refusal(
                 "NetworkDriver.CreateNetwork",
                 Network('a', "10.1.0.0/24", ("network", "blue"), ("parent", "eth1"))
@@ -85,12 +85,12 @@ public sealed class PluginTests : PluginScene
         );
         await Said("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("network", "blue"), ("parent", "eth0")));
         Assert.Contains(
-            "is aaaaaaaaaaaa to Docker on this host already",
+            "is already bound to Docker network aaaaaaaaaaaa on this host",
             await Refusal("NetworkDriver.CreateNetwork", Network('b', "10.1.0.0/24", ("network", "blue"))),
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "'foo' is not an option of ipvlan networks",
+            "unknown network option 'foo'",
             await Refusal("NetworkDriver.CreateNetwork", Network('b', "10.2.0.0/24", ("foo", "bar"))),
             StringComparison.Ordinal
         );
@@ -103,7 +103,7 @@ public sealed class PluginTests : PluginScene
         await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"));
         await Said("IpamDriver.RequestPool", Pool("", "blue"));
         Assert.Contains(
-            "say --subnet 10.1.0.0/24 as well",
+            "Add '--subnet 10.1.0.0/24'",
             await Refusal("IpamDriver.RequestPool", Pool("", "blue")),
             StringComparison.Ordinal
         );
@@ -119,7 +119,7 @@ public sealed class PluginTests : PluginScene
         await Said("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("parent", "eth0"), ("network", "blue")));
         await Node.Join("blue", Machine.Container("c1"), ip: "10.1.0.2");
         Assert.Contains(
-            "Address already in use: 10.1.0.2 is held by endpoint c1",
+            "Address already in use: 10.1.0.2 is assigned to endpoint c1",
             await Refusal("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24")),
             StringComparison.Ordinal
         );
@@ -129,7 +129,7 @@ public sealed class PluginTests : PluginScene
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "is reserved: it is the gateway",
+            "is reserved as the gateway",
             await Refusal("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.1/24")),
             StringComparison.Ordinal
         );
@@ -146,7 +146,7 @@ public sealed class PluginTests : PluginScene
     public async Task Host_access_requires_the_ipvland_IPAM_driver()
     {
         Assert.Contains(
-            "add --ipam-driver ipvland",
+            "Add '--ipam-driver ipvland'",
             await Refusal(
                 "NetworkDriver.CreateNetwork",
                 Network('a', "10.1.0.0/24", ("parent", "eth0"), ("host_access", "true"))
@@ -191,7 +191,7 @@ public sealed class PluginTests : PluginScene
     {
         var pool = await Said("IpamDriver.RequestPool", Pool("10.1.0.0/24"));
         Assert.Contains(
-            "say -d ipvland as well",
+            "Add '-d ipvland'",
             await Refusal("IpamDriver.RequestAddress", Address(pool, "")),
             StringComparison.Ordinal
         );

@@ -79,12 +79,12 @@ public sealed class PreferencesTests : PluginScene
         await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'c', "10.1.0.3/24"));
         var notes = Node.View.Endpoints.Values.Select(PublishedPorts.GetNotice).OfType<string>();
         Assert.StartsWith(
-            "-p 8080:80/tcp 127.0.0.1:53/udp publishes nothing",
+            "-p 8080:80/tcp 127.0.0.1:53/udp has no effect",
             Assert.Single(notes),
             StringComparison.Ordinal
         );
         var finding = Assert.Single(DockerChecks.CheckPublishedPorts(Node.View));
-        Assert.Contains("reached at its own address, 10.1.0.2,", finding.Text, StringComparison.Ordinal);
+        Assert.Contains("the container's own ports at 10.1.0.2.", finding.Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Unit.Docker;
 public class WatchTests
 {
     [Fact]
-    public async Task Watch_continues_after_a_failed_poll()
+    public async Task Reconciler_continues_after_a_failed_poll()
     {
         await using var host = new TestHost();
         var node = await host.Start();
@@ -24,7 +24,7 @@ public class WatchTests
             new(node.Context.ReadModels, api, "ipvland", log),
             log
         );
-        await Eventually.True(() => dockerd.Asked.Count > 1, "dockerd is asked again");
+        await Eventually.True(() => dockerd.Asked.Count > 1, "dockerd is polled again");
     }
 
     /// <summary>Otherwise every host without Docker would report an error at startup.</summary>

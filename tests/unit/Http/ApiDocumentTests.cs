@@ -28,7 +28,7 @@ public sealed class ApiDocumentTests : IAsyncLifetime
     public void Every_route_documents_its_purpose_and_parameters() => Assert.All(ApiDocument.Routes(_node.App), route =>
         {
             var operation = route.Metadata.GetMetadata<Operation>();
-            Assert.True(operation?.Summary.Length > 10, $"{route.DisplayName} says nothing of itself");
+            Assert.True(operation?.Summary.Length > 10, $"{route.DisplayName} has no meaningful summary");
             var said = operation
                 .Parameters.Select(p => p.Name)
                 .Concat(route.RoutePattern.Parameters.Select(p => p.Name))

@@ -44,13 +44,13 @@ public sealed class BusyTests : IAsyncLifetime
             .Range(0, AtOnce + Waiting + Beyond)
             .Select(n => Create($"n{n}", $"10.{9 + (n / 250)}.{n % 250}.0/24", refused, impatient.Token))
             .ToList();
-        await Eventually.True(() => refused.Count >= Beyond, "the last are refused while nothing moves");
+        await Eventually.True(() => refused.Count >= Beyond, "requests beyond the queue limit are rejected");
 
         await impatient.CancelAsync();
         await Task.WhenAll(asked);
-        await Eventually.True(() => turnedAway.Count >= Waiting + Beyond, "nobody waits any more");
+        await Eventually.True(() => turnedAway.Count >= Waiting + Beyond, "the queue is empty");
         kernel.Set();
-        await Eventually.True(() => _node.Node.View.Networks.Count == AtOnce, "those that were under way are done");
+        await Eventually.True(() => _node.Node.View.Networks.Count == AtOnce, "the in-flight commands complete");
         await _node.Node.Agrees();
         Assert.Equal(AtOnce, _node.Node.View.Networks.Count);
         Assert.DoesNotContain(_node.Node.View.Networks.Values, n => refused.Contains(n.Spec!.Name));
@@ -65,7 +65,7 @@ public sealed class BusyTests : IAsyncLifetime
             await _node.Node.Join($"net{n}", _node.Host.Container($"c{n}"));
         await Eventually.True(
             () => _node.Node.Context.ReadModels.OwnRoutes.Count() == 40,
-            "this host has routes to tell of"
+            "this host advertises a route for each of its networks"
         );
         await IsWhole("v1/networks", ContractJson.Default.IReadOnlyListNetworkSummary, 40);
         await IsWhole("v1/networks?limit=7", ContractJson.Default.IReadOnlyListNetworkSummary, 7);
@@ -87,7 +87,7 @@ public sealed class BusyTests : IAsyncLifetime
             .Range(0, 600)
             .Select(_ => Ask(limits, "list", typeof(IReadOnlyList<NetworkSummary>)))
             .ToList();
-        await Eventually.True(() => lists.Count(l => l.IsCompleted) == 600 - 508, "8 lists and 500 that wait are all");
+        await Eventually.True(() => lists.Count(l => l.IsCompleted) == 600 - 508, "8 requests run and 500 are queued");
         Assert.Equal(StatusCodes.Status200OK, await Ask(limits, "look", typeof(NodeStatus)));
         Assert.Equal(StatusCodes.Status200OK, await Ask(limits, "command", null, HttpMethods.Post));
         held.SetResult();
@@ -131,7 +131,7 @@ public sealed class BusyTests : IAsyncLifetime
                 using var next = await Say(path);
                 return (await Read(next)).Contains("served", StringComparison.Ordinal);
             },
-            "there is room again"
+            "a new connection is accepted"
         );
     }
 

@@ -39,7 +39,7 @@ public sealed class EventApiTests : IAsyncLifetime
                         e.Name == "EndpointJoined"
                         && e.PersistenceId.EndsWith(EndpointOf($"c{life}"), StringComparison.Ordinal)
                     ),
-                "the join"
+                "the EndpointJoined event is received"
             );
             await _node.Restart();
             await reading;

@@ -74,7 +74,7 @@ public sealed class ListTests : IAsyncLifetime
     [Fact]
     public async Task The_status_counts_the_routes_that_are_listed()
     {
-        await Eventually.True(() => _node.Node.Context.ReadModels.OwnRoutes.Any(), "this host has routes to tell of");
+        await Eventually.True(() => _node.Node.Context.ReadModels.OwnRoutes.Any(), "this host advertises routes");
         Assert.Equal(
             (await Get("v1/routes", ContractJson.Default.IReadOnlyListRouteDetail)).Count,
             (await Get("v1/status", ContractJson.Default.NodeStatus)).Routes

@@ -190,7 +190,7 @@ public sealed class TcpTests : IAsyncLifetime
         await using var node = await HttpNode.Start(tcp);
         Assert.Equal(HttpStatusCode.OK, (await node.Http.GetAsync("v1/status")).StatusCode);
         Assert.Contains(
-            $"ipvland.api.tcp at 127.0.0.1:{tcp.Port} cannot open",
+            $"ipvland.api.tcp: failed to listen on 127.0.0.1:{tcp.Port}",
             Assert.Single(node.Node.Context.ReadModels.Reported.Get("TcpApi")).Message,
             StringComparison.Ordinal
         );
@@ -198,7 +198,7 @@ public sealed class TcpTests : IAsyncLifetime
         taken.Stop();
         await Eventually.True(
             () => node.HasTls && node.Node.Context.ReadModels.Reported.Get("TcpApi").IsEmpty,
-            "it is open"
+            "the TCP listener opens and the problem is cleared"
         );
     }
 
@@ -228,30 +228,30 @@ public sealed class TcpTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("""bind = "0.0.0.0" """, "the API never listens without TLS")]
-    [InlineData("""bind = "127.0.0.1" """, "the API never listens without TLS")]
-    [InlineData("""bind = "0.0.0.0", certificate = "h1.pem", key = "h1.key" """, "nobody could be let in")]
+    [InlineData("""bind = "0.0.0.0" """, "the TCP API always uses TLS")]
+    [InlineData("""bind = "127.0.0.1" """, "the TCP API always uses TLS")]
+    [InlineData("""bind = "0.0.0.0", certificate = "h1.pem", key = "h1.key" """, "to authenticate clients")]
     [InlineData("""bind = "here" """, "is not an IP address")]
     [InlineData("""tokens = "tokens" """, "ipvland.api.tcp.bind is not")]
     [InlineData(
         """bind = "0.0.0.0", certificate = "none.pem", key = "h1.key", tokens = "tokens" """,
-        "ipvland.api.tcp.certificate cannot be used"
+        "ipvland.api.tcp.certificate cannot be loaded"
     )]
     [InlineData(
         """bind = "0.0.0.0", certificate = "h1.pem", key = "h1.key", tokens = "none" """,
-        "ipvland.api.tcp.tokens cannot be used"
+        "ipvland.api.tcp.tokens cannot be loaded"
     )]
     [InlineData(
         """bind = "0.0.0.0", certificate = "h1.pem", key = "h1.key", tokens = "h1.pem" """,
-        "line 1 is not NAME"
+        "line 1 is invalid. Expected a name"
     )]
     [InlineData(
         """bind = "0.0.0.0", certificate = "h1.pem", key = "h1.key", client-ca = "h1.key" """,
-        "holds no certificate"
+        "contains no PEM certificate"
     )]
     [InlineData(
         """bind = "0.0.0.0", port = 70000, certificate = "h1.pem", key = "h1.key", client-ca = "ca.pem" """,
-        "is not a number from 0 to 65535"
+        "must be a number from 0 to 65535"
     )]
     public void Insecure_or_unusable_TCP_settings_are_rejected_at_startup(string tcp, string why) =>
         Assert.Contains(why, Assert.Throws<ConfigException>(() => Read(tcp)).Message, StringComparison.Ordinal);
@@ -261,7 +261,7 @@ public sealed class TcpTests : IAsyncLifetime
     {
         File.SetUnixFileMode(Tokens, UnixFileMode.UserRead | UnixFileMode.OtherWrite);
         Assert.Contains(
-            "written by others",
+            "writable by other users",
             Assert.Throws<CredentialsException>(() => TokenFile.Open(Tokens)).Message,
             StringComparison.Ordinal
         );
