@@ -54,7 +54,7 @@ public class PrefixMapTests
             );
 
     [Fact]
-    public void EndOfRow_returns_the_last_prefix_before_the_first_gap() =>
+    public void FindEndOfRun_returns_the_last_prefix_before_the_first_gap() =>
         Gen.Select(Gen.Int[0, 63].Array[0, 200], Gen.Int[0, 63])
             .Sample(
                 (numbers, first) =>

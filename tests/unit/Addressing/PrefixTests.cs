@@ -88,7 +88,7 @@ public class PrefixTests
     }
 
     [Fact]
-    public void CountOf_and_Nth_count_and_index_subprefixes()
+    public void CountSubnets_and_GetSubnet_count_and_index_subprefixes()
     {
         Assert.Equal(1024UL, Prefix.Parse("10.1.0.0/16").CountSubnets(26));
         Assert.Equal(1UL, Prefix.Parse("10.1.0.0/16").CountSubnets(16));
@@ -124,7 +124,7 @@ public class PrefixTests
     }
 
     [Fact]
-    public void Text_round_trips() =>
+    public void Prefix_round_trips_through_text() =>
         AnyPrefix.Sample(prefix =>
         {
             Assert.Equal(prefix, Prefix.Parse(prefix.ToString()));

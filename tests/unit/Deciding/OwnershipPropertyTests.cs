@@ -43,6 +43,9 @@ public class OwnershipPropertyTests
             iter: 300,
             threads: 1
         );
-        Assert.True(grants > 300 && loans > 5 && fences > 5, $"{grants} grants, {loans} loans, {fences} fences");
+        Assert.True(
+            grants > 300 && loans > 5 && fences > 5,
+            $"insufficient coverage: {grants} grants, {loans} loans, {fences} fences"
+        );
     }
 }

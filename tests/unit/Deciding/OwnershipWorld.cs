@@ -144,7 +144,7 @@ internal sealed partial class OwnershipWorld
                     {
                         Assert.True(
                             owner.TryAdd(ip, host.Id),
-                            $"{ip} could be given out by {host.Id} and {owner.GetValueOrDefault(ip)}"
+                            $"{ip} can be allocated by both {host.Id} and {owner.GetValueOrDefault(ip)}"
                         );
                     }
                 }
@@ -372,7 +372,10 @@ internal sealed partial class OwnershipWorld
             AddressLent e when _registry.Loans[e.Address].Epoch != e.Epoch => e.Epoch,
             _ => 0,
         };
-        Assert.True(epoch == 0 || (epoch > _registry.LastEpoch && _epochs.Add(epoch)), $"epoch {epoch} came twice");
+        Assert.True(
+            epoch == 0 || (epoch > _registry.LastEpoch && _epochs.Add(epoch)),
+            $"epoch {epoch} was reused or did not increase"
+        );
     }
 
     /// <summary>Publishes the catalogue to only some hosts, so that each host misses versions.</summary>

@@ -89,12 +89,12 @@ public sealed class BandwidthTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(19_999, 0, "--ingress-rate 19999: give 20kbit to 1tbit")]
-    [InlineData(-1, 0, "--ingress-rate -1: give 20kbit")]
-    [InlineData(2_000_000_000_000, 0, "--ingress-rate 2000000000000: give 20kbit to 1tbit")]
-    [InlineData(0, 5_000_000, "--ingress-burst 5mbit: it belongs to a rate; add --ingress-rate")]
-    [InlineData(100_000_000, 8000, "--ingress-burst 8000: with a rate of 100mbit give 1mbit to 6gbit")]
-    [InlineData(100_000_000, 6_000_000_001, "or leave it out for 25mbit")]
+    [InlineData(19_999, 0, "--ingress-rate 19999: must be between 20kbit and 1tbit")]
+    [InlineData(-1, 0, "--ingress-rate -1: must be between 20kbit")]
+    [InlineData(2_000_000_000_000, 0, "--ingress-rate 2000000000000: must be between 20kbit and 1tbit")]
+    [InlineData(0, 5_000_000, "--ingress-burst 5mbit: requires --ingress-rate")]
+    [InlineData(100_000_000, 8000, "--ingress-burst 8000: must be between 1mbit and 6gbit (bits) at a rate of 100mbit")]
+    [InlineData(100_000_000, 6_000_000_001, "The default is 25mbit")]
     public async Task Invalid_limit_is_refused(long rate, long burst, string text)
     {
         var refusal = await _node.IsRefusedWithoutATrace(Join(rate, burst, 0, 0));
@@ -108,7 +108,7 @@ public sealed class BandwidthTests : IAsyncLifetime
         await _node.Create("strict", "10.1.0.0/16", ("parent", "eth0.7"), ("ipvlan_mode", "l3s"));
         var refusal = await _node.IsRefusedWithoutATrace(Join(100 * Mega, 0, 0, 0) with { Network = "strict" });
         Assert.Equal(RefusalCodes.BandwidthInvalid, refusal.Code);
-        Assert.Contains("network strict has mode l3s", refusal.Text, StringComparison.Ordinal);
+        Assert.Contains("network strict uses mode l3s", refusal.Text, StringComparison.Ordinal);
         await _node.Granted<EndpointReply>(Join(0, 0, 100 * Mega, 0) with { Network = "strict" });
         Assert.Equal(new Bandwidth(null, Limits.Ingress), Seen());
     }

@@ -41,9 +41,9 @@ public class EndpointDeciderTests
             Try(Join() with { Sandbox = Web with { Inode = 8 } }),
             "endpoint web",
             "joined to /run/netns/web as eth0",
-            "let it leave first"
+            "Remove the endpoint first"
         );
-        Refused(RefusalCodes.EndpointExists, Try(Join() with { Interface = Link("eth1") }), "take another name");
+        Refused(RefusalCodes.EndpointExists, Try(Join() with { Interface = Link("eth1") }), "use a different name");
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public class EndpointDeciderTests
         Assert.Equal(given, Assert.IsType<EndpointJoined>(Do(Join() with { Routes = given })[1]).Routes);
         Assert.Equal(given, _state.Routes);
         Assert.Empty(Do(Join() with { Routes = new([new(P("10.9.0.0/16"), null)]) }));
-        Refused(RefusalCodes.EndpointExists, Try(Join()), "joined with other routes");
+        Refused(RefusalCodes.EndpointExists, Try(Join()), "joined with different routes");
         Do(new LeaveEndpoint(At(), LeaveReason.Asked));
         Do(Join());
         Assert.Null(_state.Routes);
@@ -66,7 +66,12 @@ public class EndpointDeciderTests
         Assert.Equal(limits, Assert.IsType<EndpointJoined>(Do(Join() with { Bandwidth = limits })[1]).Bandwidth);
         Assert.Equal(limits, _state.Bandwidth);
         Assert.Empty(Do(Join() with { Bandwidth = new(new(100_000_000, 10_000_000), null) }));
-        Refused(RefusalCodes.EndpointExists, Try(Join()), "joined with other limits", "let it leave first");
+        Refused(
+            RefusalCodes.EndpointExists,
+            Try(Join()),
+            "joined with different bandwidth limits",
+            "Remove the endpoint first"
+        );
         Do(new LeaveEndpoint(At(), LeaveReason.Asked));
         Do(Join());
         Assert.Null(_state.Bandwidth);

@@ -43,11 +43,11 @@ public class HandOverTests
     [Fact]
     public void Handover_of_an_unknown_or_removed_endpoint_is_refused()
     {
-        Refused(RefusalCodes.EndpointUnknown, Try(HandOver()), "has been removed, or never was");
+        Refused(RefusalCodes.EndpointUnknown, Try(HandOver()), "was removed or never created");
         Do(Create());
         Do(new RemoveEndpoint(At(), LeaveReason.Forgotten));
-        Refused(RefusalCodes.EndpointUnknown, Try(HandOver()), "has been removed");
-        Refused(RefusalCodes.EndpointUnknown, Try(Create()), "has been removed");
+        Refused(RefusalCodes.EndpointUnknown, Try(HandOver()), "was removed");
+        Refused(RefusalCodes.EndpointUnknown, Try(Create()), "was removed");
     }
 
     [Fact]
@@ -58,8 +58,8 @@ public class HandOverTests
         Refused(
             RefusalCodes.EndpointExists,
             Try(HandOver()),
-            "is joined to /run/docker/netns/fa4d20c213b4 as eth0",
-            "let it leave first"
+            "is already joined to /run/docker/netns/fa4d20c213b4 as eth0",
+            "Remove the endpoint first"
         );
     }
 
@@ -70,7 +70,7 @@ public class HandOverTests
     [InlineData("l2", null, "l3", false)]
     [InlineData("l3", null, "l2", false)]
     [InlineData("l3", null, "l3", false)]
-    [InlineData("l3", true, "l3", false)] // a second one would be refused by the kernel, whoever wishes it
+    [InlineData("l3", true, "l3", false)] // the kernel rejects a second default route, even if requested
     [InlineData("l3", false, "", false)]
     [InlineData("l3 no", null, "", false)]
     [InlineData("l3 no", true, "", true)]

@@ -36,7 +36,7 @@ public class BlockPlanTests
     }
 
     [Fact]
-    public void BlockOf_returns_the_block_containing_the_address()
+    public void GetBlock_returns_the_block_containing_the_address()
     {
         var spec = Spec("10.1.0.0/16");
         Assert.Equal(P("10.1.7.64/26"), BlockPlan.GetBlock(I("10.1.7.99"), spec.Subnets[0], spec.Settings));

@@ -29,10 +29,10 @@ public class BlockProbeTests
         );
 
     [Theory]
-    [InlineData(3, "aa aa aa", 0)] // a router answers for all
+    [InlineData(3, "aa aa aa", 0)] // a router replies for every address
     [InlineData(3, "aa aa bb", 3)]
-    [InlineData(4, "aa aa aa", 3)] // one is free, so it is no router
-    [InlineData(2, "aa aa", 2)] // too few to tell
+    [InlineData(4, "aa aa aa", 3)] // one probe got no reply, so the device is not a router
+    [InlineData(2, "aa aa", 2)] // too few probes to identify a router
     public void Device_that_replies_for_every_address_is_ignored(int asked, string macs, int inUse)
     {
         var answers = macs.Split(' ')

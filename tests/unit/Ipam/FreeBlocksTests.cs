@@ -17,8 +17,8 @@ public class FreeBlocksTests
 
     [Theory]
     [InlineData(14, 3, 3, true)]
-    [InlineData(15, 3, 3, false)] // it would be the last
-    [InlineData(13, 3, 5, true)] // two have none yet: one for each is left
+    [InlineData(15, 3, 3, false)] // only one block is free
+    [InlineData(13, 3, 5, true)] // one block remains for each of the two hosts without one
     [InlineData(13, 3, 6, false)]
     [InlineData(1, 1, 15, true)]
     [InlineData(1, 1, 16, false)]
@@ -64,7 +64,7 @@ public class FreeBlocksTests
         entry = entry with { Blocks = entry.Blocks.SetItem(P("10.1.0.7/32"), new(HostB, 99)) };
         Assert.Equal("14 3 6 10 13 2 5 9 12 4 8", Asked(spec, entry, turn: 3));
         Assert.Equal("6 14 5 13 4 12", Asked(spec, entry, turn: 4, self: HostA));
-        Assert.Equal("6 14 3 10 5 13 2 9 4 12 8", Asked(spec, entry, turn: 4, gone: HostA)); // it may have returned
+        Assert.Equal("6 14 3 10 5 13 2 9 4 12 8", Asked(spec, entry, turn: 4, gone: HostA)); // A may be up again
         Assert.Equal("", Asked(spec, Entry(spec, 0), turn: 5));
     }
 

@@ -76,7 +76,7 @@ public class IdleBlocksTests
     }
 
     [Fact]
-    public void A_host_runs_short_at_a_quarter_of_a_block_or_eight_addresses()
+    public void Host_is_low_on_addresses_when_less_than_a_quarter_of_a_block_is_free()
     {
         _scene.With("10.1.0.0/26", "2001:db8::/122");
         foreach (var n in Enumerable.Range(2, 46))

@@ -97,9 +97,9 @@ public class KernelDeltaTests
     {
         _scene.Attach('1', "parent=eth1").Reconcile();
         _scene.Kernel.SetLink("eth1", up: false);
-        Problem("parent link eth1 is down: ip link set eth1 up", '1');
+        Problem("parent link eth1 is down. Run 'ip link set eth1 up'", '1');
         _scene.Kernel.RemoveLink("eth1");
-        Problem("parent link eth1 is missing: bring it back", '1');
+        Problem("parent link eth1 is missing. Restore it", '1');
         _scene.Join('1', '5');
         Problem("parent link eth1 is missing", '1');
         _scene.Kernel.AddLink("eth1");
@@ -130,11 +130,11 @@ public class KernelDeltaTests
         _scene.Attach('1', "parent=eth0.10").Join('1', '5').Reconcile();
         var before = _scene.Kernel.ToString();
         _scene.Kernel.RemoveLink("eth0");
-        Problem("link eth0 is missing, so its VLAN eth0.10 cannot be made: bring eth0 back", '1');
+        Problem("cannot create VLAN eth0.10: link eth0 is missing. The VLAN will be created automatically", '1');
         _scene.Kernel.AddLink("eth0", "10.0.0.1/24", "2001:db8:1::1/64");
         _scene.Kernel.AddRoute(new(P("10.99.0.0/16"), RouteKind.Unicast, I("10.0.0.254"), Link("eth0"), 0, 4));
         _scene.Kernel.SetLink("eth0", up: false);
-        Problem("link eth0 is down, so its VLAN eth0.10 cannot be made", '1');
+        Problem("cannot create VLAN eth0.10: link eth0 is down", '1');
         _scene.Kernel.RemoveLink("eth0");
         _scene.Kernel.AddLink("eth0", "10.0.0.1/24", "2001:db8:1::1/64");
         _scene.Kernel.AddRoute(new(P("10.99.0.0/16"), RouteKind.Unicast, I("10.0.0.254"), Link("eth0"), 0, 4));
@@ -147,7 +147,7 @@ public class KernelDeltaTests
     {
         _scene.Kernel.Apply([new CreateVlan(Link("eth0.10"), Link("eth0"), Vlan(10), "")]);
         _scene.Attach('1', "", ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)));
-        Problem("link eth0.10 exists but is not ours", '1');
+        Problem("link eth0.10 was not created by ipvland", '1');
         _scene.Detach('1');
         Assert.Empty(_scene.Words());
     }
@@ -381,7 +381,7 @@ public class KernelDeltaTests
             )
         );
         Assert.Contains(
-            "parent eth0 was switched to mode L3 Bridge by somebody else's link",
+            "parent eth0 was switched to mode L3 Bridge by another program's ipvlan link",
             Assert.Single(problems).Text,
             StringComparison.Ordinal
         );

@@ -166,7 +166,7 @@ public class OwnershipTests
     }
 
     [Fact]
-    public void An_endpoint_whose_block_was_taken_has_no_link()
+    public void Endpoint_has_no_link_after_its_block_is_revoked()
     {
         var scene = new KernelScene().Attach('1', "parent=eth0").Join('1', '5');
         var network = HostNetworkDecider.Evolve(

@@ -28,7 +28,7 @@ public class ReaderTests
         1400 0200                                    #   DATA, not marked as nested
         0600 0100 0200 0000                          #     MODE l3s
         0600 0200 0100 0000                          #     FLAGS private
-        0800 2500 00000000                           # something that we do not know
+        0800 2500 00000000                           # unknown attribute
         """;
 
     private const string Blackhole6 = """

@@ -134,6 +134,6 @@ public class UapiTests
             Skip =
                 File.Exists("/usr/bin/gcc") && File.Exists("/usr/include/linux/rtnetlink.h")
                     ? null
-                    : "needs gcc and the kernel's headers";
+                    : "requires gcc and the Linux kernel headers";
     }
 }

@@ -38,7 +38,7 @@ public class VanishingLinkTests
 
         if (looks is null)
             return;
-        Assert.True(looks.Exists(l => !l.Slaves.IsEmpty), "no link was ever seen");
+        Assert.True(looks.Exists(l => !l.Slaves.IsEmpty), "no scan observed an ipvlan link");
         Assert.DoesNotContain(looks, l => !l.Exists);
     }
 

@@ -50,7 +50,7 @@ public class AddressCooldownTests
             RefusalCodes.AddressesExhausted,
             scene.TryAllocate('8'),
             "no available IPv4 addresses in network n (10.1.0.0/29)",
-            "remove endpoints",
+            "Remove some of its endpoints",
             "larger subnet"
         );
     }

@@ -9,7 +9,7 @@ namespace IpvlanActors.Tests.Unit.Networks;
 public class AllocationTests
 {
     [Fact]
-    public void The_lowest_free_address_is_given_and_the_gateway_is_not()
+    public void Lowest_free_address_other_than_the_gateway_is_allocated()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64", "parent=eth0")).WithAllBlocks();
         Assert.Equal(["10.1.0.2/24", "2001:db8::2/64"], scene.Allocate('1'));
@@ -73,9 +73,9 @@ public class AllocationTests
         Refused(
             RefusalCodes.AddressInvalid,
             scene.Try(asked),
-            "10.2.0.0/24 is no subnet of network n",
-            "which has 10.1.0.0/24",
-            "ask for one of these"
+            "10.2.0.0/24 is not a subnet of network n",
+            "(10.1.0.0/24)",
+            "Request one of its subnets"
         );
     }
 
@@ -96,9 +96,9 @@ public class AllocationTests
         Refused(
             RefusalCodes.EndpointExists,
             scene.TryAllocate('2', name: "web-1"),
-            "endpoint web-1 exists already in network n",
+            "endpoint web-1 (id 111111111111) already exists in network n",
             "111111111111",
-            "take another name"
+            "Use a different name"
         );
         scene.Release('1');
         Assert.Single(Accepted(scene.TryAllocate('2', name: "web-1")));
@@ -124,14 +124,14 @@ public class AllocationTests
         Refused(
             RefusalCodes.AddressInUse,
             scene.TryAllocate('3', "10.1.0.4"),
-            $"10.1.0.4 is an address of host {HostB} itself",
-            "take another"
+            $"10.1.0.4 belongs to host {HostB}",
+            "Use a different address"
         );
         var lend = new LendOutAddress(At(), I("10.1.0.4"), Host('c'), 9, [])
         {
             OtherHosts = scene.Asked('3').OtherHosts,
         };
-        Refused(RefusalCodes.AddressInUse, scene.Try(lend), $"an address of host {HostB} itself");
+        Refused(RefusalCodes.AddressInUse, scene.Try(lend), $"belongs to host {HostB}");
     }
 
     [Theory]
@@ -156,15 +156,15 @@ public class AllocationTests
         "the subnet-router anycast address of 2001:db8::/64",
         "from 2001:db8::1"
     )]
-    [InlineData("10.1.0.1", "", RefusalCodes.AddressReserved, "the gateway of network n", "take another")]
+    [InlineData("10.1.0.1", "", RefusalCodes.AddressReserved, "the gateway of network n", "Use a different address")]
     [InlineData(
         "10.1.0.9",
         "",
         RefusalCodes.AddressReserved,
         "auxiliary address 'router' of network n",
-        "take another"
+        "Use a different address"
     )]
-    [InlineData("10.1.0.7", "", RefusalCodes.AddressInUse, "an address of this host itself", "take another")]
+    [InlineData("10.1.0.7", "", RefusalCodes.AddressInUse, "an interface of this host", "Use a different address")]
     [InlineData(
         "10.2.0.7",
         "",
@@ -183,10 +183,16 @@ public class AllocationTests
         "10.1.0.2",
         "",
         RefusalCodes.AddressInUse,
-        "Address already in use: 10.1.0.2 is held by endpoint web-1",
-        "take another"
+        "Address already in use: 10.1.0.2 is assigned to endpoint web-1",
+        "Use a different address"
     )]
-    [InlineData("10.1.0.99", "", RefusalCodes.AddressElsewhere, "address 10.1.0.99", "no block of this host")]
+    [InlineData(
+        "10.1.0.99",
+        "",
+        RefusalCodes.AddressElsewhere,
+        "address 10.1.0.99",
+        "not in a block owned by this host"
+    )]
     public void Request_for_an_unavailable_address_is_refused(
         string wanted4,
         string wanted6,
@@ -236,8 +242,8 @@ public class AllocationTests
         Refused(
             RefusalCodes.AddressesExhausted,
             scene.TryAllocate('1'),
-            "no other host lends one",
-            "run the container on a host that has endpoints",
+            "none could be borrowed from another host",
+            "Remove one of its endpoints on another host and run the container there",
             "larger subnet"
         );
         scene.Lendable = [I("10.1.0.47"), I("10.1.0.31")];
@@ -249,7 +255,7 @@ public class AllocationTests
         scene.Release('1');
         Assert.Equal(["10.1.0.47/24"], scene.Allocate('2'));
         scene.Lendable = [];
-        Refused(RefusalCodes.AddressesExhausted, scene.TryAllocate('3'), "remove endpoints of it on this host");
+        Refused(RefusalCodes.AddressesExhausted, scene.TryAllocate('3'), "Remove some of its endpoints on this host");
 
         scene.Release('2');
         scene.Exhausted = []; // a new block is now preferred to the borrowed address

@@ -60,9 +60,9 @@ public class BlockCheckTests
         Refused(
             RefusalCodes.Fenced,
             _scene.TryAllocate('1'),
-            "endpoint web-1 holds 10.1.0.2",
-            "took from this host",
-            "remove the endpoint"
+            "endpoint web-1 in network n uses 10.1.0.2",
+            "revoked from this host",
+            "Remove the endpoint"
         );
         Assert.NotNull(_scene.Need('2'));
 
@@ -105,7 +105,7 @@ public class BlockCheckTests
     {
         Assert.Equal([new AddressLentOut(At(), I("10.1.0.2"), HostB, 8)], _scene.Do(Lend("10.1.0.2", 8)));
         Assert.Empty(_scene.Do(Lend("10.1.0.2", 8)));
-        Refused(RefusalCodes.NotReady, _scene.Try(Lend("10.1.0.2", 7)), "lent anew");
+        Refused(RefusalCodes.NotReady, _scene.Try(Lend("10.1.0.2", 7)), "a newer loan");
         Assert.Equal(["10.1.0.3/24"], _scene.Allocate('1'));
         Refused(
             RefusalCodes.AddressElsewhere,
@@ -133,15 +133,15 @@ public class BlockCheckTests
         Refused(
             RefusalCodes.AddressInUse,
             _scene.Try(Lend("10.1.0.2", 8)),
-            "10.1.0.2 is held by endpoint web-1",
+            "10.1.0.2 is assigned to endpoint web-1",
             HostA.ToString()
         );
         Refused(RefusalCodes.AddressReserved, _scene.Try(Lend("10.1.0.1", 8)), "the gateway");
-        Refused(RefusalCodes.AddressElsewhere, _scene.Try(Lend("10.1.0.17", 8)), "in no block of this host");
+        Refused(RefusalCodes.AddressElsewhere, _scene.Try(Lend("10.1.0.17", 8)), "not in a block owned by this host");
         Refused(
             RefusalCodes.AddressInUse,
             _scene.Try(Lend("10.1.0.9", 8) with { ExcludedAddresses = [I("10.1.0.9")] }),
-            "an address of this host itself"
+            "an interface of this host"
         );
     }
 

@@ -24,7 +24,7 @@ public class BlockLifeTests
         Refused(
             RefusalCodes.AddressesExhausted,
             Try(Claim(HostB, 69, seen: 2)),
-            "may be claimed from 2026-11-23 12:01:10Z on"
+            "in cooldown until 2026-11-23 12:01:10Z"
         );
         Assert.Equal(
             [new BlockClaimed(At(70, HostB), P("10.1.0.0/25"), HostB, 3)],
@@ -45,7 +45,7 @@ public class BlockLifeTests
             Do(new TakeBlocks(At(10, HostB), HostA))
         );
         Assert.Empty(Do(new TakeBlocks(At(10, HostB), HostA)));
-        Refused(RefusalCodes.NotReady, Try(Claim(HostB, 69, "10.1.0.9", seen: 2)), "taken from host", "12:01:10Z");
+        Refused(RefusalCodes.NotReady, Try(Claim(HostB, 69, "10.1.0.9", seen: 2)), "revoked from host", "12:01:10Z");
         Refused(RefusalCodes.AddressesExhausted, Try(Claim(HostA, 69)), "12:01:10Z");
         Refused(RefusalCodes.AddressesExhausted, Try(Claim(HostA, 39) with { Cooldown = TimeSpan.Zero }), "12:00:40Z");
         Assert.Empty(Do(new ReleaseBlocks(At(11), [new(P("10.1.0.0/25"), 1)])));
@@ -64,9 +64,9 @@ public class BlockLifeTests
         Refused(
             RefusalCodes.Fenced,
             Try(Claim(HostA) with { LastSeenEpoch = 4 }),
-            "up to epoch 0",
-            "one of epoch 4",
-            "older copy"
+            "is at epoch 0",
+            "a claim from epoch 4",
+            "outdated copy"
         );
 
     [Fact]
@@ -79,7 +79,7 @@ public class BlockLifeTests
             [new LoanOffered(At(host: HostB), I("10.1.0.9"), HostA, HostB, 2)],
             Do(new OfferAddress(claim.Stamp, claim))
         );
-        Refused(RefusalCodes.NotReady, Try(claim), "being asked to lend 10.1.0.9");
+        Refused(RefusalCodes.NotReady, Try(claim), "a request to borrow 10.1.0.9");
         Refused(RefusalCodes.AddressElsewhere, Try(Claim(Host('c'), wanted: "10.1.0.9")), $"lent to host {HostB}");
         Assert.Equal(new BlockOwner(HostB, 2, IsOffered: true), _state.Owners[P("10.1.0.9/32")]);
 
@@ -106,7 +106,7 @@ public class BlockLifeTests
         var claim = Claim(HostB, wanted: "10.1.0.9");
         Do(new OfferAddress(claim.Stamp, claim));
         Assert.Equal([new AddressReturned(At(), I("10.1.0.9"), 2)], Do(new CloseOffers(At())));
-        Refused(RefusalCodes.NotReady, Try(new LendAddress(At(), I("10.1.0.9"), 2)), "came to nothing");
+        Refused(RefusalCodes.NotReady, Try(new LendAddress(At(), I("10.1.0.9"), 2)), "was cancelled");
     }
 
     [Fact]
@@ -120,8 +120,8 @@ public class BlockLifeTests
         Refused(
             RefusalCodes.AddressElsewhere,
             Try(Claim(HostB, 500, "10.1.0.10", seen: 2)),
-            "of which host",
-            "still holds 10.1.0.9"
+            "cannot be allocated while host",
+            "uses 10.1.0.9"
         );
         Do(new ReleaseBlocks(At(500, HostB), [new(P("10.1.0.9/32"), 3)]));
         Assert.Single(Do(Claim(HostB, 500, seen: 2)));
@@ -132,7 +132,7 @@ public class BlockLifeTests
     {
         Do(Claim(HostA));
         Lend(Claim(HostB, wanted: "10.1.0.9"));
-        Refused(RefusalCodes.NotReady, Try(Claim(HostA, wanted: "10.1.0.10")), "10.1.0.0/25", "ask again");
+        Refused(RefusalCodes.NotReady, Try(Claim(HostA, wanted: "10.1.0.10")), "10.1.0.0/25", "Retry");
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.128/25"), HostA, 3)], Do(Claim(HostA)));
     }
 

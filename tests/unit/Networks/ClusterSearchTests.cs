@@ -33,7 +33,7 @@ public sealed class ClusterSearchTests
             world.Loss = 0;
             world.Run(TimeSpan.FromSeconds(30), changes: 0);
             Assert.True(world.Violation is null, $"seed {seed}: {world.Violation}");
-            Assert.True(world.IsOne, $"seed {seed}: there is not one membership of all after 30 s of peace");
+            Assert.True(world.IsOne, $"seed {seed}: the hosts did not converge after 30 s without faults");
         }
     }
 
@@ -49,7 +49,10 @@ public sealed class ClusterSearchTests
             for (var host = 0; host < hosts; host++)
                 world.Start(host);
             world.Run(TimeSpan.FromSeconds(5), changes: 0);
-            Assert.True(world is { IsOne: true, Formed: 1 }, $"seed {seed}: {world.Formed} formed");
+            Assert.True(
+                world is { IsOne: true, Formed: 1 },
+                $"seed {seed}: expected one cluster of all hosts ({world.Formed} formed)"
+            );
         }
     }
 

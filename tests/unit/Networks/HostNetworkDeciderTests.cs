@@ -111,7 +111,7 @@ public class HostNetworkDeciderTests
                 scene.Try(command),
                 "network n has active endpoints",
                 "name:\"web-1\" id:\"111111111111\"",
-                "remove them first"
+                "Remove them first"
             );
         }
 

@@ -56,7 +56,10 @@ public class LowestBlockTests
                 iter: 500,
                 threads: 1
             );
-        Assert.True(granted > 5000 && exhausted > 500, $"{granted} granted, {exhausted} times exhausted");
+        Assert.True(
+            granted > 5000 && exhausted > 500,
+            $"insufficient coverage: {granted} claims granted, {exhausted} refused"
+        );
     }
 
     private static Domain.Addressing.Prefix? Plain(ClaimBlock claim, NetworkState state) =>

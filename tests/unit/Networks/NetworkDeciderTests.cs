@@ -104,7 +104,7 @@ public class NetworkDeciderTests
         var why = Refused(
             RefusalCodes.AddressesExhausted,
             Try(Claim(HostB, seen: 16)),
-            "no block of subnet 10.1.0.0/24 of network n is free",
+            "no free address block in subnet 10.1.0.0/24 of network n",
             $"host {HostA} owns 15 (240 addresses)",
             $"host {HostB} owns 1 (16 addresses)",
             "cluster forget"
@@ -135,7 +135,11 @@ public class NetworkDeciderTests
     public void A_network_is_removed_when_no_host_has_a_block()
     {
         Do(Claim(HostA));
-        Refused(RefusalCodes.NetworkInUse, Try(new RemoveNetwork(At())), "network n still has blocks with 1 host(s)");
+        Refused(
+            RefusalCodes.NetworkInUse,
+            Try(new RemoveNetwork(At())),
+            "network n still has address blocks allocated to 1 host(s)"
+        );
         Do(Release(HostA, "10.1.0.0/28", 1));
         Assert.Equal([new NetworkRemoved(At())], Do(new RemoveNetwork(At())));
         Assert.Empty(Do(new RemoveNetwork(At())));

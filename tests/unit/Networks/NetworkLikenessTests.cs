@@ -26,8 +26,8 @@ public class NetworkLikenessTests
     [InlineData("h1", "", "ipvlan_mode=l2", "has ipvlan_mode=l3, not ipvlan_mode=l2")]
     [InlineData("h1", "", "ipvlan_flag=vepa", "has ipvlan_flag=bridge, not ipvlan_flag=vepa")]
     [InlineData("h1", "", "mtu=1500", "has mtu=1400, not mtu=1500")]
-    [InlineData("h1", "", "parent=ens5", "is on eth0 on host h1, not on ens5")]
-    [InlineData("h2", "", "parent=eth0", "is on ens5 on host h2, not on eth0")]
+    [InlineData("h1", "", "parent=ens5", "has parent eth0 on host h1, but ens5 was requested")]
+    [InlineData("h2", "", "parent=eth0", "has parent ens5 on host h2, but eth0 was requested")]
     [InlineData("h1", "", "parent=eth0 parent_in=container", "has parent_in=host, not parent_in=container")]
     [InlineData("h1", "10.1.0.0/24", "", "not the subnet 10.1.0.0/24")]
     [InlineData("h1", "2001:db9::/64", "", "not the subnet 2001:db9::/64")]
@@ -36,7 +36,7 @@ public class NetworkLikenessTests
         var refusal = Assert.Single(NetworkComparison.Compare(Request(subnets, options), Web, host));
         Assert.Equal(RefusalCodes.NetworkDiffers, refusal.Code);
         Assert.Contains(words, refusal.Text, StringComparison.Ordinal);
-        Assert.Contains("take another name", refusal.Text, StringComparison.Ordinal);
+        Assert.Contains("use a different name", refusal.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -100,9 +100,9 @@ public class NetworkLikenessTests
         Refused(
             RefusalCodes.EndpointExists,
             scene.Try(scene.Asked('1') with { MustBeNew = true }),
-            "web-1 exists already",
+            "web-1 (id 111111111111) already exists",
             "10.1.0.2",
-            "remove it first"
+            "Remove it first"
         );
     }
 

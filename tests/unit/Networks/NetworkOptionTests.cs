@@ -76,7 +76,7 @@ public class NetworkOptionTests
         const string File = "host/README.md";
         var readme = System.IO.File.ReadAllText(Path.Combine(Repository.Root, File));
         var start = readme.IndexOf(TableHead, StringComparison.Ordinal);
-        Assert.True(start > 0, $"{File} has no table with this head:\n{TableHead}");
+        Assert.True(start > 0, $"{File} has no table with this header:\n{TableHead}");
         var end = readme.IndexOf("\n\n", start, StringComparison.Ordinal) + 1;
         var rows = string.Concat(NetworkOptions.All.Select(Row));
         Repository.MustHave(File, $"{readme[..start]}{TableHead}{rows}{readme[end..]}");

@@ -26,7 +26,7 @@ public class NetworkSpecRefusalTests
             },
             "labels",
             "16384",
-            "keep long labels elsewhere"
+            "store large values elsewhere"
         );
     }
 
@@ -39,110 +39,110 @@ public class NetworkSpecRefusalTests
         "ipvlan_mode=l4",
         "'l4'",
         "'l2' mode is the ipvlan driver default",
-        "say l2, l3 or l3s"
+        "must be l2, l3 or l3s"
     )]
-    [InlineData(RefusalCodes.OptionInvalid, "ipvlan_mode=L2", "'L2'", "not valid", "say l2")]
+    [InlineData(RefusalCodes.OptionInvalid, "ipvlan_mode=L2", "'L2'", "not valid", "must be l2")]
     [InlineData(
         RefusalCodes.OptionInvalid,
         "ipvlan_flag=x",
         "'x'",
         "'bridge' is the ipvlan driver default",
-        "say bridge, private or vepa"
+        "must be bridge, private or vepa"
     )]
-    [InlineData(RefusalCodes.OptionUnknown, "mode=l3", "'mode'", "not an option", "ipvlan_mode")]
+    [InlineData(RefusalCodes.OptionUnknown, "mode=l3", "'mode'", "unknown network option", "ipvlan_mode")]
     [InlineData(
         RefusalCodes.ParentInvalid,
         "parent=lo",
         "parent=lo",
         "loopback interface is not a valid ipvlan parent link",
-        "name an Ethernet link"
+        "Use an Ethernet interface"
     )]
-    [InlineData(RefusalCodes.ParentInvalid, "parent@h2=lo", "parent@h2=lo", "loopback", "name an Ethernet link")]
-    [InlineData(RefusalCodes.ParentInvalid, "parent=a/b", "parent=a/b", "not a link name", "1 to 15 bytes")]
+    [InlineData(RefusalCodes.ParentInvalid, "parent@h2=lo", "parent@h2=lo", "loopback", "Use an Ethernet interface")]
+    [InlineData(RefusalCodes.ParentInvalid, "parent=a/b", "parent=a/b", "invalid interface name", "1 to 15 bytes")]
     [InlineData(
         RefusalCodes.ParentInvalid,
         "parent=1234567890123456",
         "1234567890123456",
-        "not a link name",
+        "invalid interface name",
         "1 to 15 bytes"
     )]
-    [InlineData(RefusalCodes.OptionInvalid, "parent@=eth0", "parent@=eth0", "not valid", "say parent@HOST=LINK")]
-    [InlineData(RefusalCodes.OptionInvalid, "parent@h2=", "parent@h2=", "not valid", "say parent@HOST=LINK")]
+    [InlineData(RefusalCodes.OptionInvalid, "parent@=eth0", "parent@=eth0", "invalid option", "Use parent@HOST=LINK")]
+    [InlineData(RefusalCodes.OptionInvalid, "parent@h2=", "parent@h2=", "invalid option", "Use parent@HOST=LINK")]
     [InlineData(
         RefusalCodes.OptionInvalid,
         "parent_in=pod",
         "parent_in=pod",
-        "not valid",
-        "the default is host: say host or container"
+        "invalid option",
+        "(default: host). The value must be host or container"
     )]
     [InlineData(
         RefusalCodes.ParentMissing,
         "parent_in=container",
         "parent_in=container",
-        "needs a parent",
-        "parent=auto for that of their default route"
+        "requires a parent",
+        "parent=auto to use the interface of its default route"
     )]
     [InlineData(
         RefusalCodes.ParentInvalid,
         "parent=lo parent_in=container",
         "parent=lo",
         "loopback",
-        "name an Ethernet link"
+        "Use an Ethernet interface"
     )]
     [InlineData(
         RefusalCodes.OptionInvalid,
         "parent=eth0 parent_in=container originate=always",
         "originate=always",
-        "no routes are advertised to other hosts",
-        "leave originate out"
+        "routes are not advertised",
+        "Remove the originate option"
     )]
     [InlineData(
         RefusalCodes.OptionInvalid,
         "mtu=1400 com.docker.network.driver.mtu=1500",
         "com.docker.network.driver.mtu=1500",
-        "mtu is the same option",
-        "leave one of the two out"
+        "an alias of mtu",
+        "Remove one of the two options"
     )]
-    [InlineData(RefusalCodes.OptionInvalid, "mtu=67", "mtu=67", "not valid", "from 68 to 65535")]
-    [InlineData(RefusalCodes.OptionInvalid, "mtu=65536", "mtu=65536", "not valid", "from 68 to 65535")]
-    [InlineData(RefusalCodes.OptionInvalid, "mtu=", "mtu=", "not valid", "from 68 to 65535")]
-    [InlineData(RefusalCodes.OptionInvalid, "mtu=1e3", "mtu=1e3", "not valid", "say a number")]
-    [InlineData(RefusalCodes.OptionInvalid, "block_size=33", "block_size=33", "not valid", "from 1 to 32")]
-    [InlineData(RefusalCodes.OptionInvalid, "block_size=-1", "block_size=-1", "not valid", "from 1 to 32")]
-    [InlineData(RefusalCodes.OptionInvalid, "block_size6=129", "block_size6=129", "not valid", "from 1 to 128")]
+    [InlineData(RefusalCodes.OptionInvalid, "mtu=67", "mtu=67", "invalid option", "from 68 to 65535")]
+    [InlineData(RefusalCodes.OptionInvalid, "mtu=65536", "mtu=65536", "invalid option", "from 68 to 65535")]
+    [InlineData(RefusalCodes.OptionInvalid, "mtu=", "mtu=", "invalid option", "from 68 to 65535")]
+    [InlineData(RefusalCodes.OptionInvalid, "mtu=1e3", "mtu=1e3", "invalid option", "must be a number")]
+    [InlineData(RefusalCodes.OptionInvalid, "block_size=33", "block_size=33", "invalid option", "from 1 to 32")]
+    [InlineData(RefusalCodes.OptionInvalid, "block_size=-1", "block_size=-1", "invalid option", "from 1 to 32")]
+    [InlineData(RefusalCodes.OptionInvalid, "block_size6=129", "block_size6=129", "invalid option", "from 1 to 128")]
     [InlineData(
         RefusalCodes.OptionInvalid,
         "block_size=15",
         "block_size=15",
-        "larger than the subnet 10.1.0.0/16",
-        "say 16 or more"
+        "larger than subnet 10.1.0.0/16",
+        "must be at least 16"
     )]
     [InlineData(
         RefusalCodes.OptionInvalid,
         "block_size6=63",
         "block_size6=63",
-        "larger than the subnet 2001:db8::/64",
-        "say 64 or more"
+        "larger than subnet 2001:db8::/64",
+        "must be at least 64"
     )]
-    [InlineData(RefusalCodes.OptionInvalid, "gateway=10.1.0.1", "gateway=10.1.0.1", "say none", "--gateway")]
-    [InlineData(RefusalCodes.OptionInvalid, "host_access=on", "host_access=on", "not valid", "say true")]
+    [InlineData(RefusalCodes.OptionInvalid, "gateway=10.1.0.1", "gateway=10.1.0.1", "must be none", "--gateway")]
+    [InlineData(RefusalCodes.OptionInvalid, "host_access=on", "host_access=on", "invalid option", "must be true")]
     [InlineData(
         RefusalCodes.OptionInvalid,
         "parent=eth0 host_access=true ipvlan_flag=private",
         "host_access=true",
-        "no endpoint reaches another",
-        "leave one of the two out"
+        "isolates all endpoints",
+        "Remove one of the two options"
     )]
     [InlineData(
         RefusalCodes.OptionInvalid,
         "parent=eth0 host_access=true parent_in=container",
         "host_access=true",
-        "no link of the host",
-        "leave one of the two out"
+        "not a host interface",
+        "Remove one of the two options"
     )]
-    [InlineData(RefusalCodes.OptionInvalid, "originate=never", "originate=never", "not valid", "say active")]
-    [InlineData(RefusalCodes.OptionInvalid, "mtu=1279", "mtu=1279", "IPv6 needs", "1280 or more")]
-    public void An_option_that_breaks_a_rule_is_refused(
+    [InlineData(RefusalCodes.OptionInvalid, "originate=never", "originate=never", "invalid option", "must be active")]
+    [InlineData(RefusalCodes.OptionInvalid, "mtu=1279", "mtu=1279", "with an IPv6 subnet", "at least 1280")]
+    public void Invalid_network_option_is_refused(
         string code,
         string option,
         string input,
@@ -151,7 +151,7 @@ public class NetworkSpecRefusalTests
     ) => Refused(code, Request("10.1.0.0/16 2001:db8::/64", option), input, rule, wayOut);
 
     [Fact]
-    public void Internal_and_a_parent_in_the_container_exclude_each_other() =>
+    public void Internal_network_with_a_parent_in_the_container_is_refused() =>
         Refused(
             RefusalCodes.OptionInvalid,
             Request("10.1.0.0/16", "parent=eth1 parent_in=container") with
@@ -159,44 +159,50 @@ public class NetworkSpecRefusalTests
                 Internal = true,
             },
             "--internal",
-            "exclude each other",
-            "leave one of them out"
+            "cannot be combined",
+            "Remove one of the two options"
         );
 
     [Theory]
-    [InlineData(RefusalCodes.SubnetInvalid, "10.1", "--subnet 10.1", "not a prefix", "write it like")]
-    [InlineData(RefusalCodes.SubnetInvalid, "10.1.0.0", "--subnet 10.1.0.0", "not a prefix", "write it like")]
+    [InlineData(RefusalCodes.SubnetInvalid, "10.1", "--subnet 10.1", "invalid --subnet", "Use CIDR notation")]
+    [InlineData(RefusalCodes.SubnetInvalid, "10.1.0.0", "--subnet 10.1.0.0", "invalid --subnet", "Use CIDR notation")]
     [InlineData(
         RefusalCodes.SubnetInvalid,
         "0.0.0.0/0",
         "--subnet 0.0.0.0/0",
-        "no container can have",
-        "take a unicast prefix"
+        "includes unspecified, loopback, link-local or multicast addresses",
+        "Use a unicast prefix"
     )]
-    [InlineData(RefusalCodes.SubnetInvalid, "::/0", "--subnet ::/0", "no container can have", "take a unicast prefix")]
-    [InlineData(RefusalCodes.SubnetInvalid, "127.1.0.0/16", "127.1.0.0/16", "loopback", "take a unicast prefix")]
-    [InlineData(RefusalCodes.SubnetInvalid, "0.1.0.0/16", "0.1.0.0/16", "unspecified", "take a unicast prefix")]
-    [InlineData(RefusalCodes.SubnetInvalid, "169.254.7.0/24", "169.254.7.0/24", "link-local", "take a unicast prefix")]
-    [InlineData(RefusalCodes.SubnetInvalid, "224.0.0.0/8", "224.0.0.0/8", "multicast", "take a unicast prefix")]
-    [InlineData(RefusalCodes.SubnetInvalid, "128.0.0.0/1", "128.0.0.0/1", "multicast", "take a unicast prefix")]
-    [InlineData(RefusalCodes.SubnetInvalid, "fe80::/64", "fe80::/64", "link-local", "take a unicast prefix")]
-    [InlineData(RefusalCodes.SubnetInvalid, "ff02::/64", "ff02::/64", "multicast", "take a unicast prefix")]
-    [InlineData(RefusalCodes.SubnetInvalid, "::/127", "::/127", "loopback", "take a unicast prefix")]
+    [InlineData(
+        RefusalCodes.SubnetInvalid,
+        "::/0",
+        "--subnet ::/0",
+        "includes unspecified, loopback, link-local or multicast addresses",
+        "Use a unicast prefix"
+    )]
+    [InlineData(RefusalCodes.SubnetInvalid, "127.1.0.0/16", "127.1.0.0/16", "loopback", "Use a unicast prefix")]
+    [InlineData(RefusalCodes.SubnetInvalid, "0.1.0.0/16", "0.1.0.0/16", "unspecified", "Use a unicast prefix")]
+    [InlineData(RefusalCodes.SubnetInvalid, "169.254.7.0/24", "169.254.7.0/24", "link-local", "Use a unicast prefix")]
+    [InlineData(RefusalCodes.SubnetInvalid, "224.0.0.0/8", "224.0.0.0/8", "multicast", "Use a unicast prefix")]
+    [InlineData(RefusalCodes.SubnetInvalid, "128.0.0.0/1", "128.0.0.0/1", "multicast", "Use a unicast prefix")]
+    [InlineData(RefusalCodes.SubnetInvalid, "fe80::/64", "fe80::/64", "link-local", "Use a unicast prefix")]
+    [InlineData(RefusalCodes.SubnetInvalid, "ff02::/64", "ff02::/64", "multicast", "Use a unicast prefix")]
+    [InlineData(RefusalCodes.SubnetInvalid, "::/127", "::/127", "loopback", "Use a unicast prefix")]
     [InlineData(
         RefusalCodes.SubnetsOverlap,
         "10.1.0.0/16 10.1.2.0/24",
         "--subnet 10.1.2.0/24 overlaps 10.1.0.0/16",
         "multiple overlapping subnet configuration is not supported",
-        "take prefixes apart"
+        "Use non-overlapping subnets"
     )]
     [InlineData(
         RefusalCodes.SubnetsOverlap,
         "10.1.2.0/24 10.1.2.0/24",
         "10.1.2.0/24",
         "not supported",
-        "take prefixes apart"
+        "Use non-overlapping subnets"
     )]
-    public void A_subnet_that_breaks_a_rule_is_refused(
+    public void Invalid_subnet_is_refused(
         string code,
         string subnets,
         string input,
@@ -205,12 +211,17 @@ public class NetworkSpecRefusalTests
     ) => Refused(code, Request(subnets), input, rule, wayOut);
 
     [Theory]
-    [InlineData("10.1", "--gateway 10.1", "not an IP address", "like 192.168.1.1")]
-    [InlineData("10.1.0.1/16", "--gateway 10.1.0.1/16", "not an IP address", "like 192.168.1.1")]
-    [InlineData("10.2.0.1", "--gateway 10.2.0.1", "no matching subnet", "give that subnet too")]
-    [InlineData("2001:db8::1", "--gateway 2001:db8::1", "no matching subnet", "say -o gateway=onlink")]
+    [InlineData("10.1", "--gateway 10.1", "must be an IP address", "such as 192.168.1.1")]
+    [InlineData("10.1.0.1/16", "--gateway 10.1.0.1/16", "must be an IP address", "such as 192.168.1.1")]
+    [InlineData("10.2.0.1", "--gateway 10.2.0.1", "no matching subnet", "Add a --subnet that contains it")]
+    [InlineData("2001:db8::1", "--gateway 2001:db8::1", "no matching subnet", "use '-o gateway=onlink'")]
     [InlineData("fe80::1", "--gateway fe80::1", "there is no IPv6 --subnet", "one per subnet")]
-    [InlineData("10.1.0.1 10.1.0.2", "--gateway 10.1.0.2", "10.1.0.0/16 has one already (10.1.0.1)", "one per subnet")]
+    [InlineData(
+        "10.1.0.1 10.1.0.2",
+        "--gateway 10.1.0.2",
+        "10.1.0.0/16 already has --gateway 10.1.0.1",
+        "one per subnet"
+    )]
     [InlineData(
         "10.1.0.0",
         "--gateway 10.1.0.0",
@@ -223,21 +234,21 @@ public class NetworkSpecRefusalTests
         "the broadcast address of 10.1.0.0/16",
         "from 10.1.0.1 to 10.1.255.254"
     )]
-    public void A_gateway_that_breaks_a_rule_is_refused(string gateways, string input, string rule, string wayOut) =>
+    public void Invalid_gateway_is_refused(string gateways, string input, string rule, string wayOut) =>
         Refused(RefusalCodes.GatewayInvalid, Request("10.1.0.0/16", gateways: gateways), input, rule, wayOut);
 
     [Fact]
-    public void A_gateway_and_gateway_none_exclude_each_other() =>
+    public void Explicit_gateway_combined_with_gateway_none_is_refused() =>
         Refused(
             RefusalCodes.GatewayInvalid,
             Request("10.1.0.0/16", "gateway=none", "10.1.0.1"),
-            "gateway=none and --gateway 10.1.0.1",
-            "exclude each other",
-            "leave one of them out"
+            "gateway=none cannot be combined with --gateway 10.1.0.1",
+            "cannot be combined",
+            "Remove one of the two options"
         );
 
     [Theory]
-    [InlineData("x", "--ip-range x", "not a prefix", "like 192.168.1.128/25")]
+    [InlineData("x", "--ip-range x", "must be a CIDR prefix", "such as 192.168.1.128/25")]
     [InlineData("10.1.128.1/17", "--ip-range 10.1.128.1/17", "host bits set", "it should be 10.1.128.0/17")]
     [InlineData(
         "10.0.0.0/8",
@@ -245,9 +256,14 @@ public class NetworkSpecRefusalTests
         "CIDR block is bigger than its parent subnet 10.1.0.0/16",
         "10.1.0.0/16"
     )]
-    [InlineData("10.2.0.0/24", "--ip-range 10.2.0.0/24", "no matching subnet", "give that subnet too")]
-    [InlineData("10.1.1.0/24 10.1.2.0/24", "--ip-range 10.1.2.0/24", "has one already (10.1.1.0/24)", "one per subnet")]
-    public void A_range_that_breaks_a_rule_is_refused(string ranges, string input, string rule, string wayOut) =>
+    [InlineData("10.2.0.0/24", "--ip-range 10.2.0.0/24", "no matching subnet", "Add a --subnet that contains it")]
+    [InlineData(
+        "10.1.1.0/24 10.1.2.0/24",
+        "--ip-range 10.1.2.0/24",
+        "already has --ip-range 10.1.1.0/24",
+        "one per subnet"
+    )]
+    public void Invalid_IP_range_is_refused(string ranges, string input, string rule, string wayOut) =>
         Refused(
             RefusalCodes.RangeInvalid,
             Request("10.1.0.0/16") with
@@ -261,14 +277,14 @@ public class NetworkSpecRefusalTests
 
     [Theory]
     [InlineData("a=x", "--aux-address a=x", "not an IP address", "")]
-    [InlineData("a=10.2.0.1", "--aux-address a=10.2.0.1", "no matching subnet", "must lie in a --subnet")]
-    [InlineData("=10.1.0.9", "--aux-address =10.1.0.9", "a name of its own", "give another")]
-    [InlineData("a=10.1.0.9 a=10.1.0.8", "--aux-address a=10.1.0.8", "a name of its own", "give another")]
+    [InlineData("a=10.2.0.1", "--aux-address a=10.2.0.1", "no matching subnet", "Add its --subnet")]
+    [InlineData("=10.1.0.9", "--aux-address =10.1.0.9", "empty or already in use", "a unique name")]
+    [InlineData("a=10.1.0.9 a=10.1.0.8", "--aux-address a=10.1.0.8", "empty or already in use", "a unique name")]
     [InlineData("a=10.1.0.9 b=10.1.0.9", "--aux-address b=10.1.0.9", "reserved under another name", "")]
-    [InlineData("a=10.1.0.7", "--aux-address a=10.1.0.7", "gateway", "leave it out")]
-    [InlineData("a=10.1.0.0", "--aux-address a=10.1.0.0", "network", "leave it out")]
-    [InlineData("a=10.1.255.255", "--aux-address a=10.1.255.255", "broadcast", "leave it out")]
-    public void An_auxiliary_address_that_breaks_a_rule_is_refused(
+    [InlineData("a=10.1.0.7", "--aux-address a=10.1.0.7", "gateway", "Remove the option")]
+    [InlineData("a=10.1.0.0", "--aux-address a=10.1.0.0", "network", "Remove the option")]
+    [InlineData("a=10.1.255.255", "--aux-address a=10.1.255.255", "broadcast", "Remove the option")]
+    public void Invalid_auxiliary_address_is_refused(
         string aux,
         string input,
         string rule,
@@ -293,12 +309,12 @@ public class NetworkSpecRefusalTests
     [InlineData("a/b")]
     [InlineData("ä")]
     [InlineData("a123456789012345678901234567890123456789012345678901234567890123456789")]
-    public void A_name_that_breaks_the_rule_is_refused(string name) =>
+    public void Invalid_network_name_is_refused(string name) =>
         Refused(
             RefusalCodes.NameInvalid,
             Request("10.1.0.0/16", name: name),
             $"'{name}'",
-            "not a network name",
+            "invalid network name",
             "1 to 64 letters"
         );
 
@@ -312,8 +328,8 @@ public class NetworkSpecRefusalTests
                 Ipv4 = false,
             },
             "--ipv4=false",
-            "no addresses at all",
-            "add --subnet"
+            "requires an IPv6 subnet",
+            "Add --subnet"
         );
         Refused(
             RefusalCodes.NoFamily,
@@ -321,9 +337,9 @@ public class NetworkSpecRefusalTests
             {
                 Ipv4 = false,
             },
-            "the IPv4 subnet 10.1.0.0/16",
-            "exclude each other",
-            "leave one"
+            "IPv4 subnet 10.1.0.0/16",
+            "cannot be combined",
+            "Remove one"
         );
     }
 

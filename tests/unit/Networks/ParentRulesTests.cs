@@ -69,25 +69,25 @@ public class ParentRulesTests
         _kernel.AddLink("ens5");
         Assert.Equal(ParentLink.Given(Link("ens5")), Chosen("parent=eth0 parent@h1=ens5"));
         Assert.Equal(ParentLink.Given(Link("eth0")), Chosen("parent=eth0 parent@h2=ens5"));
-        Refused(RefusalCodes.ParentMissing, Why("parent@h2=ens5"), "no parent for host h1", "parent@h1=LINK");
+        Refused(RefusalCodes.ParentMissing, Why("parent@h2=ens5"), "no parent interface for host h1", "parent@h1=LINK");
     }
 
     [Theory]
     [InlineData("parent=nowhere parent_in=container", "nowhere")]
     [InlineData("parent=eth0 parent_in=container", "eth0")]
     [InlineData("parent=eth0.10 parent@h1=auto parent_in=container", "auto")]
-    public void A_parent_in_the_container_is_not_looked_for_on_the_host(string options, string name) =>
+    public void Parent_in_a_container_need_not_exist_on_the_host(string options, string name) =>
         Assert.Equal(ParentLink.InContainer(Link(name)), Chosen(options));
 
     [Fact]
-    public void Auto_is_the_link_of_the_default_route()
+    public void Auto_parent_resolves_to_the_link_of_the_default_route()
     {
         Refused(
             RefusalCodes.ParentMissing,
             Why("parent=auto"),
             "parent=auto",
             "no default route",
-            "name the parent link"
+            "'-o parent=LINK'"
         );
         _auto = Link("eth0");
         Assert.Equal(ParentLink.Given(Link("eth0")), Chosen("parent=auto"));
@@ -106,7 +106,7 @@ public class ParentRulesTests
         RefusalCodes.ParentMissing,
         "parent .10",
         "invalid subinterface vlan name",
-        "name a link that exists"
+        "with an existing interface"
     )]
     [InlineData(
         "eth0.x",
@@ -141,36 +141,36 @@ public class ParentRulesTests
         "eth9.10",
         RefusalCodes.ParentMissing,
         "parent eth9.10",
-        "base link eth9 was not found on the host",
-        "create that link first"
+        "base interface eth9 was not found on the host",
+        "Create it first"
     )]
     [InlineData(
         "...10",
         RefusalCodes.ParentMissing,
         "parent ...10",
-        "base link .. was not found",
-        "create that link first"
+        "base interface .. was not found",
+        "Create it first"
     )]
     [InlineData(
         "lo.10",
         RefusalCodes.ParentInvalid,
         "parent lo.10",
-        "lo is a loopback interface",
-        "name an Ethernet link"
+        "on loopback interface lo",
+        "Use an Ethernet interface"
     )]
     [InlineData(
         "down0.10",
         RefusalCodes.ParentDown,
         "parent down0.10",
-        "base link down0 is down",
+        "base interface down0 is down",
         "ip link set down0 up"
     )]
     [InlineData(
         "eth0.40",
         RefusalCodes.ParentInUse,
         "parent eth0.40",
-        "vlan 40 of eth0 exists already as foo",
-        "say parent=foo"
+        "VLAN 40 on eth0 already exists as foo",
+        "Use '-o parent=foo'"
     )]
     public void Invalid_parent_is_refused(string name, string code, string input, string rule, string wayOut)
     {
@@ -181,7 +181,7 @@ public class ParentRulesTests
     }
 
     [Fact]
-    public void A_loopback_by_any_name_is_refused()
+    public void Renamed_loopback_interface_is_refused_as_a_parent()
     {
         _kernel.RenameLink("lo", "loop");
         Refused(
@@ -189,7 +189,7 @@ public class ParentRulesTests
             Why("parent=loop"),
             "parent loop",
             "loopback interface",
-            "name an Ethernet link"
+            "Use an Ethernet interface"
         );
         _auto = Link("loop");
         Refused(
@@ -197,14 +197,14 @@ public class ParentRulesTests
             Why("parent=auto"),
             "parent loop",
             "loopback interface",
-            "name an Ethernet link"
+            "Use an Ethernet interface"
         );
     }
 
     [Theory]
     [InlineData("macvlan")]
     [InlineData("macvtap")]
-    public void A_parent_of_macvlans_is_refused(string kind)
+    public void Parent_with_macvlan_interfaces_is_refused(string kind)
     {
         var observed = Observed();
         var eth0 = observed.Link(Link("eth0"))!;
@@ -229,13 +229,13 @@ public class ParentRulesTests
                 Link("eth0"),
                 observed
             );
-            Refused(RefusalCodes.ParentInUse, why, "parent eth0", $"{kind} link mac0", "take another parent");
+            Refused(RefusalCodes.ParentInUse, why, "parent eth0", $"{kind} interface mac0", "Use a different parent");
         }
     }
 
     [Theory]
-    [InlineData("bridge", "br0", "take br0 as parent")]
-    [InlineData("bond", "bond0", "take bond0 as parent")]
+    [InlineData("bridge", "br0", "use br0 as the parent")]
+    [InlineData("bond", "bond0", "use bond0 as the parent")]
     [InlineData("openvswitch", "ovs-system", "ovs-vsctl port-to-br eth0")]
     [InlineData("vrf", "blue", null)]
     public void Parent_with_a_master_is_refused_unless_the_master_is_a_VRF(string kind, string name, string? wayOut)
@@ -271,7 +271,13 @@ public class ParentRulesTests
     {
         var view = Attached('2', Spec("10.2.0.0/16", "parent=auto", name: "other"), ParentLink.Given(Link("eth0")));
         var (_, why) = Attach(Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"), view);
-        Refused(RefusalCodes.ParentInUse, why, "parent eth0", "network other in mode l2/bridge", "n in l3/bridge");
+        Refused(
+            RefusalCodes.ParentInUse,
+            why,
+            "parent eth0",
+            "network other in mode l2/bridge",
+            "n requires l3/bridge"
+        );
         Assert.NotNull(Attach(Spec("10.1.0.0/16", "parent=eth0"), view).Link);
         Assert.NotNull(Attach(Spec("10.1.0.0/16", "parent=eth0.10 ipvlan_mode=l3"), view).Link);
     }
@@ -308,8 +314,9 @@ public class ParentRulesTests
             RefusalCodes.SubnetTaken,
             Attach(Spec(subnet, $"parent=eth0 {mode}"), HostView.Empty).Refusal,
             subnet,
-            "connected on eth0",
-            "apart from the host's own"
+            "overlaps the host's subnet",
+            "on eth0",
+            "must use a separate subnet"
         );
         Assert.NotNull(Attach(Spec(subnet, "parent=eth0"), HostView.Empty).Link);
         Assert.NotNull(Attach(Spec(subnet, mode), HostView.Empty).Link);

@@ -13,7 +13,7 @@ public class RegistryDeciderTests
     private RegistryState _state = RegistryDecider.Initial;
 
     [Fact]
-    public void A_host_is_registered_once_and_again_under_a_new_name()
+    public void Repeated_host_registration_is_recorded_only_if_the_name_changes()
     {
         Assert.Equal([new HostRegistered(At(), HostA, "h1")], Do(new RegisterHost(At(), "h1")));
         Assert.Empty(Do(new RegisterHost(At(9), "h1")));
@@ -33,7 +33,7 @@ public class RegistryDeciderTests
     }
 
     [Fact]
-    public void A_host_is_forgotten_once_and_may_come_back()
+    public void Forgetting_a_host_is_idempotent_and_it_can_register_again()
     {
         Do(new RegisterHost(At(), "h1"));
         Assert.Equal([new HostForgotten(At(host: HostB), HostA)], Do(new ForgetHost(At(host: HostB), HostA)));
@@ -43,7 +43,7 @@ public class RegistryDeciderTests
     }
 
     [Fact]
-    public void A_name_is_unique_and_the_same_network_is_reserved_once()
+    public void Network_reservation_is_idempotent_and_a_duplicate_name_is_refused()
     {
         Assert.Single(Do(Reserve('1', Spec("10.1.0.0/16"))));
         Assert.Empty(Do(Reserve('1', Spec("10.1.0.0/16"))));
@@ -52,7 +52,7 @@ public class RegistryDeciderTests
             Try(Reserve('2', Spec("10.2.0.0/16"))),
             "network with name n already exists",
             "111111111111",
-            "take another name"
+            "Use a different name"
         );
     }
 
@@ -71,7 +71,7 @@ public class RegistryDeciderTests
             "overlaps",
             "of network first",
             "unique in the cluster",
-            "take another prefix"
+            "Use a different subnet"
         );
     }
 
@@ -96,7 +96,7 @@ public class RegistryDeciderTests
             Try(Reserve('2', Spec("10.2.0.0/16", options))),
             "parent eth0",
             "network first in mode l2/bridge",
-            "l2/bridge here too",
+            "Use l2/bridge",
             "eth0.10"
         );
     }
@@ -152,7 +152,7 @@ public class RegistryDeciderTests
             RefusalCodes.PoolsExhausted,
             Try(new ReserveNetwork(At(), Network('1'), Spec(""), avoid)),
             "all predefined address pools",
-            "name a --subnet"
+            "Specify --subnet"
         );
         Assert.Single(Do(new ReserveNetwork(At(), Network('1'), Spec("10.1.0.0/16"), avoid)));
     }

@@ -59,7 +59,7 @@ public class ReservationTests
     public void Address_held_by_an_endpoint_cannot_be_taken_over()
     {
         _scene.Allocate('1');
-        Refused(RefusalCodes.AddressInUse, _scene.Try(TakingOver('2', "10.1.0.2")), "held by endpoint web-1");
+        Refused(RefusalCodes.AddressInUse, _scene.Try(TakingOver('2', "10.1.0.2")), "assigned to endpoint web-1");
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public class ReservationTests
         Refused(
             RefusalCodes.NetworkBound,
             _scene.Try(new BindNetwork(At(), "another", true)),
-            "is 27d5dd17595d to Docker on this host already"
+            "is already bound to Docker network 27d5dd17595d on this host"
         );
         Assert.Equal([new NetworkUnbound(At())], _scene.Do(new UnbindNetwork(At())));
         Assert.Empty(_scene.Do(new UnbindNetwork(At())));

@@ -122,8 +122,8 @@ internal sealed class SearchWorld
         if (standing is not null)
         {
             Violation =
-                $"at {Now} host {host.Number} forms a membership while "
-                + $"{string.Join(", ", standing.Select(h => h.Number))} are one";
+                $"at {Now} host {host.Number} formed a new cluster although hosts "
+                + $"{string.Join(", ", standing.Select(h => h.Number))} already had a quorum";
         }
 
         host.Membership = ++_memberships;

@@ -34,7 +34,7 @@ public class PeerWatchTests
     }
 
     [Fact]
-    public void A_host_that_dies_while_its_daemon_is_silent_is_found_dead()
+    public void Host_failure_is_detected_when_its_daemon_was_already_unresponsive()
     {
         var scene = new Scene { Daemon = false };
         scene.Run(100);
@@ -210,7 +210,7 @@ public class PeerWatchTests
                     return ticks;
             }
 
-            Assert.Fail("it never came to be so");
+            Assert.Fail("the condition was not met within 99 ticks");
             return 0;
         }
 
@@ -247,7 +247,7 @@ public class PeerWatchTests
             {
                 Assert.True(
                     !Kernel && Unanswered >= Count,
-                    $"dead, though the kernel answers: {Kernel}, echoes lost: {Unanswered}"
+                    $"hop was wrongly marked dead (kernel responds: {Kernel}, lost probes: {Unanswered})"
                 );
             }
 

@@ -8,7 +8,7 @@ public class RouteGapsTests
     private readonly RouteScene _scene = new();
 
     [Fact]
-    public void Parent_with_a_global_or_link_local_address_has_no_route_gap()
+    public void Parent_with_a_global_or_link_local_address_provides_a_next_hop()
     {
         _scene.Hold('1', "10.1.0.2");
         Assert.Empty(Gaps());
@@ -23,14 +23,15 @@ public class RouteGapsTests
         _scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
         _scene.Kernel.RemoveAddress("eth0", "fe80::1/64");
         var gap = Assert.Single(Gaps());
-        foreach (var word in new[] { "no IPv4 route", "parent eth0", "net.ipv6.conf.eth0.disable_ipv6 = 0" })
+        string[] expected = ["cannot advertise IPv4 routes", "parent eth0", "net.ipv6.conf.eth0.disable_ipv6 = 0"];
+        foreach (var word in expected)
             Assert.Contains(word, gap, StringComparison.Ordinal);
         _scene.Kernel.SetLink("eth0", up: false); // reported as a separate problem
         Assert.Empty(Gaps());
     }
 
     [Fact]
-    public void Network_without_local_endpoints_has_no_route_gap() // it is not advertised
+    public void Network_without_local_endpoints_needs_no_next_hop() // it is not advertised
     {
         _scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
         _scene.Kernel.RemoveAddress("eth0", "fe80::1/64");

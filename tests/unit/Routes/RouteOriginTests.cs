@@ -107,7 +107,7 @@ public class RouteOriginTests
     }
 
     [Fact]
-    public void A_parent_that_is_down_or_gone_originates_nothing()
+    public void No_hop_is_advertised_when_the_parent_is_down_or_missing()
     {
         var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 originate=always");
         scene.Kernel.SetLink("eth0", up: false);

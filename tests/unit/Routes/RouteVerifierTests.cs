@@ -38,11 +38,11 @@ public class RouteVerifierTests
     }
 
     [Theory]
-    [InlineData("10.0.0.1", "the next hop 10.0.0.1 is this host's own address")]
+    [InlineData("10.0.0.1", "the next hop 10.0.0.1 is also assigned to this host")]
     [InlineData("10.9.0.2", "the next hop 10.9.0.2 is not on-link on eth0")]
     [InlineData("10.8.0.2", "the next hop 10.8.0.2 is not on-link on eth0")]
-    [InlineData("2001:db8:1::2", "the next hop 2001:db8:1::2 is not IPv4")]
-    [InlineData("fe80::1", "the next hop fe80::1 is this host's own address")]
+    [InlineData("2001:db8:1::2", "the next hop 2001:db8:1::2 must be an IPv4 or link-local address")]
+    [InlineData("fe80::1", "the next hop fe80::1 is also assigned to this host")]
     [InlineData("fe90::2", "the next hop fe90::2 is link-local")]
     [InlineData("169.254.0.2", "the next hop 169.254.0.2 is not on-link on eth0")]
     public void Invalid_next_hop_is_rejected(string hop, string reason)
@@ -67,12 +67,12 @@ public class RouteVerifierTests
     }
 
     [Fact]
-    public void A_link_local_hop_needs_a_parent_with_such_an_address()
+    public void Link_local_hop_is_rejected_when_the_parent_has_no_link_local_address()
     {
         _scene.Kernel.RemoveAddress("eth0", "fe80::1/64");
         Rejected(
             RejectCodes.NextHop,
-            "eth0 has no link-local address here: turn IPv6 on there",
+            "eth0 has no link-local address on this host. Enable IPv6 on the link",
             RouteScene.Hop("fe80::2", IpFamily.V4)
         );
     }
@@ -81,7 +81,7 @@ public class RouteVerifierTests
     public void Route_for_an_unattached_network_is_temporarily_rejected()
     {
         _scene.Tell(new NetworkDetached(At()));
-        Rejected(RejectCodes.NotAttached, "the network is not attached here", RouteScene.Ad);
+        Rejected(RejectCodes.NotAttached, "the network is not attached on this host", RouteScene.Ad);
         Assert.True(RejectCodes.HasGracePeriod(RejectCodes.NotAttached));
     }
 
@@ -95,7 +95,7 @@ public class RouteVerifierTests
     public void Route_that_overlaps_a_local_block_is_rejected()
     {
         _scene.Tell(new BlockReceived(At(), RouteScene.PeerBlock, 1));
-        Rejected(RejectCodes.OwnBlock, "it overlaps 10.1.0.64/26, which is this host's own", RouteScene.Ad);
+        Rejected(RejectCodes.OwnBlock, "the block overlaps this host's block 10.1.0.64/26", RouteScene.Ad);
     }
 
     [Fact]
@@ -123,7 +123,7 @@ public class RouteVerifierTests
     public void Route_that_overlaps_a_connected_prefix_is_rejected(string address)
     {
         _scene.Kernel.AddLink("eth1", address);
-        Rejected(RejectCodes.Connected, "which is connected here", RouteScene.Ad);
+        Rejected(RejectCodes.Connected, "overlaps directly connected subnet", RouteScene.Ad);
     }
 
     [Fact]

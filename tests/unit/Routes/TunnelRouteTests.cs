@@ -44,7 +44,7 @@ public class TunnelRouteTests
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "no tunnel can lead from 10.0.0.1 to 2001:db8:9::3",
+            "a tunnel cannot be created from 10.0.0.1 to 2001:db8:9::3",
             Reason(new(), Beyond with { Tunnel = I("2001:db8:9::3") }),
             StringComparison.Ordinal
         );
@@ -103,7 +103,7 @@ public class TunnelRouteTests
         );
 
     [Fact]
-    public void A_silent_host_on_the_segment_gets_no_tunnel()
+    public void Unresponsive_host_on_the_same_segment_does_not_switch_to_a_tunnel()
     {
         var table = new RouteScene().Heard(RouteScene.Hop("fe80::3", IpFamily.V4) with { Tunnel = I("10.0.0.3") });
         Assert.False(
