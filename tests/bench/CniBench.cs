@@ -36,7 +36,7 @@ internal static class CniBench
         var leases = arguments.Length > 1 ? int.Parse(arguments[1], CultureInfo.InvariantCulture) : 4000;
         if (!File.Exists($"{Theirs}/host-local"))
         {
-            Console.Out.WriteLine("the reference plugins are missing: apt install containernetworking-plugins");
+            Console.Out.WriteLine("CNI reference plugins not found. Run 'apt install containernetworking-plugins'.");
             return 1;
         }
 
@@ -135,7 +135,7 @@ internal static class CniBench
         Console.Out.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{"  processor time of both", -32}{work["their"], 22:0.0}{work["our"], 22:0.0}"
+                $"{"  CPU time of ADD + DEL", -32}{work["their"], 22:0.0}{work["our"], 22:0.0}"
                     + $"{work["our"] / work["their"], 9:0.00}"
             )
         );

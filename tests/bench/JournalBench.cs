@@ -93,7 +93,7 @@ internal static class JournalBench
         var system = Start(path);
         var actor = system.ActorOf(Props.Create<BenchActor>("one"));
         await actor.Ask<long>("persist");
-        Note("plug-in, start to first event, ms", Stopwatch.GetElapsedTime(started).TotalMilliseconds);
+        Note("plugin, start to first event, ms", Stopwatch.GetElapsedTime(started).TotalMilliseconds);
         var times = new List<double>();
         for (var i = 0; i < 1500; i++)
         {
@@ -103,8 +103,8 @@ internal static class JournalBench
                 times.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
         }
 
-        Note("plug-in,    1 actor: p50 ms", Median(times));
-        Note("plug-in,    1 actor: p99 ms", times.Order().ElementAt(times.Count * 99 / 100));
+        Note("plugin,    1 actor: p50 ms", Median(times));
+        Note("plugin,    1 actor: p99 ms", times.Order().ElementAt(times.Count * 99 / 100));
         await Stop(system, path);
     }
 
@@ -123,14 +123,14 @@ internal static class JournalBench
         var started = Stopwatch.GetTimestamp();
         await Task.WhenAll(all.Select((a, i) => OneAfterAnother(a, each, times[i] = [])));
         var elapsed = Stopwatch.GetElapsedTime(started);
-        Note($"plug-in, {actors, 4} actors: events/s", actors * each / elapsed.TotalSeconds);
-        Note($"plug-in, {actors, 4} actors: p50 ms", Median([.. times.SelectMany(t => t)]));
+        Note($"plugin, {actors, 4} actors: events/s", actors * each / elapsed.TotalSeconds);
+        Note($"plugin, {actors, 4} actors: p50 ms", Median([.. times.SelectMany(t => t)]));
         Note(
-            $"plug-in, {actors, 4} actors: CPU us/event",
+            $"plugin, {actors, 4} actors: CPU us/event",
             (Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds / (actors * each)
         );
         Note(
-            $"plug-in, {actors, 4} actors: rows per commit",
+            $"plugin, {actors, 4} actors: rows per commit",
             (double)(database.Counters.Rows - before.Rows) / (database.Counters.Commits - before.Commits)
         );
         database.Dispose();
@@ -157,13 +157,13 @@ internal static class JournalBench
             .Select(i => system.ActorOf(Props.Create<BenchActor>($"endpoint-{i}")))
             .ToArray();
         var recovered = await Task.WhenAll(all.Select(a => a.Ask<long>("ready?")));
-        Note($"plug-in, recover {actors} actors x {events}: s", Stopwatch.GetElapsedTime(started).TotalSeconds);
+        Note($"plugin, recover {actors} actors x {events}: s", Stopwatch.GetElapsedTime(started).TotalSeconds);
         Note(
-            $"plug-in, recover {actors} actors x {events}: CPU s",
+            $"plugin, recover {actors} actors x {events}: CPU s",
             (Environment.CpuUsage.TotalTime - cpu).TotalSeconds
         );
         if (recovered.Any(n => n != events))
-            throw new InvalidOperationException("An actor recovered something else than was acknowledged.");
+            throw new InvalidOperationException("An actor's recovered event count differs from the persisted count.");
         await Stop(system, path);
     }
 

@@ -41,7 +41,7 @@ internal static class KernelBench
         Iproute("addr add 10.0.0.1/24 dev eth0");
         Console.Out.WriteLine($"{count} routes, medians of {rounds} rounds, routes per second");
         Report("LinuxKernel.Apply", Rounds(rounds, () => ByKernel(count)), count);
-        Report("C, 64 at once", Rounds(rounds, () => (ByLoop("add", count), double.NaN, ByLoop("del", count))), count);
+        Report("C (batch 64)", Rounds(rounds, () => (ByLoop("add", count), double.NaN, ByLoop("del", count))), count);
         Report("ip -batch", Rounds(rounds, () => ByIp(count)), count);
         Slaves();
     }
@@ -178,6 +178,6 @@ internal static class KernelBench
         process.WaitForExit();
         return process.ExitCode == 0
             ? said
-            : throw new InvalidOperationException($"{program} {arguments} gave {process.ExitCode}");
+            : throw new InvalidOperationException($"{program} {arguments} exited with code {process.ExitCode}");
     }
 }

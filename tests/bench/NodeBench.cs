@@ -53,7 +53,7 @@ internal static class NodeBench
         }
 
         Show($"start to ready, {what}: s", ready);
-        Show($"at rest, {what}: MiB", memory);
+        Show($"idle RSS, {what}: MiB", memory);
     }
 
     private static string CopyOf(string folder)
@@ -83,14 +83,14 @@ internal static class NodeBench
         BenchNode.Ip([.. sandboxes.Select(s => $"netns add {s}")], into: null);
         try
         {
-            Show("join, one after another: ms", await Each(sandboxes, node.Join));
-            Show("remove, one after another: ms", await Each(sandboxes, node.Remove));
+            Show("join, sequential: ms", await Each(sandboxes, node.Join));
+            Show("remove, sequential: ms", await Each(sandboxes, node.Remove));
             var all = Stopwatch.StartNew();
             await Task.WhenAll(sandboxes.Select(node.Join));
-            Show($"join, {count} at once: per second", [count / all.Elapsed.TotalSeconds]);
+            Show($"join, {count} concurrent: per second", [count / all.Elapsed.TotalSeconds]);
             all.Restart();
             await Task.WhenAll(sandboxes.Select(node.Remove));
-            Show($"remove, {count} at once: per second", [count / all.Elapsed.TotalSeconds]);
+            Show($"remove, {count} concurrent: per second", [count / all.Elapsed.TotalSeconds]);
         }
         finally
         {
@@ -201,7 +201,7 @@ internal sealed class BenchNode : IAsyncDisposable
             }
         }
 
-        throw new InvalidOperationException($"{program} ended before it was ready");
+        throw new InvalidOperationException($"{program} exited before it was ready");
     }
 
     public void Ip(params string[] lines) => Ip(lines, _space);

@@ -31,13 +31,18 @@ static int Usage()
 {
     Console.Out.WriteLine(
         """
-        usage: dotnet IpvlanActors.Tests.Bench.dll cni [runs] [leases]              as root; beside the reference plugins (apt: containernetworking-plugins)
-               dotnet IpvlanActors.Tests.Bench.dll journal [directory on the disk to measure]
-               dotnet IpvlanActors.Tests.Bench.dll kernel [routes] [rounds]     as root, in a namespace of its own
-               dotnet IpvlanActors.Tests.Bench.dll node [ipvland] [joins] [runs]  as root, in namespaces of its own
-               dotnet IpvlanActors.Tests.Bench.dll scale                        hundreds of hosts, simulated
-               dotnet IpvlanActors.Tests.Bench.dll tunnels [hosts]              as root, in a namespace of its own
-               dotnet IpvlanActors.Tests.Bench.dll story FOLDER HOST [NETWORK SUBNET BLOCKS]...  a journal for a host that owns these
+        Usage: dotnet IpvlanActors.Tests.Bench.dll COMMAND
+
+          cni [CONTAINERS] [LEASES]       Compare with the CNI reference plugins (apt: containernetworking-plugins)
+          journal [DIRECTORY]             Compare the journal with raw SQLite on the disk that holds DIRECTORY
+          kernel [ROUTES] [ROUNDS]        Measure route add and delete throughput
+          node [IPVLAND] [JOINS] [RUNS]   Measure daemon startup, memory use and joins
+          scale                           Simulate clusters of 200 to 2,000 hosts
+          tunnels [HOSTS]                 Measure tunnel setup time and kernel memory
+          story DIRECTORY HOST [NETWORK SUBNET BLOCKS]...
+                                          Generate a journal in which HOST owns that many blocks of each network
+
+        cni, kernel, node and tunnels require root and run in private network namespaces.
         """
     );
     return 2;

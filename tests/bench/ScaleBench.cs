@@ -62,8 +62,8 @@ internal static class ScaleBench
         var here = new OneHost(ids, writer, blocks);
         var bytes = GC.GetTotalMemory(forceFullCollection: true) - before;
         Console.Out.WriteLine(
-            $"  memory on each host: {bytes / 1024.0 / 1024:0.0} MiB, {bytes / (hosts * blocks)} bytes a route "
-                + $"(copy of the catalogue's feed, catalogue, table of {here.Table.Desired.Count} routes)"
+            $"  memory on each host: {bytes / 1024.0 / 1024:0.0} MiB, {bytes / (hosts * blocks)} bytes per route "
+                + $"(catalogue feed replica, catalogue, table of {here.Table.Desired.Count} routes)"
         );
 
         var (next, claim) = Claim(writer, ids[1], BlockOf(hosts * blocks));
@@ -76,19 +76,19 @@ internal static class ScaleBench
             .ToBinary(new FeedUpdate(FeedPart.Split(FeedId.Routes(ids[1]), hop.Next.Digest, hop.Delta)[0]))
             .Length;
         Console.Out.WriteLine(
-            $"  a claim, which is a route: {message} bytes to each host, {message * (hosts - 1L)} in all; its "
-                + $"digest {digest} bytes; a host's word for all its routes of a network {word} bytes"
+            $"  block claim (one route): {message} bytes to each host, {message * (hosts - 1L)} in total; "
+                + $"digest {digest} bytes; next-hop advertisement per network {word} bytes"
         );
         Console.Out.WriteLine(
-            $"  work of one claim on each host: {Median(here.Claims(writer, ids[1], hosts * blocks)):0.0} us; of "
-                + $"one host's first endpoint in a network: {Median(() => here.Turn(ids[1])):0.0} us"
+            $"  time per host to apply a claim: {Median(here.Claims(writer, ids[1], hosts * blocks)):0.0} us; "
+                + $"to apply a next-hop advertisement: {Median(() => here.Turn(ids[1])):0.0} us"
         );
 
         var lost = Rounds(hosts, next, writer, loss: 0.1);
         var alone = Rounds(hosts, next, writer, loss: 1);
         Console.Out.WriteLine(
-            $"  rounds of gossip until all have a claim of which one in ten messages was lost: {lost}; all "
-                + $"messages: {alone}"
+            $"  gossip rounds until all hosts have a claim: {lost} if 10% of the initial updates are lost, "
+                + $"{alone} if all are lost"
         );
     }
 

@@ -38,18 +38,18 @@ internal static class TunnelBench
         Do(kernel, new SetTunnels(null));
 
         var before = KernelMemory();
-        Tell($"tunnels to {hosts} hosts", Do(kernel, Set(hosts)));
-        Tell("a route to each", Do(kernel, [.. Routes(hosts).Select(r => new AddRoute(r))]));
-        Tell("one more host", Do(kernel, Set(hosts + 1)));
+        Tell($"add tunnels to {hosts} hosts", Do(kernel, Set(hosts)));
+        Tell("add one route per host", Do(kernel, [.. Routes(hosts).Select(r => new AddRoute(r))]));
+        Tell("add one more host", Do(kernel, Set(hosts + 1)));
         var started = Stopwatch.GetTimestamp();
         var seen = kernel.Observe([]);
-        Tell("a look at all of it", Stopwatch.GetElapsedTime(started));
-        Console.Out.WriteLine($"{seen.Tunnels?.Hops.Count} hosts and {seen.Routes.Length} routes are there");
+        Tell("read kernel state", Stopwatch.GetElapsedTime(started));
+        Console.Out.WriteLine($"{seen.Tunnels?.Hops.Count} hosts and {seen.Routes.Length} routes installed");
         Console.Out.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"{KernelMemory() - before} kB more memory of the kernel's")
+            string.Create(CultureInfo.InvariantCulture, $"{KernelMemory() - before} kB of additional kernel memory")
         );
-        Tell("all routes deleted", Do(kernel, [.. Routes(hosts).Select(r => new DeleteRoute(r))]));
-        Tell("all tunnels deleted", Do(kernel, new SetTunnels(null)));
+        Tell("delete all routes", Do(kernel, [.. Routes(hosts).Select(r => new DeleteRoute(r))]));
+        Tell("delete all tunnels", Do(kernel, new SetTunnels(null)));
     }
 
     private static SetTunnels Set(int hosts) =>

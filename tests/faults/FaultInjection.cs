@@ -18,13 +18,13 @@ namespace IpvlanActors.Daemon.Machine;
 /// </summary>
 internal sealed partial record NodeParts
 {
-    private const string Variable = "IPVLAND_BREAK";
+    private const string FaultsVariable = "IPVLAND_BREAK";
     private const string ClockVariable = "IPVLAND_CLOCK";
     private const string CrashVariable = "IPVLAND_CRASH_AT";
 
-    private static readonly ImmutableHashSet<string> Words =
+    private static readonly ImmutableHashSet<string> EnabledFaults =
     [
-        .. (Environment.GetEnvironmentVariable(Variable) ?? "").Split(
+        .. (Environment.GetEnvironmentVariable(FaultsVariable) ?? "").Split(
             ',',
             StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries
         ),
@@ -32,19 +32,19 @@ internal sealed partial record NodeParts
 
     static partial void Replace(ref NodeParts parts, ILoggingAdapter log)
     {
-        log.Warning("this ipvland was built with --faults, for tests alone: build it anew to use it");
-        parts = parts with { CrashPoint = DieIfAsked(Environment.GetEnvironmentVariable(CrashVariable)) };
+        log.Warning("this ipvland was built with --faults and is for tests only. Run 'host/build' to rebuild it.");
+        parts = parts with { CrashPoint = CreateCrashHook(Environment.GetEnvironmentVariable(CrashVariable)) };
         if (Environment.GetEnvironmentVariable(ClockVariable) is { Length: > 0 } file)
-            parts = parts with { Clock = new WrongClock(file) };
-        if (!Words.IsEmpty)
-            parts = parts with { Kernel = static kernel => new SpoiledKernel(kernel) };
+            parts = parts with { Clock = new SkewedClock(file) };
+        if (!EnabledFaults.IsEmpty)
+            parts = parts with { Kernel = static kernel => new FaultyKernel(kernel) };
         if (Has("skip-fence")) // Trust copied or restored journals, and never give up a block.
-            parts = parts with { Fence = static (_, _, _) => null, CheckBlocks = LoseNothing };
+            parts = parts with { Fence = static (_, _, _) => null, CheckBlocks = KeepAllBlocks };
     }
 
-    private static bool Has(string word) => Words.Contains(word);
+    private static bool Has(string fault) => EnabledFaults.Contains(fault);
 
-    private static ImmutableArray<HostNetworkCommand> LoseNothing(
+    private static ImmutableArray<HostNetworkCommand> KeepAllBlocks(
         Stamp now,
         HostNetworkState own,
         CatalogueEntry entry,
@@ -53,7 +53,7 @@ internal sealed partial record NodeParts
     ) => [.. BlockCheck.GetCommands(now, own, entry, blocks, unjournaled).Where(c => c is not LoseBlock)];
 
     /// <param name="file">A file that names the crash point. It may change while the node runs.</param>
-    private static Action<string> DieIfAsked(string? file) =>
+    private static Action<string> CreateCrashHook(string? file) =>
         point =>
         {
             if (File.Exists(file) && File.ReadAllText(file) == point)
@@ -61,16 +61,16 @@ internal sealed partial record NodeParts
         };
 
     /// <summary>A clock offset by the number of seconds in a file, which may change while the node runs.</summary>
-    private sealed class WrongClock(string file) : TimeProvider
+    private sealed class SkewedClock(string file) : TimeProvider
     {
         public override DateTimeOffset GetUtcNow() =>
             base.GetUtcNow().AddSeconds(long.Parse(File.ReadAllText(file), CultureInfo.InvariantCulture));
     }
 
     /// <summary>A kernel wrapper that deliberately misapplies the node's correct decisions.</summary>
-    private sealed class SpoiledKernel(IKernel kernel) : IKernel
+    private sealed class FaultyKernel(IKernel kernel) : IKernel
     {
-        private static readonly Route OfNobody = Route.Unreachable(
+        private static readonly Route ForeignRoute = Route.Unreachable(
             Prefix.Parse("198.51.101.0/24"),
             Ownership.PeerMetric
         ) with
@@ -78,26 +78,26 @@ internal sealed partial record NodeParts
             Protocol = 4,
         };
 
-        private bool _begun;
-        private long _rewritten;
+        private bool _started;
+        private long _lastRewrite;
 
         public ImmutableArray<KernelFault?> Apply(IReadOnlyList<KernelOp> ops)
         {
             var kept = ops.Select(op => Has("keep-routes") && op is DeleteRoute { Route.Metric: Ownership.PeerMetric })
                 .ToList();
-            var faults = new Queue<KernelFault?>(kernel.Apply([.. ops.Where((_, i) => !kept[i]).Select(Astray)]));
+            var faults = new Queue<KernelFault?>(kernel.Apply([.. ops.Where((_, i) => !kept[i]).Select(Misroute)]));
             return [.. kept.Select(k => k ? null : faults.Dequeue())];
         }
 
         public ObservedKernel Observe(IReadOnlyCollection<Sandbox> sandboxes)
         {
-            if (!_begun)
-                Begin();
-            _begun = true;
+            if (!_started)
+                InjectStartupFaults();
+            _started = true;
             if (Has("restless"))
                 Rewrite();
             var seen = kernel.Observe(sandboxes);
-            return Has("astray") ? seen with { Routes = [.. seen.Routes.Select(r => Turned(r, back: true))] } : seen;
+            return Has("astray") ? seen with { Routes = [.. seen.Routes.Select(r => ShiftHop(r, back: true))] } : seen;
         }
 
         public ObservedKernel ObserveLinks() => kernel.ObserveLinks();
@@ -125,36 +125,36 @@ internal sealed partial record NodeParts
 
         public void Dispose() => kernel.Dispose();
 
-        private void Begin()
+        private void InjectStartupFaults()
         {
             if (Has("sweep"))
                 kernel.Apply([.. PeerRoutes().Select(KernelOp (r) => new DeleteRoute(r))]);
             if (Has("touch-others"))
-                kernel.Apply([new AddRoute(OfNobody)]);
+                kernel.Apply([new AddRoute(ForeignRoute)]);
         }
 
         private void Rewrite()
         {
-            const long MillisecondsBetween = 1000; // Each rewrite triggers another kernel scan.
-            if (Environment.TickCount64 - _rewritten < MillisecondsBetween || PeerRoutes() is not [var route, ..])
+            const long IntervalMs = 1000; // Each rewrite triggers another kernel scan.
+            if (Environment.TickCount64 - _lastRewrite < IntervalMs || PeerRoutes() is not [var route, ..])
                 return;
-            _rewritten = Environment.TickCount64;
+            _lastRewrite = Environment.TickCount64;
             kernel.Apply([new DeleteRoute(route), new AddRoute(route)]);
         }
 
         private ImmutableArray<Route> PeerRoutes() =>
             [.. kernel.Observe([]).Routes.Where(r => r.Metric == Ownership.PeerMetric)];
 
-        private static KernelOp Astray(KernelOp op) =>
+        private static KernelOp Misroute(KernelOp op) =>
             op switch
             {
-                AddRoute add when Has("astray") => new AddRoute(Turned(add.Route, back: false)),
-                DeleteRoute delete when Has("astray") => new DeleteRoute(Turned(delete.Route, back: false)),
+                AddRoute add when Has("astray") => new AddRoute(ShiftHop(add.Route, back: false)),
+                DeleteRoute delete when Has("astray") => new DeleteRoute(ShiftHop(delete.Route, back: false)),
                 _ => op,
             };
 
         /// <summary>Shifts a peer route's next hop to the adjacent address, which belongs to another host.</summary>
-        private static Route Turned(Route route, bool back) =>
+        private static Route ShiftHop(Route route, bool back) =>
             route is { Metric: Ownership.PeerMetric, NextHop: { } hop }
                 ? route with
                 {

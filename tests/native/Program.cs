@@ -6,27 +6,27 @@ using IpvlanActors.Tests.Native;
 if (args is ["look-ups", var seconds])
 {
     var wrong = await LookUps.Run(TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture)));
-    Console.Out.WriteLine($"{wrong} wrong answers");
+    Console.Out.WriteLine($"{wrong} incorrect lookup results");
     return wrong == 0 ? 0 : 1;
 }
 
 (string Name, Func<Task> Run)[] tests =
 [
     (
-        nameof(RuntimeTests.The_build_stops_at_a_runtime_that_it_does_not_know),
-        RuntimeTests.The_build_stops_at_a_runtime_that_it_does_not_know
+        nameof(RuntimeTests.Build_fails_when_the_runtime_library_is_not_recognised),
+        RuntimeTests.Build_fails_when_the_runtime_library_is_not_recognised
     ),
     (
-        nameof(RuntimeTests.A_runtime_without_the_fault_is_linked_as_it_is),
-        RuntimeTests.A_runtime_without_the_fault_is_linked_as_it_is
+        nameof(RuntimeTests.Build_patches_the_runtime_library_only_when_it_has_the_bug),
+        RuntimeTests.Build_patches_the_runtime_library_only_when_it_has_the_bug
     ),
     (
-        nameof(RuntimeTests.Programs_that_are_shipped_have_the_corrected_runtime),
-        RuntimeTests.Programs_that_are_shipped_have_the_corrected_runtime
+        nameof(RuntimeTests.Shipped_programs_contain_the_patched_runtime),
+        RuntimeTests.Shipped_programs_contain_the_patched_runtime
     ),
     (
-        nameof(RuntimeTests.Look_ups_are_right_while_garbage_is_collected),
-        RuntimeTests.Look_ups_are_right_while_garbage_is_collected
+        nameof(RuntimeTests.Dictionary_lookups_are_correct_during_garbage_collection),
+        RuntimeTests.Dictionary_lookups_are_correct_during_garbage_collection
     ),
 ];
 var failures = new List<string>();

@@ -17,27 +17,27 @@ internal static class RuntimeTests
     private static readonly byte[] Right = Convert.FromHexString("483B5DA07630483B5DA84489F0720DEB0D");
 
     /// <summary>With an unpatched runtime, the child process usually crashes within two seconds.</summary>
-    public static async Task Look_ups_are_right_while_garbage_is_collected()
+    public static async Task Dictionary_lookups_are_correct_during_garbage_collection()
     {
         var (code, said) = await Run(Environment.ProcessPath!, "look-ups", "10");
-        Check(code == 0, $"the process that looked names up ended with {code}: {said}");
+        Check(code == 0, $"the lookup stress test exited with code {code}: {said}");
     }
 
-    public static async Task Programs_that_are_shipped_have_the_corrected_runtime()
+    public static async Task Shipped_programs_contain_the_patched_runtime()
     {
         foreach (var program in Shipped)
         {
-            Check(File.Exists(program), $"there is no {program}: host/build makes it");
+            Check(File.Exists(program), $"{program} not found. Run 'host/build'.");
             var bytes = await File.ReadAllBytesAsync(program);
             var (faulty, right) = (Count(bytes, Faulty), Count(bytes, Right));
             Check(
                 (faulty, right) == (0, 1),
-                $"{program} has the faulty comparison {faulty} times and the right one {right} times"
+                $"{program} contains {faulty} faulty and {right} patched comparisons, expected 0 and 1"
             );
         }
     }
 
-    public static async Task The_build_stops_at_a_runtime_that_it_does_not_know()
+    public static async Task Build_fails_when_the_runtime_library_is_not_recognised()
     {
         byte[][] unknown =
         [
@@ -50,23 +50,26 @@ internal static class RuntimeTests
             var (code, said) = await Link(bytes);
             Check(
                 code != 0
-                    && said.Contains($"/{Library}: the faulty comparison 48-3B-5D-A0-72", StringComparison.Ordinal),
-                $"a build with an unknown runtime ended with {code}: {said}"
+                    && said.Contains(
+                        $"/{Library} must contain exactly one match of either the faulty comparison 48-3B-5D-A0-72",
+                        StringComparison.Ordinal
+                    ),
+                $"expected an error about the unrecognised runtime, got exit code {code}: {said}"
             );
         }
     }
 
-    public static async Task A_runtime_without_the_fault_is_linked_as_it_is()
+    public static async Task Build_patches_the_runtime_library_only_when_it_has_the_bug()
     {
         var (code, said) = await Link([1, 2, 3, .. Right]);
         Check(
             code == 0 && said.Contains($"/sdk/{Library}", StringComparison.Ordinal),
-            $"the build ended with {code}: {said}"
+            $"the build failed or linked the wrong library, exit code {code}: {said}"
         );
         (code, said) = await Link([1, 2, 3, .. Faulty]);
         Check(
             code == 0 && said.Contains($"/obj/{Library}", StringComparison.Ordinal),
-            $"the build ended with {code}: {said}"
+            $"the build failed or linked the wrong library, exit code {code}: {said}"
         );
     }
 

@@ -32,7 +32,7 @@ fails() { if "$@"; then return 1; fi; }
 
 # What a container's shell is given to ping each address of its arguments.
 # shellcheck disable=SC2016,SC2034
-PING_ALL='for address; do ping -c 1 -W 5 "$address" || { echo "no answer from $address"; exit 1; }; done'
+PING_ALL='for address; do ping -c 1 -W 5 "$address" || { echo "no reply from $address"; exit 1; }; done'
 
 # upgrade_ipvland: as an installation of new programs does it: other files, then a restart.
 upgrade_ipvland() {
@@ -44,9 +44,9 @@ upgrade_ipvland() {
 # all_answered FILE: what ping wrote has no gap. One that is on its way when ping is told to end is none.
 all_answered() {
   sed -n 's/.*seq=\([0-9]*\).*/\1/p' "$1" | awk '
-    NR > 1 && $1 != last + 1 { print "no answer to ping " last + 1 " and " $1 - last - 2 " more"; lost = 1 }
+    NR > 1 && $1 != last + 1 { print "no reply to ping " last + 1 " and " $1 - last - 2 " more"; lost = 1 }
     { last = $1 }
-    END { if (NR < 10) print "only " NR " answers"; exit lost || NR < 10 }'
+    END { if (NR < 10) print "only " NR " ping replies, expected at least 10"; exit lost || NR < 10 }'
 }
 
 start_services() {
@@ -81,7 +81,7 @@ row() {
   if [ -n "${WITHOUT[$1]:-}" ]; then
     echo "row|$1|-|${WITHOUT[$1]}"
   elif ! declare -F "$1" > /dev/null; then
-    echo "row|$1|-|$0 has no function for it"
+    echo "row|$1|-|$0 does not implement this test"
   elif step "$1"; then
     echo "row|$1|yes|$(((${EPOCHREALTIME/./} - ${started/./}) / 1000)) ms"
   else

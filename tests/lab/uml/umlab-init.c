@@ -269,7 +269,7 @@ int main(void)
     char text[128];
     work = getenv("umlab");
     if (!work) {
-        fprintf(stderr, "umlab-init: started by hand? umlab.sh says where its work directory is\n");
+        fprintf(stderr, "umlab-init: no work directory specified. Start the kernel with umlab.sh.\n");
         power_off();
     }
     int writable = getenv("umlab_rw") && atoi(getenv("umlab_rw"));

@@ -1,24 +1,24 @@
 #!/bin/bash
-# Runs ONE command as root inside a throw-away User Mode Linux kernel that has what this machine's kernel may lack:
-# ipvlan, 802.1q, dummy, vrf ... The host's files are all there; what is written to them vanishes with the kernel.
+# Runs a command as root in a temporary User-Mode Linux kernel that supports ipvlan, 802.1q, dummy, VRF and more.
+# The guest sees the host's files. Its writes are discarded on exit.
 #
 #   umlab.sh [options] -- COMMAND [ARG...]
-#     -t SECS      wall-clock bound, default 300; exit code 124 when it is hit
-#     -m MEM       guest memory, default 1536M (a sparse file on /dev/shm: only touched pages cost)
-#     -M "MODS"    modules to load besides the default set, e.g. "ip_tables iptable_nat xt_MASQUERADE"
+#     -t SECS      timeout, default 300; exits with 124 when exceeded
+#     -m MEM       guest memory, default 1536M (a sparse file on /dev/shm: allocated on demand)
+#     -M "MODS"    modules to load in addition to the defaults, e.g. "ip_tables iptable_nat xt_MASQUERADE"
 #     -e VAR=VAL   add to the command's environment (repeatable)
-#     -C DIR       working directory inside; default: the caller's
-#     -b DIR       DIR stays the host's, writable: for results (repeatable)
+#     -C DIR       working directory in the guest; default: the current directory
+#     -b DIR       bind-mount DIR so that writes to it are kept (repeatable)
 #     -w           no overlay: root is the host's file system, WRITABLE (dangerous)
-#     -T           a fresh tmpfs on /tmp
-#     -n SOCK      eth0 is a port of the uml_switch that listens on SOCK (several guests on one segment)
-#     -a MAC       eth0's address
+#     -T           mount an empty tmpfs on /tmp
+#     -n SOCK      connect eth0 to the uml_switch listening on SOCK, to put several guests on one segment
+#     -a MAC       MAC address of eth0
 #     -c CPU|none  the host CPU to pin to; default: an allowed one, picked at random
 #     -K           keep the work directory and print its name
 #     -v           show the guest kernel's messages on stderr
 #
-# stdout and stderr of COMMAND come back separately, byte for byte; so does its exit code (128+N for signal N).
-# 125: the kernel ended before it reached the command. UMLAB_TIMES=1 prints times. Needs no root on the host.
+# The stdout, stderr and exit code of COMMAND are passed through unchanged (128+N for signal N). Exit code 125 means
+# that the kernel exited before running it. Set UMLAB_TIMES=1 to print timings. Does not require root on the host.
 set -u
 
 HERE=$(cd "$(dirname "$(readlink -f "$0")")" && pwd)
@@ -79,7 +79,7 @@ elif "$INSTALLED/linux.uml" --version > /dev/null 2>&1; then
   KERNEL=$INSTALLED/linux.uml
   UMLAB_MODULES=${UMLAB_MODULES:-$INSTALLED/modules}
 else
-  KERNEL=$(command -v linux.uml) || fail "no linux.uml here: run $HERE/install.sh, or apt-get install user-mode-linux"
+  KERNEL=$(command -v linux.uml) || fail "linux.uml not found. Run '$HERE/install.sh' or 'apt-get install user-mode-linux'."
 fi
 MODULE_DIR=${UMLAB_MODULES:-$(ls -d /usr/lib/uml/modules/*/ 2>/dev/null | head -1)}
 MODULE_DIR=${MODULE_DIR%/}
@@ -88,7 +88,7 @@ MODULE_DIR=${MODULE_DIR%/}
 INIT=$HERE/umlab-init
 [ -w "$HERE" ] || INIT=${TMPDIR:-/tmp}/umlab-init-$(id -u)
 if [ ! -x "$INIT" ] || [ "$HERE/umlab-init.c" -nt "$INIT" ]; then
-  cc -O2 -static -Wall -o "$INIT.$$" "$HERE/umlab-init.c" || fail "umlab-init does not build: apt-get install gcc libc6-dev"
+  cc -O2 -static -Wall -o "$INIT.$$" "$HERE/umlab-init.c" || fail "failed to build umlab-init. Run 'apt-get install gcc libc6-dev'."
   mv "$INIT.$$" "$INIT"
 fi
 
@@ -162,17 +162,17 @@ STOPPED=$EPOCHREALTIME
 # ---- how it ended ----------------------------------------------------------------------------------------------------
 if [ $ENDED = 124 ] || [ $ENDED = 137 ]; then
   CODE=124
-  echo "umlab: time limit of $LIMIT s" >&2
+  echo "umlab: timed out after $LIMIT s" >&2
 elif [ -s "$WORK/b/rc" ]; then
   CODE=$(cat "$WORK/b/rc")
 else
   CODE=125
-  echo "umlab: the kernel ended ($ENDED) without reaching the command; its last lines:" >&2
+  echo "umlab: the kernel exited with code $ENDED before the command completed. Last kernel messages:" >&2
   tail -qn 15 "$WORK/early" "$WORK/console" >&2 2> /dev/null
 fi
 
 if [ -n "${UMLAB_TIMES:-}" ]; then
-  echo "umlab: $(((${STOPPED/./} - ${STARTED/./}) / 1000)) ms in all;" \
+  echo "umlab: $(((${STOPPED/./} - ${STARTED/./}) / 1000)) ms in total;" \
     "guest: $(cat "$WORK/b/boot" 2> /dev/null), command ended at $(cat "$WORK/b/end" 2> /dev/null)" >&2
 fi
 if [ $KEEP = 1 ]; then

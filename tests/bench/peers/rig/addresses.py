@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """
-Allocation alone, durable: ipvland by the IPAM driver that Docker uses, beside etcd with one member (a transaction that creates the key
-if it is not there). addresses.py [--seconds S]
+Compares durable address allocation through ipvland's Docker IPAM driver with a create-if-absent transaction on
+single-member etcd. addresses.py [--seconds S]
 """
 import argparse
 import json

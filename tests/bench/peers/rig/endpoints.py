@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """
-An endpoint's life: create, address, link in a namespace, routes; and its end. ipvland by its API, beside the kernel's limit (src/rawep.c) and
-the CNI plugins macvlan and host-local. endpoints.py [--count N] [--kind ipvlan|macvlan]
+Compares endpoint setup (address, link and routes) and removal through the ipvland API with a C baseline (src/rawep.c)
+and with the CNI reference plugins. endpoints.py [--count N] [--kind ipvlan|macvlan]
 """
 import argparse
 import json

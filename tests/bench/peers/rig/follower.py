@@ -24,7 +24,7 @@ class Follower(threading.Thread):
             try:
                 self.follow()
             except (OSError, http.client.HTTPException):
-                self.tally.add(f"follower of {self.only} comes back")
+                self.tally.add(f"{self.only} stream reconnects")
             except Exception as e:  # the others go on, and the run fails
                 self.tally.wrong(f"{self.name}: {type(e).__name__}: {e}")
             self.over.wait(.5)
@@ -54,7 +54,7 @@ class Follower(threading.Thread):
             self.mentioned.update(ID.findall(text))
         elif event == "reset":
             if self.only == "journal":
-                raise RuntimeError(f"events cannot be gone on with from {self.last}: {text}")
+                raise RuntimeError(f"failed to resume the event stream from {self.last}: {text}")
             self.state.clear()
         elif event == "state":
             change = json.loads(text)

@@ -59,8 +59,8 @@ def _one(seen):
     ours = seen("one", "ipvland", "p50_ms", table=0)
     for name, most in (("gobgp", .6), ("frr", .03), ("limit", None)):
         yield Row("one route, table of 0, p50", "ms", ours, name, seen("one", name, "p50_ms", table=0), most)
-    yield Row("the same without a claim", "ms", seen("flip", "ipvland", "p50_ms", what="begins"), "bird", seen("flip", "bird", "p50_ms", what="begins"))
-    yield Row("one route ends (its endpoint's link is deleted first)", "ms", seen("flip", "ipvland", "p50_ms", what="ends"), "bird", seen("flip", "bird", "p50_ms", what="ends"))
+    yield Row("one route, block already owned", "ms", seen("flip", "ipvland", "p50_ms", what="begins"), "bird", seen("flip", "bird", "p50_ms", what="begins"))
+    yield Row("one route withdrawn (its endpoint's link is deleted first)", "ms", seen("flip", "ipvland", "p50_ms", what="ends"), "bird", seen("flip", "bird", "p50_ms", what="ends"))
 
 
 def _many(seen):
@@ -70,37 +70,37 @@ def _many(seen):
             for name, most in (("bird", .9), ("limit", 1.25), ("frr", None), ("etcd", None), ("gobgp", None)):
                 theirs = seen(section, name, "s", n=count)
                 if theirs is not None:
-                    yield Row(f"{count:,} routes {section} at once", "s", ours, name, theirs, most)
+                    yield Row(f"{count:,} routes {section} in bulk", "s", ours, name, theirs, most)
         memory = seen("announced", "ipvland", "rss_mib", n=count)
         yield Row(f"{count:,} routes: RSS of the origin", "MiB", memory and memory[0], "", None, 250 if count == 100_000 else None)
 
 
 def _events(seen):
-    yield Row("late joiner, 10,000 routes: from membership to all", "s", seen("late", "ipvland", "after_s"), "", None, 1.5)
-    yield Row("the same from the start of its daemon", "s", seen("late", "ipvland", "s"), "bird", seen("late", "bird", "s"))
-    yield Row("link of a host lost: its 1,000 routes gone", "s", seen("lost", "ipvland", "gone_s"), "", None, .9)
+    yield Row("late joiner, 10,000 routes: time from membership to full sync", "s", seen("late", "ipvland", "after_s"), "", None, 1.5)
+    yield Row("late joiner, 10,000 routes: time from daemon start to full sync", "s", seen("late", "ipvland", "s"), "bird", seen("late", "bird", "s"))
+    yield Row("host link down: 1,000 routes withdrawn", "s", seen("lost", "ipvland", "gone_s"), "", None, .9)
     for name in ("frr", "bird"):
-        yield Row("the same beside BFD", "s", seen("lost", "ipvland", "gone_s"), name, seen("lost", name, "gone_s"))
-    yield Row("link back: its routes back", "s", seen("lost", "ipvland", "back_s"), "frr", seen("lost", "frr", "back_s"))
+        yield Row("host link down, compared with BFD", "s", seen("lost", "ipvland", "gone_s"), name, seen("lost", name, "gone_s"))
+    yield Row("host link up: routes restored", "s", seen("lost", "ipvland", "back_s"), "frr", seen("lost", "frr", "back_s"))
     gone = seen("killed", "ipvland", "lost")
-    yield Row("daemon killed for 15 s: routes lost elsewhere", "routes", gone and max(gone), "", None, 0)
+    yield Row("daemon killed for 15 s: routes lost on other hosts", "routes", gone and max(gone), "", None, 0)
     for name in ("bird", "frr"):
         theirs = seen("killed", name, "lost")
         yield Row("the same", "routes", gone and max(gone), name, theirs and max(theirs))
 
 
     alarms = seen("busy", "ipvland", "lost")
-    yield Row(f"{seen('busy', 'ipvland', 'minutes') or 60:g} minutes of a full machine: routes lost elsewhere", "routes", alarms and max(alarms), "", None, 0)
+    yield Row(f"{seen('busy', 'ipvland', 'minutes') or 60:g} minutes of CPU overload: routes lost on other hosts", "routes", alarms and max(alarms), "", None, 0)
 
 
 def _endpoints(seen):
-    for links, what in ((1_000, "1,000 endpoints, 20,000 events"), (0, "the same, and all its links are gone")):
-        yield Row(f"a killed daemon starts again: {what}", "s", seen("restart", "ipvland", "s", links=links), "", None, 1.5)
-    yield Row("the same with a past of a million events", "s", seen("long past", "ipvland", "s"), "", None, 1.5)
-    yield Row("at rest, each of three hosts", "% of a core", seen("rest", "ipvland", "core_percent", hosts=3), "", None, 2)
-    yield Row("at rest, each of three hosts: RSS", "MiB", seen("rest", "ipvland", "rss_mib", hosts=3), "", None, 110)
+    for links, what in ((1_000, "1,000 endpoints, 20,000 events"), (0, "1,000 endpoints, all links missing")):
+        yield Row(f"restart after SIGKILL: {what}", "s", seen("restart", "ipvland", "s", links=links), "", None, 1.5)
+    yield Row("restart after SIGKILL: one million events", "s", seen("long past", "ipvland", "s"), "", None, 1.5)
+    yield Row("idle CPU per host, 3 hosts", "% of a core", seen("rest", "ipvland", "core_percent", hosts=3), "", None, 2)
+    yield Row("idle RSS per host, 3 hosts", "MiB", seen("rest", "ipvland", "rss_mib", hosts=3), "", None, 110)
     for hosts in (3, 10, 24):
-        yield Row(f"at rest, each of {hosts} hosts sends", "bytes/s", seen("rest", "ipvland", "sent_per_s", hosts=hosts), "", None)
+        yield Row(f"idle traffic sent per host, {hosts} hosts", "bytes/s", seen("rest", "ipvland", "sent_per_s", hosts=hosts), "", None)
     ours = seen("join", "ipvland", "p50_ms", clients=1, held=0)
     yield Row("join by API, one client, p50", "ms", ours, "", None, 3)
     yield Row("join by API, one client, p50", "ms", ours, "limit", seen("join", "limit", "p50_ms", held=0))
@@ -108,27 +108,27 @@ def _endpoints(seen):
     yield Row("the same", "ms", seen("join", "ipvland", "p50_ms", clients=1, held=4_000), "itself", ours)
     yield Row("join by API, 64 clients", "per s", seen("join", "ipvland", "per_s", clients=64, held=0), "", None, least=800)
     for held, least in ((0, 6), (4_000, 10)):
-        yield Row(f"joins one after another, CNI with {held:,} leases", "per s", seen("join", "ipvland", "per_s", clients=1, held=0), "cni", seen("join", "cni", "per_s", held=held), least=least)
+        yield Row(f"sequential joins, CNI with {held:,} leases", "per s", seen("join", "ipvland", "per_s", clients=1, held=0), "cni", seen("join", "cni", "per_s", held=held), least=least)
     yield Row("leave, one client, p50", "ms", seen("leave", "ipvland", "p50_ms", clients=1), "limit", seen("leave", "limit", "p50_ms", held=0), 1)
     yield Row("leave, 64 clients", "per s", seen("leave", "ipvland", "per_s", clients=64), "", None, least=180)
     for clients, value, unit, goal in ((1, "p50_ms", "ms", {"most": 1.3}), (64, "per_s", "per s", {"least": 4})):
         work = "allocation, one client, p50" if clients == 1 else "allocation, 64 clients"
         ours = seen("allocate", "ipvland", value, clients=clients, held=0)
         yield Row(work, unit, ours, "etcd", seen("allocate", "etcd", value, clients=clients), **goal)
-        yield Row("the same while 5,000 addresses rest", unit, seen("allocate", "ipvland", value, clients=clients, resting=5_000), "itself", ours)
+        yield Row("the same with 5,000 addresses in cooldown", unit, seen("allocate", "ipvland", value, clients=clients, resting=5_000), "itself", ours)
         yield Row("the same with 60,000 addresses in use", unit, seen("allocate", "ipvland", value, clients=clients, held=60_000), "itself", ours,
                   **({"most": 1.3} if clients == 1 else {"least": .75}))
 
 
 def _among_many(seen):
     for section, what, unit, marks in (
-            ("create", "a network, among {:,} on the host", "ms", (100, 1_000, 2_400, 10_000)),
-            ("join among many", "an endpoint, among {:,} on the host", "ms", (10_000,)),
-            ("create beside others", "a network, with {:,} endpoints on other hosts", "ms", (100_000,)),
-            ("join beside others", "an endpoint, with {:,} endpoints on other hosts", "ms", (100_000,))):
+            ("create", "create a network, among {:,} on the host", "ms", (100, 1_000, 2_400, 10_000)),
+            ("join among many", "join an endpoint, among {:,} on the host", "ms", (10_000,)),
+            ("create beside others", "create a network, with {:,} endpoints on other hosts", "ms", (100_000,)),
+            ("join beside others", "join an endpoint, with {:,} endpoints on other hosts", "ms", (100_000,))):
         for held in marks:
             ours = seen(section, "ipvland", "p50_ms", held=held)
             yield Row(f"{what.format(held)}, p50", unit, ours, "itself", seen(section, "ipvland", "p50_ms", held=0), 1.5)
             if (theirs := seen(section, "released", "p50_ms", held=held)) is not None:
                 yield Row("the same", unit, ours, "released", theirs)
-    yield Row("a start with 10,000 endpoints", "s", seen("start with many", "ipvland", "s", held=10_000), "", None, 3)
+    yield Row("startup with 10,000 endpoints", "s", seen("start with many", "ipvland", "s", held=10_000), "", None, 3)

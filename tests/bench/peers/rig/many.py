@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """
-One host with thousands of networks and endpoints, or in a cluster with 100,000 endpoints elsewhere: what one more network and one more endpoint take
-then, and how long a start does. many.py [--kind ipvlan|macvlan] [--networks N] [--endpoints N] [--elsewhere N] [--node NAME=PATH]...
+Measures network creation, endpoint join and startup time on a host with thousands of networks and endpoints, or with
+100,000 endpoints on another host.
+many.py [--kind ipvlan|macvlan] [--networks N] [--endpoints N] [--elsewhere N] [--node NAME=PATH]...
 """
 import argparse
 import time
@@ -115,10 +116,10 @@ def elsewhere(name, options, count):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--kind", default="ipvlan", choices=("ipvlan", "macvlan"))
-    parser.add_argument("--networks", type=int, default=MARKS[-1], help="most of them on one host")
-    parser.add_argument("--endpoints", type=int, default=10_000, help="on one host")
-    parser.add_argument("--elsewhere", type=int, default=100_000, help="endpoints of another host; 0 leaves that out")
-    parser.add_argument("--node", action="append", default=[], metavar="NAME=PATH", help="another version's ipvland, to be measured first")
+    parser.add_argument("--networks", type=int, default=MARKS[-1], help="maximum number of local networks")
+    parser.add_argument("--endpoints", type=int, default=10_000, help="number of local endpoints")
+    parser.add_argument("--elsewhere", type=int, default=100_000, help="number of remote endpoints; 0 skips this scenario")
+    parser.add_argument("--node", action="append", default=[], metavar="NAME=PATH", help="another ipvland binary to measure first for comparison")
     given = parser.parse_args()
     for name, path in [*(node.split("=", 1) for node in given.node), ("ipvland", "")]:
         options = {"RIG_BREAK": "macvlan" if given.kind == "macvlan" else "", **({"RIG_NODE": path} if path else {})}

@@ -9,7 +9,7 @@ import time
 from goals import Seen, rows
 from topology import OUT, RIG
 
-NAMES = {"bird": "BIRD", "etcd": "etcd + watcher", "gobgp": "GoBGP", "frr": "FRR", "limit": "C limit", "cni": "CNI + host-local", "itself": "itself with none", "released": "the version before", "": ""}
+NAMES = {"bird": "BIRD", "etcd": "etcd + watcher", "gobgp": "GoBGP", "frr": "FRR", "limit": "C baseline", "cni": "CNI + host-local", "itself": "ipvland when empty", "released": "previous version", "": ""}
 
 
 def number(value):
@@ -25,13 +25,13 @@ def machine(records):
     revision = subprocess.run(["git", "-C", RIG, "log", "-1", "--format=%h"], capture_output=True, text=True).stdout.strip()
     loads = [r["load"] for r in records]
     return (f"{time.strftime('%F')}, revision {revision}: {os.cpu_count()} processors of {model}, {memory} GiB, Linux {platform.release()}, {release}. "
-            f"Load average during the run {min(loads):.1f} to {max(loads):.1f} (the rig itself makes up to 3).")
+            f"Load average during the run {min(loads):.1f} to {max(loads):.1f} (the benchmark itself contributes up to 3).")
 
 
 def main():
     records = [json.loads(line) for line in open(f"{OUT}/results.jsonl")]
     print(f"{machine(records)}\n")
-    print("| work | ours | beside | its | ratio | goal | met |\n|---|---|---|---|---|---|---|")
+    print("| benchmark | ipvland | baseline | baseline result | ratio | goal | met |\n|---|---|---|---|---|---|---|")
     for row in rows(Seen(records)):
         if row.ours is None or (row.other and row.theirs is None):
             continue

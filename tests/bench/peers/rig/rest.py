@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """
-Clusters in which nothing happens, as many real nodes as there are hosts: what each sends (TLS, TCP and IP included), and what it
-costs. As many as the machine can start at once: each has a connection to each. rest.py [HOSTS...] [--seconds N]
+Measures per-host traffic (including TLS, TCP and IP overhead), CPU and memory in idle clusters. Each host runs a real
+daemon in a full mesh, so this machine's capacity limits the cluster size. rest.py [HOSTS...] [--seconds N]
 """
 import argparse
 import time

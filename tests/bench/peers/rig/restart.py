@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """
-A daemon that is killed and started again on a host with 1,000 endpoints and 20,000 events, until its kernel is in sync: with all links there, as in an
-upgrade, and with none, since their parent link went and came back meanwhile. Then the same with a long past: as many containers more as make a million
-events came and went; the first start after that reads all of a network's, as after an upgrade that keeps its state in another form.
+Measures the time from restarting a killed daemon until the kernel is in sync, with 1,000 endpoints and 20,000 events.
+Runs with all links intact (as in an upgrade), with all links lost because the parent was re-created, and with a million
+events. The first start with a million events replays a network's full history, as after a snapshot format change.
 restart.py [--kind ipvlan|macvlan] [--times N]
 """
 import argparse

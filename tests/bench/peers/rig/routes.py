@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Route distribution: from one host into the kernels of the others. routes.py SCENARIO SYSTEM [--option NAME=VALUE]..."""
+"""Measures route propagation from one host to the other hosts' kernels. routes.py SCENARIO SYSTEM [--option NAME=VALUE]..."""
 import argparse
 import os
 import subprocess
@@ -63,7 +63,7 @@ class Bench:
             n = min(chunk, count - first)
             there, *_, seen = self.change(f"addrange {_address('10.128.0.0', first)}/32 {n}", "new", n)
             if not there:
-                raise RuntimeError(f"{self.name}: the table came to {[s['uniq'] for s in seen]} of {n}")
+                raise RuntimeError(f"{self.name}: hosts received only {[s['uniq'] for s in seen]} of {n} routes")
 
 
 def _address(base, offset):
@@ -86,7 +86,7 @@ def one(name, options, table=0, times=200, seconds=20):
             prefix = PROBES.format(1 + (n >> 8), n & 255)
             there, whole, kernel, _ = bench.change(f"add {prefix}", "new", 1, 10, [0, 1, 2] if bench.from_kernel else None, fresh=False)
             if not there:
-                raise RuntimeError(f"{name}: {prefix} did not come")
+                raise RuntimeError(f"{name}: {prefix} did not propagate in time")
             if n >= WARM:
                 took.append((kernel if bench.from_kernel else whole) / 1e6)
             bench.announce(f"del {prefix}")
@@ -127,7 +127,7 @@ def flip(name, options, times=200):
             for kind, verb in (("new", "addrange"), ("del", "delrange")):
                 there, whole, kernel, _ = bench.change(f"{verb} 10.0.0.0/32 1", kind, 1, 10)
                 if not there:
-                    raise RuntimeError(f"{name}: {verb} {n} did not come")
+                    raise RuntimeError(f"{name}: {verb} {n} did not propagate in time")
                 if n >= WARM:
                     took[kind].append((kernel if bench.from_kernel else whole) / 1e6)
                 time.sleep(0.005)
@@ -223,7 +223,7 @@ def main():
     parser.add_argument("-o", "--option", action="append", default=[], help="NAME=VALUE for the adapter")
     parser.add_argument("-n", type=int, dest="count")
     parser.add_argument("-t", type=int, dest="table")
-    parser.add_argument("--times", type=int, help="how often; of busy: how many minutes")
+    parser.add_argument("--times", type=int, help="number of repetitions, or minutes for 'busy'")
     given = parser.parse_args()
     more = {key: value for key in ("count", "table", "times") if (value := getattr(given, key)) is not None}
     SCENARIOS[given.scenario](given.system, dict(pair.split("=", 1) for pair in given.option), **more)

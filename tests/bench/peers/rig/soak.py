@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """
-Mixed work of 64 clients on one node, with a restart now and then (SIGTERM and SIGKILL by turns): networks are made and removed, containers join and
-leave, lists and details are read, requests repeated, events followed. At the end what was acknowledged is compared with what the API and the kernel
-have; then everything is given back, and nothing may be left.
+Runs 64 clients against one node while restarting it with SIGTERM and SIGKILL alternately. Clients create and remove
+networks and endpoints, list and inspect them, repeat requests and follow events. Finally, checks that the API and the
+kernel match the acknowledged changes, removes everything and checks for leftovers.
 soak.py [--kind ipvlan|macvlan] [MINUTES] [SEED]
 """
 import argparse
@@ -42,7 +42,7 @@ class Run:
         while self.now() < seconds:
             time.sleep(1)
             if not self.system.processes(1):
-                self.tally.wrong("the node died")
+                self.tally.wrong("the daemon exited unexpectedly")
                 self.start()
             if restart < self.now() < seconds * DISTURBED:
                 self.restart()
@@ -54,15 +54,15 @@ class Run:
 
     def tell(self):
         done, has = sum(self.tally.done.values()), [sum(len(own) for own in kind) for kind in zip(*((c.networks, c.endpoints) for c in self.clients))]
-        print(f"  {self.now():5.0f} s: {done:,} requests, {has[0]} networks and {has[1]} endpoints there, {sum(self.restarts.values())} restarts, "
-              f"{self.memory[-1][1]:.0f} MiB{f', {sum(self.tally.wrongs.values())} WRONG' if self.tally.wrongs else ''}", flush=True)
+        print(f"  {self.now():5.0f} s: {done:,} requests, {has[0]} networks and {has[1]} endpoints, {sum(self.restarts.values())} restarts, "
+              f"{self.memory[-1][1]:.0f} MiB{f', {sum(self.tally.wrongs.values())} FAILURES' if self.tally.wrongs else ''}", flush=True)
 
     def restart(self):
         word = ("stop", "die")[sum(self.restarts.values()) % 2]
         began = time.monotonic()
         self.system.do(word, 1)
         if time.monotonic() - began > LEAVES_BY:
-            self.tally.wrong(f"told to end, the node had not done so after {LEAVES_BY} s")
+            self.tally.wrong(f"the daemon did not stop within {LEAVES_BY} s")
         self.restarts[{"stop": "SIGTERM", "die": "SIGKILL"}[word]] += 1
         self.start()
 
@@ -90,7 +90,7 @@ def settled(tally, what, found, meant):
         if has == meant:
             return
         time.sleep(.5)
-    tally.wrong(f"{what}: missing {sorted(meant - has)[:5]}, too much {sorted(has - meant)[:5]} ({len(meant - has)} and {len(has - meant)})")
+    tally.wrong(f"{what}: missing {sorted(meant - has)[:5]}, unexpected {sorted(has - meant)[:5]} ({len(meant - has)} and {len(has - meant)})")
 
 
 def links(space):
@@ -162,7 +162,7 @@ def main():
                 client.join()
             there = compare(path, host, before, clients, followers, tally)
             clear(clients, path)
-            settled(tally, "what is left in the host's kernel", lambda: {name for name, *_ in links(host)}, before)
+            settled(tally, "host links after cleanup", lambda: {name for name, *_ in links(host)}, before)
             stop_following.set()
             memory = soak.growth()
             system.do("stop", 1)
@@ -185,13 +185,13 @@ def clear(clients, path):
 def report(given, tally, soak, there, memory, warnings):
     print(f"  requests: {', '.join(f'{what} {count:,}' for what, count in sorted(tally.done.items()))}")
     print(f"  restarts: {', '.join(f'{how} {count}' for how, count in soak.restarts.items())}; memory: {memory}")
-    print(f"  compared: {there}; then all was given back")
+    print(f"  checked and then removed: {there}")
     for text, count in warnings.most_common(10):
         print(f"  {count} warnings: {text}")
     for alike, count in tally.wrongs.most_common(20):
-        print(f"  WRONG, {count} times: {tally.examples[alike][:600]}")
+        print(f"  FAILED {count} times: {tally.examples[alike][:600]}")
     wrong = sum(tally.wrongs.values())
-    print(f"soak: {f'{wrong} things are wrong' if wrong else 'all is as it was acknowledged'} (seed {given.seed})")
+    print(f"soak: {f'{wrong} checks failed' if wrong else 'all checks passed'} (seed {given.seed})")
 
 
 if __name__ == "__main__":

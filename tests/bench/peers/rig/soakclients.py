@@ -122,14 +122,14 @@ class Client(threading.Thread):
             if own:
                 name = self.dice.choice(sorted(own))
                 found = self.insist("GET", f"/v1/{kind}/{name}")
-                self.compare(f"the inspected of {kind}", {found["id"], *found.get("addresses", ())}, {own[name]["id"], *own[name].get("addresses", ())})
+                self.compare(f"the details of one of the {kind}", {found["id"], *found.get("addresses", ())}, {own[name]["id"], *own[name].get("addresses", ())})
 
     def repeat(self):
         """The last POST once more, as if its answer had been lost: it takes effect once."""
         if self.last and self.last[2]["name"] in (self.networks | self.endpoints):
             key, path, body = self.last
             again = self.insist("POST", path, body, key)
-            self.compare("the answer to a repeated request", {again["id"]}, {(self.networks | self.endpoints)[body["name"]]["id"]})
+            self.compare("the response to a repeated request", {again["id"]}, {(self.networks | self.endpoints)[body["name"]]["id"]})
 
     def post(self, path, body):
         self.last = str(uuid.UUID(int=self.dice.getrandbits(128))), path, body
@@ -143,7 +143,7 @@ class Client(threading.Thread):
 
     def compare(self, what, found, meant):
         if found != set(meant):
-            self.tally.wrong(f"{what} lacks {sorted(meant - found)} and has {sorted(found - meant)} besides")
+            self.tally.wrong(f"{what}: missing {sorted(meant - found)}, unexpected {sorted(found - meant)}")
 
     def insist(self, method, path, body=None, key=None, good=(200, 201)):
         """Asks until there is an answer other than "not now", as one does whose answer was lost. What was said."""
@@ -153,13 +153,13 @@ class Client(threading.Thread):
                 status, text = self.node.ask(method, path, body, key)
             except (OSError, http.client.HTTPException):
                 self.node.close()
-                self.tally.add("no answer")
+                self.tally.add("no response")
             else:
                 if status in good:
                     self.tally.add(f"{method} {path.split('/')[2]}")
                     return json.loads(text) if text else None
                 if status not in NOT_NOW:
                     raise RuntimeError(f"{method} {path} {body}: {status} {text}")
-                self.tally.add(f"not now ({status})")
+                self.tally.add(f"retried ({status})")
             time.sleep(PAUSE)
-        raise RuntimeError(f"{method} {path} {body}: no answer in {PATIENCE} s")
+        raise RuntimeError(f"{method} {path} {body}: timed out after {PATIENCE} s")

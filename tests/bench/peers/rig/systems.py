@@ -28,7 +28,7 @@ class Spoken:
     def read(self, of):
         answer = self.process.stdout.readline()
         if not answer:
-            raise RuntimeError(f"{self.process.args}: ended at '{of[:80]}'")
+            raise RuntimeError(f"{self.process.args}: exited without responding to '{of[:80]}'")
         return json.loads(answer)
 
     def __enter__(self):

@@ -40,7 +40,7 @@ static void ask(Client *c) {
   if (next == count)
     return;
   if (sscanf(lines[next], "%15s %1023s %n", method, path, &at) < 2)
-    die("a line is METHOD PATH [BODY]");
+    die("input lines must be METHOD PATH [BODY]");
   const char *body = lines[next++] + at;
   int n = snprintf(request, sizeof request, "%s %s HTTP/1.1\r\nHost: node\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s", method, path, strlen(body), body);
   c->length = 0;
@@ -92,12 +92,12 @@ int main(int argc, char **argv) {
     struct epoll_event events[64];
     int n = epoll_wait(poll, events, 64, 120000);
     if (n == 0 || (n < 0 && errno != EINTR))
-      die("no answer");
+      die("no response");
     for (int i = 0; i < n; i++) {
       Client *c = events[i].data.ptr;
       int got = read(c->fd, c->answer + c->length, MAX_ANSWER - 1 - c->length);
       if (got <= 0)
-        die("closed");
+        die("connection closed");
       c->length += got;
       if (whole(c))
         answered(c);
