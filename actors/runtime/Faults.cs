@@ -25,8 +25,8 @@ public static class Faults
             return isMutating
                 ? new(
                     RefusalCodes.OutcomeUnknown,
-                    $"{operation} timed out ({cause.Message}) and may have taken effect. Check the current state before "
-                        + "retrying. A request with an idempotency key is always safe to retry."
+                    $"{operation} timed out ({cause.Message}) and may have taken effect. Check the current state "
+                        + "before retrying. A request with an idempotency key is always safe to retry."
                 )
                 : new(RefusalCodes.NotReady, $"{operation} timed out ({cause.Message}). It is safe to retry.");
         }
@@ -34,8 +34,8 @@ public static class Faults
         log.Error(cause, "{Asked} failed with an internal error", operation);
         return new(
             RefusalCodes.InternalError,
-            $"{operation} failed with an internal error ({cause.Message}). Check whether it took effect before retrying. "
-                + "Include the ipvland log if you report this bug."
+            $"{operation} failed with an internal error ({cause.Message}). Check whether it took effect before "
+                + "retrying. Include the ipvland log if you report this bug."
         );
     }
 }

@@ -26,7 +26,8 @@ public static class Fence
         {
             return CreateRefusal(
                 $"this host's journal was restored from a copy (its start count is {host.Incarnation}, but the "
-                    + $"registry has already recorded start {registration.NewerIncarnation}). {DescribeRecovery(registration)}"
+                    + $"registry has already recorded start {registration.NewerIncarnation}). "
+                    + $"{DescribeRecovery(registration)}"
             );
         }
 

@@ -242,7 +242,9 @@ public sealed record ClusterMember(
 }
 
 /// <param name="Refusal">The registry's refusal, or null if it accepted this host or has not replied yet.</param>
-/// <param name="NewerIncarnation">The incarnation recorded by the registry if it is ahead of this journal, otherwise 0.</param>
+/// <param name="NewerIncarnation">
+/// The incarnation recorded by the registry if it is ahead of this journal, otherwise 0.
+/// </param>
 public sealed record RegistrationReadModel(Refusal? Refusal, long NewerIncarnation)
 {
     public static RegistrationReadModel Initial { get; } = new(null, 0);

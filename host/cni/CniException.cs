@@ -1,7 +1,8 @@
 namespace IpvlanActors.Cni;
 
 /// <summary>
-/// An error reported to the container runtime. The operation had no effect unless <see cref="IsOutcomeUnknown"/> is set.
+/// An error reported to the container runtime. The operation had no effect unless <see cref="IsOutcomeUnknown"/> is
+/// set.
 /// </summary>
 internal sealed class CniException(int code, string message, string details = "") : Exception(message)
 {

@@ -40,7 +40,8 @@ internal sealed record CniInvocation(
         {
             throw new CniException(
                 CniCode.Environment,
-                $"CNI_COMMAND: unknown command '{call.Command}'. Must be one of {string.Join(", ", RequiredVariables.Keys)}"
+                $"CNI_COMMAND: unknown command '{call.Command}'. Must be one of "
+                    + $"{string.Join(", ", RequiredVariables.Keys)}"
             );
         }
 

@@ -181,7 +181,9 @@ public static class Composition
 public sealed record Node(ActorSystem System, NodeContext Context, IActorRef Commands, long Incarnation)
 {
     /// <summary>Sends a command on behalf of the current caller.</summary>
-    /// <param name="cancellationToken">Cancelled when the caller disconnects. A queued command is then not started.</param>
+    /// <param name="cancellationToken">
+    /// Cancelled when the caller disconnects. A queued command is then not started.
+    /// </param>
     public Task<object> Ask(INodeCommand command, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         Ask(Principal.Current, command, timeout, cancellationToken);
 

@@ -127,8 +127,8 @@ internal sealed class NodeReload(
     {
         if (credentials is not null && !credentials.IsSameAs(facts.Credentials))
         {
-            yield return $"{next.Tls!.Certificate}, valid until {FormatExpiry(credentials.Certificate)} (this host rejoins the "
-                + "cluster with the new certificate)";
+            yield return $"{next.Tls!.Certificate}, valid until {FormatExpiry(credentials.Certificate)} (this host "
+                + "rejoins the cluster with the new certificate)";
         }
 
         if (next.ApiTcp is { } api && api.Certificate.Thumbprint != facts.Settings.ApiTcp?.Certificate.Thumbprint)

@@ -38,7 +38,8 @@ public readonly record struct JournalProgress(string Step, long Done = 0, long T
             (row, n) =>
             {
                 if (n % RowsPerReport == RowsPerReport - 1)
-                    progress.Report(new(step, Math.Min(position(row), total), total)); // the journal may grow during the read
+                    // The journal may grow during the read.
+                    progress.Report(new(step, Math.Min(position(row), total), total));
                 return row;
             }
         );

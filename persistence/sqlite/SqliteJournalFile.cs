@@ -107,8 +107,8 @@ public static class SqliteJournalFile
     }
 
     /// <summary>
-    /// Takes a consistent online copy of the events and snapshots, with a new <see cref="GetBackupId"/>. The destination
-    /// appears only once the copy is complete and durable.
+    /// Takes a consistent online copy of the events and snapshots, with a new <see cref="GetBackupId"/>. The
+    /// destination appears only once the copy is complete and durable.
     /// </summary>
     /// <exception cref="IOException">The destination exists.</exception>
     public static void Backup(string source, string destination)

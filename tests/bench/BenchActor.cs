@@ -13,11 +13,11 @@ internal sealed class BenchActor(string id) : UntypedPersistentActor
 
     protected override void OnCommand(object message)
     {
-        var asker = Sender;
+        var replyTo = Sender;
         if (message is "persist")
-            Persist(Event, _ => asker.Tell(LastSequenceNr, Self));
+            Persist(Event, _ => replyTo.Tell(LastSequenceNr, Self));
         else
-            asker.Tell(LastSequenceNr, Self);
+            replyTo.Tell(LastSequenceNr, Self);
     }
 
     protected override void OnRecover(object message) { }

@@ -14,15 +14,15 @@ namespace IpvlanActors.Tests.Bench;
 /// </summary>
 internal static class CniBench
 {
-    private const string Theirs = "/usr/lib/cni";
-    private const int AtOnce = 8;
+    private const string ReferencePluginDirectory = "/usr/lib/cni";
+    private const int Concurrency = 8;
 
     /// <summary>
     /// Number of warm-up calls. A newly started node is slower until shortly after its first 30 or so calls.
     /// </summary>
-    private const int WarmUp = 200;
+    private const int WarmUpCalls = 200;
 
-    private static readonly string[] Host =
+    private static readonly string[] HostSetupCommands =
     [
         "link add eth0 type veth peer name peer0",
         "link set peer0 up",
@@ -34,7 +34,7 @@ internal static class CniBench
     {
         var containers = arguments.Length > 0 ? int.Parse(arguments[0], CultureInfo.InvariantCulture) : 100;
         var leases = arguments.Length > 1 ? int.Parse(arguments[1], CultureInfo.InvariantCulture) : 4000;
-        if (!File.Exists($"{Theirs}/host-local"))
+        if (!File.Exists($"{ReferencePluginDirectory}/host-local"))
         {
             Console.Out.WriteLine("CNI reference plugins not found. Run 'apt install containernetworking-plugins'.");
             return 1;
@@ -43,81 +43,92 @@ internal static class CniBench
         var kind = HasIpvlan() ? "ipvlan" : "macvlan";
         Console.Out.WriteLine($"{containers} containers, {kind} links; ms, median (p99)");
         Console.Out.WriteLine($"{"", -32}{kind + " + host-local", 22}{"ipvland", 22}{"ratio", 9}");
-        foreach (var held in new[] { 0, leases })
+        foreach (var leaseCount in new[] { 0, leases })
         {
             var folder = Directory.CreateTempSubdirectory("cni-bench-").FullName;
-            await Compare(folder, kind, containers, held);
+            await Compare(folder, kind, containers, leaseCount);
             Directory.Delete(folder, recursive: true);
         }
 
         return 0;
     }
 
-    private static async Task Compare(string folder, string kind, int count, int held)
+    private static async Task Compare(string folder, string kind, int count, int leaseCount)
     {
-        Fill(Path.Combine(folder, "leases", "pods"), held);
-        await StoryJournal.Hold(Path.Combine(folder, "data"), held);
+        WriteHostLocalLeases(Path.Combine(folder, "leases", "pods"), leaseCount);
+        await BenchJournalWriter.WriteLeases(Path.Combine(folder, "data"), leaseCount);
         await using var node = await BenchNode.Start(
             Path.GetFullPath("out/bin/ipvland"),
             Path.Combine(folder, "data"),
-            Host,
+            HostSetupCommands,
             kind == "macvlan" ? "macvlan" : ""
         );
-        var spaces = Enumerable.Range(0, count).Select(n => $"{node.Space}-{n}").ToArray();
-        BenchNode.Ip([.. spaces.Select(s => $"netns add {s}")], into: null);
+        var namespaces = Enumerable.Range(0, count).Select(n => $"{node.Netns}-{n}").ToArray();
+        BenchNode.Ip([.. namespaces.Select(s => $"netns add {s}")], netns: null);
         try
         {
-            var theirs = new CniCaller(
+            var reference = new CniCaller(
                 0,
-                $"{Theirs}/{kind}",
-                Conf(
+                $"{ReferencePluginDirectory}/{kind}",
+                BuildConfig(
                     kind,
                     $$"""{"type":"host-local","dataDir":"{{folder}}/leases","subnet":"10.9.0.0/16","routes":[{"dst":"0.0.0.0/0"}]}""",
                     ""
                 ),
-                node.Space
+                node.Netns
             );
-            var ours = new CniCaller(
+            var ipvland = new CniCaller(
                 node.ProcessId,
                 Path.GetFullPath("out/bin/cni/ipvland"),
-                Conf("ipvland", """{"type":"ipvland","subnet":"10.9.0.0/16"}""", $", \"socket\": \"{node.Socket}\""),
-                node.Space
+                BuildConfig(
+                    "ipvland",
+                    """{"type":"ipvland","subnet":"10.9.0.0/16"}""",
+                    $", \"socket\": \"{node.Socket}\""
+                ),
+                node.Netns
             );
-            foreach (var caller in new[] { theirs, ours })
+            foreach (var caller in new[] { reference, ipvland })
             {
                 // Exclude first-use costs from the measurement, since a real node runs for months.
-                for (var n = 0; n < (caller == ours ? WarmUp : 1); n++)
+                for (var n = 0; n < (caller == ipvland ? WarmUpCalls : 1); n++)
                 {
-                    caller.Call("ADD", spaces[0]);
-                    caller.Call("DEL", spaces[0]);
+                    caller.Call("ADD", namespaces[0]);
+                    caller.Call("DEL", namespaces[0]);
                 }
             }
 
-            Alternate($"{held} leases, one at a time", spaces, 1, theirs, ours);
-            Alternate($"{held} leases, {AtOnce} at a time", spaces, AtOnce, theirs, ours);
+            Alternate($"{leaseCount} leases, one at a time", namespaces, 1, reference, ipvland);
+            Alternate($"{leaseCount} leases, {Concurrency} at a time", namespaces, Concurrency, reference, ipvland);
         }
         finally
         {
-            BenchNode.Ip([.. spaces.Select(s => $"netns del {s}")], into: null);
+            BenchNode.Ip([.. namespaces.Select(s => $"netns del {s}")], netns: null);
         }
     }
 
     /// <summary>Alternates between the plugins in rounds, so that changes in machine load affect both.</summary>
-    private static void Alternate(string what, string[] spaces, int atOnce, CniCaller theirs, CniCaller ours)
+    private static void Alternate(
+        string label,
+        string[] namespaces,
+        int concurrency,
+        CniCaller reference,
+        CniCaller ipvland
+    )
     {
         var times = new Dictionary<string, List<double>>();
-        var work = new Dictionary<string, double>();
-        foreach (var round in spaces.Chunk(Math.Max(AtOnce * 2, spaces.Length / 5)))
+        var cpuTimes = new Dictionary<string, double>();
+        foreach (var round in namespaces.Chunk(Math.Max(Concurrency * 2, namespaces.Length / 5)))
         {
-            foreach (var (name, caller) in new[] { ("their", theirs), ("our", ours) })
+            foreach (var (name, caller) in new[] { ("their", reference), ("our", ipvland) })
             {
                 foreach (var command in new[] { "ADD", "DEL" })
                     times.TryAdd($"{name} {command}", []);
-                var before = caller.ProcessorTime();
-                times[$"{name} ADD"].AddRange(caller.CallAll("ADD", round, atOnce));
-                times[$"{name} DEL"].AddRange(caller.CallAll("DEL", round, atOnce));
-                work[name] =
-                    work.GetValueOrDefault(name) + (caller.ProcessorTime() - before).TotalMilliseconds / spaces.Length;
+                var before = caller.GetCpuTime();
+                times[$"{name} ADD"].AddRange(caller.CallAll("ADD", round, concurrency));
+                times[$"{name} DEL"].AddRange(caller.CallAll("DEL", round, concurrency));
+                cpuTimes[name] =
+                    cpuTimes.GetValueOrDefault(name)
+                    + (caller.GetCpuTime() - before).TotalMilliseconds / namespaces.Length;
             }
         }
 
@@ -127,7 +138,8 @@ internal static class CniBench
             Console.Out.WriteLine(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{what + ", " + command, -32}{Text(a), 22}{Text(b), 22}{b[b.Count / 2] / a[a.Count / 2], 9:0.00}"
+                    $"{label + ", " + command, -32}{FormatLatency(a), 22}{FormatLatency(b), 22}"
+                        + $"{b[b.Count / 2] / a[a.Count / 2], 9:0.00}"
                 )
             );
         }
@@ -135,13 +147,13 @@ internal static class CniBench
         Console.Out.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{"  CPU time of ADD + DEL", -32}{work["their"], 22:0.0}{work["our"], 22:0.0}"
-                    + $"{work["our"] / work["their"], 9:0.00}"
+                $"{"  CPU time of ADD + DEL", -32}{cpuTimes["their"], 22:0.0}{cpuTimes["our"], 22:0.0}"
+                    + $"{cpuTimes["our"] / cpuTimes["their"], 9:0.00}"
             )
         );
     }
 
-    private static string Text(List<double> sorted) =>
+    private static string FormatLatency(List<double> sorted) =>
         string.Create(
             CultureInfo.InvariantCulture,
             $"{sorted[sorted.Count / 2]:0.0} ({sorted[Math.Min(sorted.Count - 1, sorted.Count * 99 / 100)]:0.0})"
@@ -150,7 +162,7 @@ internal static class CniBench
     /// <summary>
     /// Writes leases in host-local's format: one file per address, containing the container and interface.
     /// </summary>
-    private static void Fill(string folder, int leases)
+    private static void WriteHostLocalLeases(string folder, int leases)
     {
         Directory.CreateDirectory(folder);
         for (var n = 2; n < leases + 2; n++)
@@ -170,8 +182,8 @@ internal static class CniBench
         }
     }
 
-    private static string Conf(string type, string ipam, string more) =>
-        $$"""{"cniVersion": "1.0.0", "name": "pods", "type": "{{type}}", "master": "eth0", "mode": "{{(type == "macvlan" ? "bridge" : "l2")}}", "ipam": {{ipam}}{{more}} }""";
+    private static string BuildConfig(string type, string ipam, string extraFields) =>
+        $$"""{"cniVersion": "1.0.0", "name": "pods", "type": "{{type}}", "master": "eth0", "mode": "{{(type == "macvlan" ? "bridge" : "l2")}}", "ipam": {{ipam}}{{extraFields}} }""";
 
     private static bool HasIpvlan()
     {
@@ -188,28 +200,28 @@ internal sealed class CniCaller(int node, string program, string conf, string ho
     /// Returns the user and system CPU time of the plugins, their children and the node. CPU time is less sensitive to
     /// machine load than elapsed time.
     /// </summary>
-    public TimeSpan ProcessorTime() =>
-        OfChildren() + (node == 0 ? TimeSpan.Zero : Process.GetProcessById(node).TotalProcessorTime);
+    public TimeSpan GetCpuTime() =>
+        GetChildCpuTime() + (node == 0 ? TimeSpan.Zero : Process.GetProcessById(node).TotalProcessorTime);
 
     /// <summary>
     /// Returns the CPU time of exited descendants: cutime plus cstime from proc_pid_stat(5), which are in 10 ms ticks.
     /// </summary>
-    private static TimeSpan OfChildren()
+    private static TimeSpan GetChildCpuTime()
     {
         var fields = File.ReadAllText("/proc/self/stat").Split(") ")[1].Split(' ');
         return TimeSpan.FromMilliseconds(10 * fields[13..15].Sum(f => long.Parse(f, CultureInfo.InvariantCulture)));
     }
 
     /// <returns>The duration of each call in milliseconds.</returns>
-    public IEnumerable<double> CallAll(string command, string[] containers, int atOnce)
+    public IEnumerable<double> CallAll(string command, string[] containers, int concurrency)
     {
         var times = new double[containers.Length];
         var next = -1;
         var threads = Enumerable
-            .Range(0, atOnce)
+            .Range(0, concurrency)
             .Select(_ => new Thread(() =>
             {
-                Enter(host);
+                EnterNamespace(host);
                 for (
                     var i = Interlocked.Increment(ref next);
                     i < containers.Length;
@@ -246,25 +258,25 @@ internal sealed class CniCaller(int node, string program, string conf, string ho
         using var process = Process.Start(start)!;
         process.StandardInput.Write(conf);
         process.StandardInput.Close();
-        var said = process.StandardOutput.ReadToEnd();
+        var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
-        var took = Stopwatch.GetElapsedTime(started).TotalMilliseconds;
+        var elapsedMs = Stopwatch.GetElapsedTime(started).TotalMilliseconds;
         if (
             process.ExitCode != 0
-            || (command == "ADD" && !JsonDocument.Parse(said).RootElement.TryGetProperty("ips", out _))
+            || (command == "ADD" && !JsonDocument.Parse(output).RootElement.TryGetProperty("ips", out _))
         )
         {
-            throw new InvalidOperationException($"{program} {command} {container}: {said}");
+            throw new InvalidOperationException($"{program} {command} {container}: {output}");
         }
 
-        return took;
+        return elapsedMs;
     }
 
     /// <summary>Moves the calling thread into a network namespace, which processes it starts then inherit.</summary>
-    private static void Enter(string space)
+    private static void EnterNamespace(string netns)
     {
-        using var file = File.OpenHandle($"/run/netns/{space}");
+        using var file = File.OpenHandle($"/run/netns/{netns}");
         if (LibC.setns((int)file.DangerousGetHandle(), LibC.CLONE_NEWNET) != 0)
-            throw new InvalidOperationException($"setns {space}: errno {LibC.errno}");
+            throw new InvalidOperationException($"setns {netns}: errno {LibC.errno}");
     }
 }

@@ -13,7 +13,7 @@ namespace IpvlanActors.Tests.Bench;
 internal static class JournalBench
 {
     private const int Rounds = 5;
-    private static readonly SortedDictionary<string, List<double>> Figures = new(StringComparer.Ordinal);
+    private static readonly SortedDictionary<string, List<double>> Samples = new(StringComparer.Ordinal);
 
     public static async Task<int> Run(string directory)
     {
@@ -23,32 +23,36 @@ internal static class JournalBench
         try
         {
             for (var round = 0; round < Rounds; round++)
-                await Round(Path.Combine(folder, $"{round}"));
+                await RunRound(Path.Combine(folder, $"{round}"));
         }
         finally
         {
             Directory.Delete(folder, recursive: true);
         }
 
-        foreach (var (name, values) in Figures)
+        foreach (var (name, values) in Samples)
             Console.Out.WriteLine($"{name, -55} {Median(values), 12:N2}   ({values.Min():N2} to {values.Max():N2})");
         return 0;
     }
 
-    private static async Task Round(string folder)
+    private static async Task RunRound(string folder)
     {
         Directory.CreateDirectory(folder);
         foreach (var perCommit in (int[])[1, 10, 100])
-            Raw(Path.Combine(folder, $"raw{perCommit}.db"), perCommit, commits: perCommit == 1 ? 1000 : 200);
+            MeasureRawSqlite(
+                Path.Combine(folder, $"raw{perCommit}.db"),
+                perCommit,
+                commits: perCommit == 1 ? 1000 : 200
+            );
 
-        await Latency(Path.Combine(folder, "one.db"));
-        await Throughput(Path.Combine(folder, "hundred.db"), actors: 100, each: 100);
-        await Throughput(Path.Combine(folder, "thousand.db"), actors: 1000, each: 100);
-        await Recovery(Path.Combine(folder, "thousand.db"), actors: 1000, events: 100);
-        Scan(Path.Combine(folder, "thousand.db"));
+        await MeasureLatency(Path.Combine(folder, "one.db"));
+        await MeasureThroughput(Path.Combine(folder, "hundred.db"), actors: 100, eventsPerActor: 100);
+        await MeasureThroughput(Path.Combine(folder, "thousand.db"), actors: 1000, eventsPerActor: 100);
+        await MeasureRecovery(Path.Combine(folder, "thousand.db"), actors: 1000, events: 100);
+        MeasureScan(Path.Combine(folder, "thousand.db"));
     }
 
-    private static void Raw(string path, int perCommit, int commits)
+    private static void MeasureRawSqlite(string path, int perCommit, int commits)
     {
         using var connection = new SqliteConnection($"Data Source={path};Pooling=False");
         connection.Open();
@@ -66,7 +70,7 @@ internal static class JournalBench
         insert.Parameters.Add("$payload", SqliteType.Blob).Value = new byte[79];
         insert.Prepare();
         var times = new List<double>();
-        var all = Stopwatch.StartNew();
+        var stopwatch = Stopwatch.StartNew();
         for (var commit = 0; commit < commits; commit++)
         {
             var started = Stopwatch.GetTimestamp();
@@ -82,18 +86,18 @@ internal static class JournalBench
             times.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
         }
 
-        Note($"SQLite, {perCommit, 3} per commit: rows/s", perCommit * commits / all.Elapsed.TotalSeconds);
+        Record($"SQLite, {perCommit, 3} per commit: rows/s", perCommit * commits / stopwatch.Elapsed.TotalSeconds);
         if (perCommit == 1)
-            Note("SQLite,   1 per commit: p50 ms", Median(times));
+            Record("SQLite,   1 per commit: p50 ms", Median(times));
     }
 
-    private static async Task Latency(string path)
+    private static async Task MeasureLatency(string path)
     {
         var started = Stopwatch.GetTimestamp();
         var system = Start(path);
         var actor = system.ActorOf(Props.Create<BenchActor>("one"));
         await actor.Ask<long>("persist");
-        Note("plugin, start to first event, ms", Stopwatch.GetElapsedTime(started).TotalMilliseconds);
+        Record("plugin, start to first event, ms", Stopwatch.GetElapsedTime(started).TotalMilliseconds);
         var times = new List<double>();
         for (var i = 0; i < 1500; i++)
         {
@@ -103,12 +107,12 @@ internal static class JournalBench
                 times.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
         }
 
-        Note("plugin,    1 actor: p50 ms", Median(times));
-        Note("plugin,    1 actor: p99 ms", times.Order().ElementAt(times.Count * 99 / 100));
+        Record("plugin,    1 actor: p50 ms", Median(times));
+        Record("plugin,    1 actor: p99 ms", times.Order().ElementAt(times.Count * 99 / 100));
         await Stop(system, path);
     }
 
-    private static async Task Throughput(string path, int actors, int each)
+    private static async Task MeasureThroughput(string path, int actors, int eventsPerActor)
     {
         var system = Start(path);
         var all = Enumerable
@@ -121,15 +125,15 @@ internal static class JournalBench
         var cpu = Environment.CpuUsage.TotalTime;
         var times = new List<double>[actors];
         var started = Stopwatch.GetTimestamp();
-        await Task.WhenAll(all.Select((a, i) => OneAfterAnother(a, each, times[i] = [])));
+        await Task.WhenAll(all.Select((a, i) => PersistSequentially(a, eventsPerActor, times[i] = [])));
         var elapsed = Stopwatch.GetElapsedTime(started);
-        Note($"plugin, {actors, 4} actors: events/s", actors * each / elapsed.TotalSeconds);
-        Note($"plugin, {actors, 4} actors: p50 ms", Median([.. times.SelectMany(t => t)]));
-        Note(
+        Record($"plugin, {actors, 4} actors: events/s", actors * eventsPerActor / elapsed.TotalSeconds);
+        Record($"plugin, {actors, 4} actors: p50 ms", Median([.. times.SelectMany(t => t)]));
+        Record(
             $"plugin, {actors, 4} actors: CPU us/event",
-            (Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds / (actors * each)
+            (Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds / (actors * eventsPerActor)
         );
-        Note(
+        Record(
             $"plugin, {actors, 4} actors: rows per commit",
             (double)(database.Counters.Rows - before.Rows) / (database.Counters.Commits - before.Commits)
         );
@@ -137,7 +141,7 @@ internal static class JournalBench
         await Stop(system, path);
     }
 
-    private static async Task OneAfterAnother(IActorRef actor, int events, List<double> times)
+    private static async Task PersistSequentially(IActorRef actor, int events, List<double> times)
     {
         for (var i = 0; i < events; i++)
         {
@@ -147,7 +151,7 @@ internal static class JournalBench
         }
     }
 
-    private static async Task Recovery(string path, int actors, int events)
+    private static async Task MeasureRecovery(string path, int actors, int events)
     {
         var system = Start(path);
         var cpu = Environment.CpuUsage.TotalTime;
@@ -157,8 +161,8 @@ internal static class JournalBench
             .Select(i => system.ActorOf(Props.Create<BenchActor>($"endpoint-{i}")))
             .ToArray();
         var recovered = await Task.WhenAll(all.Select(a => a.Ask<long>("ready?")));
-        Note($"plugin, recover {actors} actors x {events}: s", Stopwatch.GetElapsedTime(started).TotalSeconds);
-        Note(
+        Record($"plugin, recover {actors} actors x {events}: s", Stopwatch.GetElapsedTime(started).TotalSeconds);
+        Record(
             $"plugin, recover {actors} actors x {events}: CPU s",
             (Environment.CpuUsage.TotalTime - cpu).TotalSeconds
         );
@@ -167,11 +171,11 @@ internal static class JournalBench
         await Stop(system, path);
     }
 
-    private static void Scan(string path)
+    private static void MeasureScan(string path)
     {
         var started = Stopwatch.GetTimestamp();
         var rows = SqliteJournalFile.Read(path).LongCount();
-        Note("file scan: rows/s", rows / Stopwatch.GetElapsedTime(started).TotalSeconds);
+        Record("file scan: rows/s", rows / Stopwatch.GetElapsedTime(started).TotalSeconds);
     }
 
     private static ActorSystem Start(string path) =>
@@ -202,10 +206,10 @@ internal static class JournalBench
         command.ExecuteNonQuery();
     }
 
-    private static void Note(string name, double value)
+    private static void Record(string name, double value)
     {
-        if (!Figures.TryGetValue(name, out var values))
-            Figures[name] = values = [];
+        if (!Samples.TryGetValue(name, out var values))
+            Samples[name] = values = [];
         values.Add(value);
     }
 

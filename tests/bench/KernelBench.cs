@@ -16,7 +16,7 @@ namespace IpvlanActors.Tests.Bench;
 /// </summary>
 internal static class KernelBench
 {
-    private const int Sandboxes = 50;
+    private const int SandboxCount = 50;
 
     private static readonly LinkName Eth0 = LinkName.Parse("eth0");
 
@@ -35,19 +35,23 @@ internal static class KernelBench
     {
         if (LibC.unshare(LibC.CLONE_NEWNET) != 0)
             throw new InvalidOperationException($"unshare: errno {LibC.errno}");
-        Iproute("link add eth0 type veth peer name peer0");
-        Iproute("link set peer0 up");
-        Iproute("link set eth0 up");
-        Iproute("addr add 10.0.0.1/24 dev eth0");
+        RunIp("link add eth0 type veth peer name peer0");
+        RunIp("link set peer0 up");
+        RunIp("link set eth0 up");
+        RunIp("addr add 10.0.0.1/24 dev eth0");
         Console.Out.WriteLine($"{count} routes, medians of {rounds} rounds, routes per second");
-        Report("LinuxKernel.Apply", Rounds(rounds, () => ByKernel(count)), count);
-        Report("C (batch 64)", Rounds(rounds, () => (ByLoop("add", count), double.NaN, ByLoop("del", count))), count);
-        Report("ip -batch", Rounds(rounds, () => ByIp(count)), count);
-        Slaves();
+        Report("LinuxKernel.Apply", RunRounds(rounds, () => MeasureLinuxKernel(count)), count);
+        Report(
+            "C (batch 64)",
+            RunRounds(rounds, () => (MeasureCBaseline("add", count), double.NaN, MeasureCBaseline("del", count))),
+            count
+        );
+        Report("ip -batch", RunRounds(rounds, () => MeasureIpBatch(count)), count);
+        MeasureSlaves();
     }
 
     /// <summary>Measures batched joins and leaves, with one sandbox each. Skipped if the kernel lacks ipvlan.</summary>
-    private static void Slaves()
+    private static void MeasureSlaves()
     {
         using var kernel = new LinuxKernel();
         if (!kernel.Probe().Ipvlan)
@@ -56,24 +60,28 @@ internal static class KernelBench
             return;
         }
 
-        var paths = Enumerable.Range(0, Sandboxes).Select(i => $"bench{Environment.ProcessId}-{i}").ToArray();
-        Array.ForEach(paths, p => Iproute($"netns add {p}"));
+        var paths = Enumerable.Range(0, SandboxCount).Select(i => $"bench{Environment.ProcessId}-{i}").ToArray();
+        Array.ForEach(paths, p => RunIp($"netns add {p}"));
         KernelOp[] plugs =
         [
-            .. paths.Select((p, i) => new PlugSlave(SlaveOf(i, kernel.ResolveSandbox($"/run/netns/{p}").Sandbox!))),
+            .. paths.Select((p, i) => new PlugSlave(CreateSlave(i, kernel.ResolveSandbox($"/run/netns/{p}").Sandbox!))),
         ];
         KernelOp[] unplugs =
         [
             .. plugs.Cast<PlugSlave>().Select(p => new UnplugSlave(p.Slave.Network, p.Slave.Endpoint, p.Slave.Sandbox)),
         ];
-        var times = Rounds(5, () =>
-            (Time(() => Check(kernel.Apply(plugs))), double.NaN, Time(() => Check(kernel.Apply(unplugs))))
+        var times = RunRounds(5, () =>
+            (
+                Time(() => ThrowIfFailed(kernel.Apply(plugs))),
+                double.NaN,
+                Time(() => ThrowIfFailed(kernel.Apply(unplugs)))
+            )
         );
-        Report($"{Sandboxes} slaves", times, Sandboxes);
-        Array.ForEach(paths, p => Iproute($"netns del {p}"));
+        Report($"{SandboxCount} slaves", times, SandboxCount);
+        Array.ForEach(paths, p => RunIp($"netns del {p}"));
     }
 
-    private static Slave SlaveOf(int i, Sandbox sandbox) =>
+    private static Slave CreateSlave(int i, Sandbox sandbox) =>
         new(
             NetworkId.From(Guid.Empty),
             EndpointId.From(new Guid(i, 0, 0, new byte[8])),
@@ -87,27 +95,27 @@ internal static class KernelBench
             [Route.Default(IpFamily.V4, null, Eth0)]
         );
 
-    private static (double Add, double Observe, double Delete) ByKernel(int count)
+    private static (double Add, double Observe, double Delete) MeasureLinuxKernel(int count)
     {
         using var kernel = new LinuxKernel();
-        var routes = Enumerable.Range(0, count).Select(RouteOf).ToArray();
+        var routes = Enumerable.Range(0, count).Select(CreateRoute).ToArray();
         KernelOp[] adds = [.. routes.Select(r => new AddRoute(r))];
         KernelOp[] deletes = [.. routes.Select(r => new DeleteRoute(r))];
-        var add = Time(() => Check(kernel.Apply(adds)));
+        var add = Time(() => ThrowIfFailed(kernel.Apply(adds)));
         var observe = Time(() => kernel.Observe([]));
-        return (add, observe, Time(() => Check(kernel.Apply(deletes))));
+        return (add, observe, Time(() => ThrowIfFailed(kernel.Apply(deletes))));
     }
 
-    private static (double Add, double Observe, double Delete) ByIp(int count)
+    private static (double Add, double Observe, double Delete) MeasureIpBatch(int count)
     {
         var file = Path.GetTempFileName();
         try
         {
-            File.WriteAllLines(file, Enumerable.Range(0, count).Select(i => $"route add {RouteOf(i)}"));
-            var add = Time(() => Iproute($"-batch {file}"));
-            var observe = Time(() => Iproute("route show proto 213"));
-            File.WriteAllLines(file, Enumerable.Range(0, count).Select(i => $"route del {RouteOf(i)}"));
-            return (add, observe, Time(() => Iproute($"-batch {file}")));
+            File.WriteAllLines(file, Enumerable.Range(0, count).Select(i => $"route add {CreateRoute(i)}"));
+            var add = Time(() => RunIp($"-batch {file}"));
+            var observe = Time(() => RunIp("route show proto 213"));
+            File.WriteAllLines(file, Enumerable.Range(0, count).Select(i => $"route del {CreateRoute(i)}"));
+            return (add, observe, Time(() => RunIp($"-batch {file}")));
         }
         finally
         {
@@ -116,29 +124,29 @@ internal static class KernelBench
     }
 
     /// <returns>The elapsed seconds, excluding process startup.</returns>
-    private static double ByLoop(string verb, int count)
+    private static double MeasureCBaseline(string verb, int count)
     {
-        var said = Said(
+        var output = RunProcess(
             "out/bench/bin/rtbatch",
             string.Create(CultureInfo.InvariantCulture, $"-w 64 -g 10.0.0.2 -d eth0 -B {verb} 11.0.0.0/26 {count}")
         );
-        return JsonDocument.Parse(said).RootElement.GetProperty("s").GetDouble();
+        return JsonDocument.Parse(output).RootElement.GetProperty("s").GetDouble();
     }
 
-    private static Route RouteOf(int i) =>
+    private static Route CreateRoute(int i) =>
         Route.ToPeer(
             Prefix.Create(Ip.FromBits(0, 0x0B00_0000 + ((ulong)i << 6), IpFamily.V4), 26),
             Ip.Parse("10.0.0.2"),
             Eth0
         );
 
-    private static void Check(IEnumerable<KernelFault?> faults)
+    private static void ThrowIfFailed(IEnumerable<KernelFault?> faults)
     {
         if (faults.FirstOrDefault(f => f is not null) is { } fault)
             throw new InvalidOperationException(fault.Text);
     }
 
-    private static double[][] Rounds(int rounds, Func<(double Add, double Observe, double Delete)> round)
+    private static double[][] RunRounds(int rounds, Func<(double Add, double Observe, double Delete)> round)
     {
         round();
         var times = Enumerable.Range(0, rounds).Select(_ => round()).ToArray();
@@ -150,13 +158,13 @@ internal static class KernelBench
         ];
     }
 
-    private static void Report(string who, double[][] seconds, int count)
+    private static void Report(string label, double[][] seconds, int count)
     {
         var medians = seconds.Select(s => count / s.Order().ElementAt(s.Length / 2)).ToArray();
         Console.Out.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{who, -20} add {medians[0], 9:N0}  delete "
+                $"{label, -20} add {medians[0], 9:N0}  delete "
                     + $"{medians[2], 9:N0}{(double.IsNaN(medians[1]) ? "" : $"  read {medians[1], 9:N0}")}"
             )
         );
@@ -169,15 +177,15 @@ internal static class KernelBench
         return Stopwatch.GetElapsedTime(start).TotalSeconds;
     }
 
-    internal static void Iproute(string arguments) => Said("ip", arguments);
+    internal static void RunIp(string arguments) => RunProcess("ip", arguments);
 
-    private static string Said(string program, string arguments)
+    private static string RunProcess(string program, string arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
-        var said = process.StandardOutput.ReadToEnd();
+        var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
         return process.ExitCode == 0
-            ? said
+            ? output
             : throw new InvalidOperationException($"{program} {arguments} exited with code {process.ExitCode}");
     }
 }

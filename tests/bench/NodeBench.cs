@@ -12,8 +12,8 @@ namespace IpvlanActors.Tests.Bench;
 /// </summary>
 internal static class NodeBench
 {
-    private const int Events = 10_000;
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(10);
+    private const int EventCount = 10_000;
+    private static readonly TimeSpan IdleDelay = TimeSpan.FromSeconds(10);
 
     public static async Task<int> Run(string[] arguments)
     {
@@ -23,10 +23,14 @@ internal static class NodeBench
         var folder = Directory.CreateTempSubdirectory("ipvland-bench-").FullName;
         try
         {
-            await Starts("empty journal", program, runs, () => Directory.CreateTempSubdirectory("run-").FullName);
-            var filled = await StoryJournal.Fill(Path.Combine(folder, "filled"), Events);
-            await Starts($"journal of {filled} events", program, runs, () => CopyOf(Path.Combine(folder, "filled")));
-            await Joins(program, folder, joins);
+            await MeasureStartup("empty journal", program, runs, () =>
+                Directory.CreateTempSubdirectory("run-").FullName
+            );
+            var filled = await BenchJournalWriter.WriteHistory(Path.Combine(folder, "filled"), EventCount);
+            await MeasureStartup($"journal of {filled} events", program, runs, () =>
+                CopyDirectory(Path.Combine(folder, "filled"))
+            );
+            await MeasureJoins(program, folder, joins);
         }
         finally
         {
@@ -36,7 +40,7 @@ internal static class NodeBench
         return 0;
     }
 
-    private static async Task Starts(string what, string program, int runs, Func<string> data)
+    private static async Task MeasureStartup(string label, string program, int runs, Func<string> data)
     {
         var (ready, memory) = (new List<double>(), new List<double>());
         for (var run = 0; run < runs; run++)
@@ -45,18 +49,18 @@ internal static class NodeBench
             await using (var node = await BenchNode.Start(program, folder))
             {
                 ready.Add(node.ReadySeconds);
-                await Task.Delay(Rest);
+                await Task.Delay(IdleDelay);
                 memory.Add(node.ResidentMiB);
             }
 
             Directory.Delete(folder, recursive: true);
         }
 
-        Show($"start to ready, {what}: s", ready);
-        Show($"idle RSS, {what}: MiB", memory);
+        Report($"start to ready, {label}: s", ready);
+        Report($"idle RSS, {label}: MiB", memory);
     }
 
-    private static string CopyOf(string folder)
+    private static string CopyDirectory(string folder)
     {
         var copy = Directory.CreateTempSubdirectory("run-").FullName;
         foreach (var file in Directory.EnumerateFiles(folder))
@@ -64,7 +68,7 @@ internal static class NodeBench
         return copy;
     }
 
-    private static async Task Joins(string program, string folder, int count)
+    private static async Task MeasureJoins(string program, string folder, int count)
     {
         await using var node = await BenchNode.Start(program, Path.Combine(folder, "joins"));
         node.Ip(
@@ -73,51 +77,51 @@ internal static class NodeBench
             "link set eth0 up",
             "addr add 10.0.0.1/24 dev eth0"
         );
-        if (!await node.Create())
+        if (!await node.CreateNetwork())
         {
             Console.Out.WriteLine("joins: skipped, this kernel has no ipvlan");
             return;
         }
 
         var sandboxes = Enumerable.Range(0, count).Select(n => $"bench{Environment.ProcessId}-{n}").ToArray();
-        BenchNode.Ip([.. sandboxes.Select(s => $"netns add {s}")], into: null);
+        BenchNode.Ip([.. sandboxes.Select(s => $"netns add {s}")], netns: null);
         try
         {
-            Show("join, sequential: ms", await Each(sandboxes, node.Join));
-            Show("remove, sequential: ms", await Each(sandboxes, node.Remove));
-            var all = Stopwatch.StartNew();
+            Report("join, sequential: ms", await TimeEach(sandboxes, node.Join));
+            Report("remove, sequential: ms", await TimeEach(sandboxes, node.Remove));
+            var stopwatch = Stopwatch.StartNew();
             await Task.WhenAll(sandboxes.Select(node.Join));
-            Show($"join, {count} concurrent: per second", [count / all.Elapsed.TotalSeconds]);
-            all.Restart();
+            Report($"join, {count} concurrent: per second", [count / stopwatch.Elapsed.TotalSeconds]);
+            stopwatch.Restart();
             await Task.WhenAll(sandboxes.Select(node.Remove));
-            Show($"remove, {count} concurrent: per second", [count / all.Elapsed.TotalSeconds]);
+            Report($"remove, {count} concurrent: per second", [count / stopwatch.Elapsed.TotalSeconds]);
         }
         finally
         {
-            BenchNode.Ip([.. sandboxes.Select(s => $"netns del {s}")], into: null);
+            BenchNode.Ip([.. sandboxes.Select(s => $"netns del {s}")], netns: null);
         }
     }
 
-    private static async Task<List<double>> Each(string[] names, Func<string, Task> what)
+    private static async Task<List<double>> TimeEach(string[] names, Func<string, Task> action)
     {
         var times = new List<double>();
         foreach (var name in names)
         {
             var started = Stopwatch.GetTimestamp();
-            await what(name);
+            await action(name);
             times.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
         }
 
         return times;
     }
 
-    private static void Show(string what, List<double> values)
+    private static void Report(string label, List<double> values)
     {
         var sorted = values.Order().ToList();
         Console.Out.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{what, -52} {sorted[sorted.Count / 2], 9:0.00}   ({sorted[0]:0.00} to {sorted[^1]:0.00}, p99 "
+                $"{label, -52} {sorted[sorted.Count / 2], 9:0.00}   ({sorted[0]:0.00} to {sorted[^1]:0.00}, p99 "
                     + $"{sorted[Math.Min(sorted.Count - 1, sorted.Count * 99 / 100)]:0.00})"
             )
         );
@@ -129,18 +133,18 @@ internal sealed class BenchNode : IAsyncDisposable
 {
     private readonly Process _process;
     private readonly HttpClient _api;
-    private readonly string _space;
+    private readonly string _netns;
 
-    private BenchNode(Process process, string socket, string space, double ready)
+    private BenchNode(Process process, string socket, string netns, double ready)
     {
-        (_process, _space, ReadySeconds) = (process, space, ready);
+        (_process, _netns, ReadySeconds) = (process, netns, ready);
         _api = new(
             new SocketsHttpHandler
             {
-                ConnectCallback = async (_, cancelled) =>
+                ConnectCallback = async (_, cancellationToken) =>
                 {
                     var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-                    await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancelled);
+                    await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancellationToken);
                     return new NetworkStream(connection, ownsSocket: true);
                 },
             }
@@ -165,27 +169,27 @@ internal sealed class BenchNode : IAsyncDisposable
     public string Socket { get; private init; } = "";
 
     /// <summary>The name of the node's namespace, as used by <c>ip netns</c>.</summary>
-    public string Space => _space;
+    public string Netns => _netns;
 
-    /// <param name="prepare">The <c>ip</c> commands that set up the host before the node starts.</param>
-    /// <param name="instead">The value of IPVLAND_BREAK.</param>
+    /// <param name="setupCommands">The <c>ip</c> commands that set up the host before the node starts.</param>
+    /// <param name="faults">The value of IPVLAND_BREAK.</param>
     public static async Task<BenchNode> Start(
         string program,
         string data,
-        string[]? prepare = null,
-        string instead = ""
+        string[]? setupCommands = null,
+        string faults = ""
     )
     {
-        var space = $"bench{Environment.ProcessId}";
-        Ip([$"netns add {space}"], into: null);
-        Ip(["link set lo up", .. prepare ?? []], space);
+        var netns = $"bench{Environment.ProcessId}";
+        Ip([$"netns add {netns}"], netns: null);
+        Ip(["link set lo up", .. setupCommands ?? []], netns);
         var socket = Path.Combine(Path.GetTempPath(), $"bench{Environment.ProcessId}.sock");
         var process = Process.Start(
-            new ProcessStartInfo("nsenter", [$"--net=/run/netns/{space}", program, "--data", data, "--socket", socket])
+            new ProcessStartInfo("nsenter", [$"--net=/run/netns/{netns}", program, "--data", data, "--socket", socket])
             {
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
-                Environment = { ["IPVLAND_BREAK"] = instead },
+                Environment = { ["IPVLAND_BREAK"] = faults },
             }
         )!;
         process.ErrorDataReceived += static (_, _) => { };
@@ -194,7 +198,7 @@ internal sealed class BenchNode : IAsyncDisposable
         {
             if (line.StartsWith("ready in ", StringComparison.Ordinal))
             {
-                return new(process, socket, space, double.Parse(line.Split(' ')[2], CultureInfo.InvariantCulture))
+                return new(process, socket, netns, double.Parse(line.Split(' ')[2], CultureInfo.InvariantCulture))
                 {
                     Socket = socket,
                 };
@@ -204,11 +208,11 @@ internal sealed class BenchNode : IAsyncDisposable
         throw new InvalidOperationException($"{program} exited before it was ready");
     }
 
-    public void Ip(params string[] lines) => Ip(lines, _space);
+    public void Ip(params string[] lines) => Ip(lines, _netns);
 
-    public static void Ip(string[] lines, string? into)
+    public static void Ip(string[] lines, string? netns)
     {
-        string[] arguments = into is null ? ["-batch", "-"] : ["-n", into, "-batch", "-"];
+        string[] arguments = netns is null ? ["-batch", "-"] : ["-n", netns, "-batch", "-"];
         using var ip = Process.Start(new ProcessStartInfo("ip", arguments) { RedirectStandardInput = true })!;
         foreach (var line in lines)
             ip.StandardInput.WriteLine(line);
@@ -219,9 +223,9 @@ internal sealed class BenchNode : IAsyncDisposable
     }
 
     /// <returns>False if the kernel does not support the parent link or its slaves.</returns>
-    public async Task<bool> Create()
+    public async Task<bool> CreateNetwork()
     {
-        var reply = await _api.PostAsJsonAsync(
+        var response = await _api.PostAsJsonAsync(
             "/v1/networks",
             new
             {
@@ -231,8 +235,8 @@ internal sealed class BenchNode : IAsyncDisposable
                 options = new Dictionary<string, string> { ["parent"] = "eth0", ["ipvlan_mode"] = "l3" },
             }
         );
-        if (!reply.IsSuccessStatusCode)
-            throw new InvalidOperationException(await reply.Content.ReadAsStringAsync());
+        if (!response.IsSuccessStatusCode)
+            throw new InvalidOperationException(await response.Content.ReadAsStringAsync());
         var report = await _api.GetFromJsonAsync<JsonElement>("/v1/doctor");
         return report
                 .GetProperty("findings")
@@ -243,7 +247,7 @@ internal sealed class BenchNode : IAsyncDisposable
     }
 
     public async Task Join(string name) =>
-        Check(
+        EnsureSuccess(
             await _api.PostAsJsonAsync(
                 "/v1/endpoints",
                 new
@@ -257,7 +261,7 @@ internal sealed class BenchNode : IAsyncDisposable
         );
 
     public async Task Remove(string name) =>
-        Check(await _api.DeleteAsync(new Uri($"/v1/endpoints/{name}", UriKind.Relative)));
+        EnsureSuccess(await _api.DeleteAsync(new Uri($"/v1/endpoints/{name}", UriKind.Relative)));
 
     public async ValueTask DisposeAsync()
     {
@@ -265,12 +269,12 @@ internal sealed class BenchNode : IAsyncDisposable
         _process.Kill();
         await _process.WaitForExitAsync();
         _process.Dispose();
-        Ip([$"netns del {_space}"], into: null);
+        Ip([$"netns del {_netns}"], netns: null);
     }
 
-    private static void Check(HttpResponseMessage reply)
+    private static void EnsureSuccess(HttpResponseMessage response)
     {
-        if (!reply.IsSuccessStatusCode)
-            throw new InvalidOperationException($"{(int)reply.StatusCode} {reply.RequestMessage!.RequestUri}");
+        if (!response.IsSuccessStatusCode)
+            throw new InvalidOperationException($"{(int)response.StatusCode} {response.RequestMessage!.RequestUri}");
     }
 }

@@ -18,7 +18,7 @@ return args switch
 
 static async Task<int> Story(string folder, string host, string[] networks)
 {
-    var written = await StoryJournal.Own(
+    var written = await BenchJournalWriter.WriteBlocks(
         folder,
         host,
         networks.Chunk(3).Select(n => (n[0], n[1], int.Parse(n[2], CultureInfo.InvariantCulture)))

@@ -55,40 +55,40 @@ internal static class ScaleBench
             .Range(0, hosts)
             .Select(n => new HostId(new Guid(n, 0, 1, [1, 2, 3, 4, 5, 6, 7, 8])))
             .ToArray();
-        var writer = Feed.Start(new(0, 1), CatalogueItems.Diff(Catalogue.Empty, CatalogueOf(ids, blocks)));
+        var writer = Feed.Start(new(0, 1), CatalogueItems.Diff(Catalogue.Empty, CreateCatalogue(ids, blocks)));
         Console.Out.WriteLine($"{hosts} hosts x {blocks} blocks:");
 
         var before = GC.GetTotalMemory(forceFullCollection: true);
-        var here = new OneHost(ids, writer, blocks);
+        var localHost = new SimulatedHost(ids, writer, blocks);
         var bytes = GC.GetTotalMemory(forceFullCollection: true) - before;
         Console.Out.WriteLine(
             $"  memory on each host: {bytes / 1024.0 / 1024:0.0} MiB, {bytes / (hosts * blocks)} bytes per route "
-                + $"(catalogue feed replica, catalogue, table of {here.Table.Desired.Count} routes)"
+                + $"(catalogue feed replica, catalogue, table of {localHost.Table.Desired.Count} routes)"
         );
 
-        var (next, claim) = Claim(writer, ids[1], BlockOf(hosts * blocks));
+        var (next, claim) = Claim(writer, ids[1], GetBlock(hosts * blocks));
         var message = serializer
             .ToBinary(new FeedUpdate(FeedPart.Split(FeedId.Catalogue, next.Digest, claim)[0]))
             .Length;
         var digest = serializer.ToBinary(new GossipedDigest(next.Digest)).Length;
-        var hop = Feed.Start(new(1, 1), []).Advance(2, [HopItems.Put(HopOf(1))]);
-        var word = serializer
+        var hop = Feed.Start(new(1, 1), []).Advance(2, [HopItems.Put(CreateHop(1))]);
+        var advertisementBytes = serializer
             .ToBinary(new FeedUpdate(FeedPart.Split(FeedId.Routes(ids[1]), hop.Next.Digest, hop.Delta)[0]))
             .Length;
         Console.Out.WriteLine(
             $"  block claim (one route): {message} bytes to each host, {message * (hosts - 1L)} in total; "
-                + $"digest {digest} bytes; next-hop advertisement per network {word} bytes"
+                + $"digest {digest} bytes; next-hop advertisement per network {advertisementBytes} bytes"
         );
         Console.Out.WriteLine(
-            $"  time per host to apply a claim: {Median(here.Claims(writer, ids[1], hosts * blocks)):0.0} us; "
-                + $"to apply a next-hop advertisement: {Median(() => here.Turn(ids[1])):0.0} us"
+            $"  time per host to apply a claim: {Median(localHost.Claims(writer, ids[1], hosts * blocks)):0.0} us; "
+                + $"to apply a next-hop advertisement: {Median(() => localHost.ToggleAdvertisement(ids[1])):0.0} us"
         );
 
-        var lost = Rounds(hosts, next, writer, loss: 0.1);
-        var alone = Rounds(hosts, next, writer, loss: 1);
+        var partialLossRounds = CountGossipRounds(hosts, next, writer, loss: 0.1);
+        var totalLossRounds = CountGossipRounds(hosts, next, writer, loss: 1);
         Console.Out.WriteLine(
-            $"  gossip rounds until all hosts have a claim: {lost} if 10% of the initial updates are lost, "
-                + $"{alone} if all are lost"
+            $"  gossip rounds until all hosts have a claim: {partialLossRounds} if 10% of the initial updates are "
+                + $"lost, {totalLossRounds} if all are lost"
         );
     }
 
@@ -104,13 +104,13 @@ internal static class ScaleBench
     }
 
     /// <summary>The state of one simulated host and its handling of feed updates.</summary>
-    private sealed class OneHost
+    private sealed class SimulatedHost
     {
-        private FeedReader _copy = FeedReader.Create(1_000_000);
+        private FeedReader _reader = FeedReader.Create(1_000_000);
         private Catalogue _catalogue = Catalogue.Empty;
-        private bool _isThere = true;
+        private bool _isAdvertised = true;
 
-        public OneHost(HostId[] ids, Feed writer, int blocks)
+        public SimulatedHost(HostId[] ids, Feed writer, int blocks)
         {
             var kernel = new ObservedKernel(
                 [new(2, LinkName.Parse("eth0"), "", "", 0, 1500, true, true, null, null, null)],
@@ -126,19 +126,19 @@ internal static class ScaleBench
                     new NetworkAttached(stamp, Network, Spec, ParentLink.Given(LinkName.Parse("eth0")), stamp.At)
                 );
             Table = new(new(Catalogue.Empty, view, kernel));
-            Take(writer.GetDeltaSince(FeedMark.None), writer.Digest);
+            ApplyDelta(writer.GetDeltaSince(FeedMark.None), writer.Digest);
             for (var n = 1; n < ids.Length; n++)
-                Table.ApplyPeerUpdate(ids[n], isFullUpdate: true, [HopOf(n)], []);
+                Table.ApplyPeerUpdate(ids[n], isFullUpdate: true, [CreateHop(n)], []);
             if (Table.Desired.Count != (ids.Length - 1) * blocks)
                 throw new InvalidOperationException("some routes were rejected");
         }
 
         public RouteTable Table { get; }
 
-        public void Take(FeedDelta delta, FeedDigest digest)
+        public void ApplyDelta(FeedDelta delta, FeedDigest digest)
         {
-            (_copy, _, var changes) = _copy.Apply(delta, digest, fromWriter: true);
-            _catalogue = CatalogueItems.Apply(_catalogue, _copy.Replica.Mark.Version, changes);
+            (_reader, _, var changes) = _reader.Apply(delta, digest, fromWriter: true);
+            _catalogue = CatalogueItems.Apply(_catalogue, _reader.Replica.Mark.Version, changes);
             Table.Rebase(Table.Basis with { Catalogue = _catalogue });
         }
 
@@ -149,16 +149,16 @@ internal static class ScaleBench
         {
             for (var n = first; ; n++)
             {
-                (writer, var delta) = Claim(writer, host, BlockOf(n));
+                (writer, var delta) = Claim(writer, host, GetBlock(n));
                 var digest = writer.Digest;
-                yield return () => Take(delta, digest);
+                yield return () => ApplyDelta(delta, digest);
             }
         }
 
-        public void Turn(HostId host)
+        public void ToggleAdvertisement(HostId host)
         {
-            Table.ApplyPeerUpdate(host, isFullUpdate: true, _isThere ? [] : [HopOf(1)], []);
-            _isThere = !_isThere;
+            Table.ApplyPeerUpdate(host, isFullUpdate: true, _isAdvertised ? [] : [CreateHop(1)], []);
+            _isAdvertised = !_isAdvertised;
         }
     }
 
@@ -166,46 +166,46 @@ internal static class ScaleBench
     /// Counts gossip rounds until convergence. In each round, every host compares digests with a random peer and
     /// fetches missing data from the writer.
     /// </summary>
-    private static int Rounds(int hosts, Feed writer, Feed before, double loss)
+    private static int CountGossipRounds(int hosts, Feed writer, Feed before, double loss)
     {
         var random = new Random(1);
         var (old, _, _) = FeedReader
             .Create(100_000)
             .Apply(before.GetDeltaSince(FeedMark.None), before.Digest, fromWriter: true);
-        var all = Enumerable.Repeat(old, hosts).ToArray();
+        var readers = Enumerable.Repeat(old, hosts).ToArray();
         for (var n = 0; n < hosts; n++)
         {
             if (n == 0 || random.NextDouble() >= loss)
-                all[n] = all[n].Apply(writer.GetDeltaSince(before.Mark), writer.Digest, fromWriter: true).Next;
+                readers[n] = readers[n].Apply(writer.GetDeltaSince(before.Mark), writer.Digest, fromWriter: true).Next;
         }
 
         for (var round = 0; ; round++)
         {
-            if (all.All(h => h.Replica.Digest == writer.Digest))
+            if (readers.All(h => h.Replica.Digest == writer.Digest))
                 return round;
             for (var n = 0; n < hosts; n++)
             {
                 var other = random.Next(hosts);
-                (all[n], all[other]) = (
-                    all[n].WithDigest(all[other].LatestDigest),
-                    all[other].WithDigest(all[n].LatestDigest)
+                (readers[n], readers[other]) = (
+                    readers[n].WithDigest(readers[other].LatestDigest),
+                    readers[other].WithDigest(readers[n].LatestDigest)
                 );
             }
 
             for (var n = 0; n < hosts; n++)
             {
-                if (all[n].RequestFrom is { } have)
-                    all[n] = all[n].Apply(writer.GetDeltaSince(have), writer.Digest, fromWriter: true).Next;
+                if (readers[n].RequestFrom is { } mark)
+                    readers[n] = readers[n].Apply(writer.GetDeltaSince(mark), writer.Digest, fromWriter: true).Next;
             }
         }
     }
 
     private static double Median(Action work) => Median(Enumerable.Repeat(work, int.MaxValue));
 
-    private static double Median(IEnumerable<Action> works)
+    private static double Median(IEnumerable<Action> actions)
     {
         var times = new List<double>();
-        foreach (var work in works.Take(201))
+        foreach (var work in actions.Take(201))
         {
             var start = Stopwatch.GetTimestamp();
             work();
@@ -216,11 +216,11 @@ internal static class ScaleBench
         return times[times.Count / 2];
     }
 
-    private static Catalogue CatalogueOf(HostId[] ids, int blocks)
+    private static Catalogue CreateCatalogue(HostId[] ids, int blocks)
     {
         var owners = Enumerable
             .Range(0, ids.Length * blocks)
-            .ToPrefixMap(BlockOf, n => new BlockOwner(ids[n / blocks], 1));
+            .ToPrefixMap(GetBlock, n => new BlockOwner(ids[n / blocks], 1));
         return Catalogue.Empty with
         {
             Version = 1,
@@ -228,8 +228,8 @@ internal static class ScaleBench
         };
     }
 
-    private static HopAdvertisement HopOf(int host) =>
+    private static HopAdvertisement CreateHop(int host) =>
         new(Network, IpFamily.V4, Ip.Parse("172.16.0.0").Offset((ulong)(host + 2)));
 
-    private static Prefix BlockOf(int n) => Spec.Subnets[0].Prefix.GetSubnet(26, (ulong)n);
+    private static Prefix GetBlock(int n) => Spec.Subnets[0].Prefix.GetSubnet(26, (ulong)n);
 }

@@ -29,30 +29,30 @@ internal static class TunnelBench
     {
         if (LibC.unshare(LibC.CLONE_NEWNET) != 0)
             throw new InvalidOperationException($"unshare: errno {LibC.errno}");
-        KernelBench.Iproute("link add eth0 type veth peer name peer0");
-        KernelBench.Iproute("link set peer0 up");
-        KernelBench.Iproute("link set eth0 up");
-        KernelBench.Iproute("addr add 10.0.0.1/24 dev eth0");
+        KernelBench.RunIp("link add eth0 type veth peer name peer0");
+        KernelBench.RunIp("link set peer0 up");
+        KernelBench.RunIp("link set eth0 up");
+        KernelBench.RunIp("addr add 10.0.0.1/24 dev eth0");
         using var kernel = new LinuxKernel();
-        Do(kernel, Set(1)); // Warm up: load kernel modules and JIT-compile.
-        Do(kernel, new SetTunnels(null));
+        TimeApply(kernel, CreateSetTunnels(1)); // Warm up: load kernel modules and JIT-compile.
+        TimeApply(kernel, new SetTunnels(null));
 
-        var before = KernelMemory();
-        Tell($"add tunnels to {hosts} hosts", Do(kernel, Set(hosts)));
-        Tell("add one route per host", Do(kernel, [.. Routes(hosts).Select(r => new AddRoute(r))]));
-        Tell("add one more host", Do(kernel, Set(hosts + 1)));
+        var before = ReadKernelMemory();
+        Report($"add tunnels to {hosts} hosts", TimeApply(kernel, CreateSetTunnels(hosts)));
+        Report("add one route per host", TimeApply(kernel, [.. Routes(hosts).Select(r => new AddRoute(r))]));
+        Report("add one more host", TimeApply(kernel, CreateSetTunnels(hosts + 1)));
         var started = Stopwatch.GetTimestamp();
-        var seen = kernel.Observe([]);
-        Tell("read kernel state", Stopwatch.GetElapsedTime(started));
-        Console.Out.WriteLine($"{seen.Tunnels?.Hops.Count} hosts and {seen.Routes.Length} routes installed");
+        var observed = kernel.Observe([]);
+        Report("read kernel state", Stopwatch.GetElapsedTime(started));
+        Console.Out.WriteLine($"{observed.Tunnels?.Hops.Count} hosts and {observed.Routes.Length} routes installed");
         Console.Out.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"{KernelMemory() - before} kB of additional kernel memory")
+            string.Create(CultureInfo.InvariantCulture, $"{ReadKernelMemory() - before} kB of additional kernel memory")
         );
-        Tell("delete all routes", Do(kernel, [.. Routes(hosts).Select(r => new DeleteRoute(r))]));
-        Tell("delete all tunnels", Do(kernel, new SetTunnels(null)));
+        Report("delete all routes", TimeApply(kernel, [.. Routes(hosts).Select(r => new DeleteRoute(r))]));
+        Report("delete all tunnels", TimeApply(kernel, new SetTunnels(null)));
     }
 
-    private static SetTunnels Set(int hosts) =>
+    private static SetTunnels CreateSetTunnels(int hosts) =>
         new(HostTunnels.Create(new(Ip.Parse("10.0.0.1"), 4055), Routes(hosts), [(Prefix.Parse("10.64.0.0/10"), Eth0)]));
 
     private static IEnumerable<Route> Routes(int hosts) =>
@@ -66,7 +66,7 @@ internal static class TunnelBench
                 )
             );
 
-    private static TimeSpan Do(LinuxKernel kernel, params KernelOp[] ops)
+    private static TimeSpan TimeApply(LinuxKernel kernel, params KernelOp[] ops)
     {
         var started = Stopwatch.GetTimestamp();
         if (kernel.Apply(ops).FirstOrDefault(f => f is not null) is { } fault)
@@ -74,12 +74,12 @@ internal static class TunnelBench
         return Stopwatch.GetElapsedTime(started);
     }
 
-    private static void Tell(string what, TimeSpan time) =>
+    private static void Report(string label, TimeSpan time) =>
         Console.Out.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"{what, -28} {time.TotalMilliseconds, 8:0.0} ms")
+            string.Create(CultureInfo.InvariantCulture, $"{label, -28} {time.TotalMilliseconds, 8:0.0} ms")
         );
 
-    private static long KernelMemory() =>
+    private static long ReadKernelMemory() =>
         File.ReadLines("/proc/meminfo")
             .Where(l =>
                 l.StartsWith("Slab:", StringComparison.Ordinal) || l.StartsWith("Percpu:", StringComparison.Ordinal)

@@ -5,7 +5,7 @@ using IpvlanActors.Tests.Native;
 // line of output. The stress test can crash, so it runs in a child process started with "look-ups SECONDS".
 if (args is ["look-ups", var seconds])
 {
-    var wrong = await LookUps.Run(TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture)));
+    var wrong = await LookupStressTest.Run(TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture)));
     Console.Out.WriteLine($"{wrong} incorrect lookup results");
     return wrong == 0 ? 0 : 1;
 }
@@ -30,21 +30,21 @@ if (args is ["look-ups", var seconds])
     ),
 ];
 var failures = new List<string>();
-var wanted = tests
+var selected = tests
     .Where(t => args.Length == 0 || args.Any(a => t.Name.Contains(a, StringComparison.OrdinalIgnoreCase)))
     .ToList();
-foreach (var (name, run) in wanted)
+foreach (var (name, run) in selected)
 {
     try
     {
         await run();
     }
-    catch (WrongException wrong)
+    catch (TestFailedException wrong)
     {
         failures.Add(name);
         Console.Out.WriteLine($"FAILED {name}\n  {wrong.Message}\nfailed: {name}: {wrong.Message.Split('\n')[0]}");
     }
 }
 
-Console.Out.WriteLine($"{wanted.Count - failures.Count} passed, {failures.Count} failed, 0 skipped");
-return failures.Count > 0 || wanted.Count == 0 ? 1 : 0;
+Console.Out.WriteLine($"{selected.Count - failures.Count} passed, {failures.Count} failed, 0 skipped");
+return failures.Count > 0 || selected.Count == 0 ? 1 : 0;

@@ -10,29 +10,29 @@ internal static class RuntimeTests
 {
     private const string Library = "libRuntime.WorkstationGC.a";
 
-    private static readonly string[] Shipped = ["out/bin/ipvland", "out/bin/ipvlanctl", "out/bin/cni/ipvland"];
+    private static readonly string[] ShippedPrograms = ["out/bin/ipvland", "out/bin/ipvlanctl", "out/bin/cni/ipvland"];
 
     private static readonly byte[] Faulty = Convert.FromHexString("483B5DA07230483B5DA84489F0720DEB0D");
 
-    private static readonly byte[] Right = Convert.FromHexString("483B5DA07630483B5DA84489F0720DEB0D");
+    private static readonly byte[] Patched = Convert.FromHexString("483B5DA07630483B5DA84489F0720DEB0D");
 
     /// <summary>With an unpatched runtime, the child process usually crashes within two seconds.</summary>
     public static async Task Dictionary_lookups_are_correct_during_garbage_collection()
     {
-        var (code, said) = await Run(Environment.ProcessPath!, "look-ups", "10");
-        Check(code == 0, $"the lookup stress test exited with code {code}: {said}");
+        var (code, output) = await Run(Environment.ProcessPath!, "look-ups", "10");
+        Check(code == 0, $"the lookup stress test exited with code {code}: {output}");
     }
 
     public static async Task Shipped_programs_contain_the_patched_runtime()
     {
-        foreach (var program in Shipped)
+        foreach (var program in ShippedPrograms)
         {
             Check(File.Exists(program), $"{program} not found. Run 'host/build'.");
             var bytes = await File.ReadAllBytesAsync(program);
-            var (faulty, right) = (Count(bytes, Faulty), Count(bytes, Right));
+            var (faulty, patched) = (Count(bytes, Faulty), Count(bytes, Patched));
             Check(
-                (faulty, right) == (0, 1),
-                $"{program} contains {faulty} faulty and {right} patched comparisons, expected 0 and 1"
+                (faulty, patched) == (0, 1),
+                $"{program} contains {faulty} faulty and {patched} patched comparisons, expected 0 and 1"
             );
         }
     }
@@ -43,33 +43,33 @@ internal static class RuntimeTests
         [
             [1, 2, 3],
             [.. Faulty, 0, .. Faulty],
-            [.. Faulty, .. Right],
+            [.. Faulty, .. Patched],
         ];
         foreach (var bytes in unknown)
         {
-            var (code, said) = await Link(bytes);
+            var (code, output) = await Link(bytes);
             Check(
                 code != 0
-                    && said.Contains(
+                    && output.Contains(
                         $"/{Library} must contain exactly one match of either the faulty comparison 48-3B-5D-A0-72",
                         StringComparison.Ordinal
                     ),
-                $"expected an error about the unrecognised runtime, got exit code {code}: {said}"
+                $"expected an error about the unrecognised runtime, got exit code {code}: {output}"
             );
         }
     }
 
     public static async Task Build_patches_the_runtime_library_only_when_it_has_the_bug()
     {
-        var (code, said) = await Link([1, 2, 3, .. Right]);
+        var (code, output) = await Link([1, 2, 3, .. Patched]);
         Check(
-            code == 0 && said.Contains($"/sdk/{Library}", StringComparison.Ordinal),
-            $"the build failed or linked the wrong library, exit code {code}: {said}"
+            code == 0 && output.Contains($"/sdk/{Library}", StringComparison.Ordinal),
+            $"the build failed or linked the wrong library, exit code {code}: {output}"
         );
-        (code, said) = await Link([1, 2, 3, .. Faulty]);
+        (code, output) = await Link([1, 2, 3, .. Faulty]);
         Check(
-            code == 0 && said.Contains($"/obj/{Library}", StringComparison.Ordinal),
-            $"the build failed or linked the wrong library, exit code {code}: {said}"
+            code == 0 && output.Contains($"/obj/{Library}", StringComparison.Ordinal),
+            $"the build failed or linked the wrong library, exit code {code}: {output}"
         );
     }
 
@@ -117,9 +117,9 @@ internal static class RuntimeTests
         return count;
     }
 
-    private static void Check(bool holds, string otherwise)
+    private static void Check(bool condition, string message)
     {
-        if (!holds)
-            throw new WrongException(otherwise);
+        if (!condition)
+            throw new TestFailedException(message);
     }
 }

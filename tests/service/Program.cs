@@ -25,33 +25,33 @@ internal static class Program
                 Timeout = TimeSpan.FromMinutes(2),
             }
         );
-        using var end = new CancellationTokenSource();
-        var following = (await client.Cluster())
-            .Hosts.Select(h => Follow(client.On(h.Name), h.Name, end.Token))
+        using var stop = new CancellationTokenSource();
+        var followers = (await client.Cluster())
+            .Hosts.Select(h => Follow(client.On(h.Name), h.Name, stop.Token))
             .ToList();
-        Say($"follows {following.Count} hosts");
+        WriteLine($"follows {followers.Count} hosts");
         while (await Console.In.ReadLineAsync() is { } line)
-            await Try(client, line.Split(' '));
+            await ExecuteAndReport(client, line.Split(' '));
 
-        await end.CancelAsync();
-        await Task.WhenAll(following).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await stop.CancelAsync();
+        await Task.WhenAll(followers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private static async Task Try(IpvlanClient client, string[] words)
+    private static async Task ExecuteAndReport(IpvlanClient client, string[] arguments)
     {
         try
         {
-            Say(await Do(client, words));
+            WriteLine(await Execute(client, arguments));
         }
         catch (Exception e) when (e is IpvlanRefusedException or TimeoutException)
         {
-            Say($"failed: {e.Message}");
+            WriteLine($"failed: {e.Message}");
         }
     }
 
-    private static async Task<string> Do(IpvlanClient client, string[] words)
+    private static async Task<string> Execute(IpvlanClient client, string[] arguments)
     {
-        switch (words)
+        switch (arguments)
         {
             case ["create", var subnet]:
                 var options = new Dictionary<string, string> { ["parent"] = "eth0", ["ipvlan_mode"] = "l3" };
@@ -65,24 +65,24 @@ internal static class Program
             case ["contact"]:
                 return $"talks to {(await client.Cluster()).Self.Name}";
             default:
-                return $"unknown: {string.Join(' ', words)}";
+                return $"unknown: {string.Join(' ', arguments)}";
         }
     }
 
-    private static async Task Follow(IpvlanClient host, string name, CancellationToken end)
+    private static async Task Follow(IpvlanClient host, string name, CancellationToken stop)
     {
         var endpoints = new Dictionary<string, EndpointInfo>();
         await foreach (
-            var news in host.Follow(new() { Events = FollowFrom.Beginning, Kinds = [ItemKind.Endpoint] }, end)
+            var update in host.Follow(new() { Events = FollowFrom.Beginning, Kinds = [ItemKind.Endpoint] }, stop)
         )
         {
-            foreach (var happened in news.Events.Where(e => e.EndpointId.Length > 0))
-                Say($"{name} event {happened.SequenceNr} {happened.Name} of {happened.EndpointId}");
-            if (news.EventsReset)
-                Say($"{name} has another journal");
-            if (news.StateReset)
+            foreach (var journalEvent in update.Events.Where(e => e.EndpointId.Length > 0))
+                WriteLine($"{name} event {journalEvent.SequenceNr} {journalEvent.Name} of {journalEvent.EndpointId}");
+            if (update.EventsReset)
+                WriteLine($"{name} has another journal");
+            if (update.StateReset)
                 endpoints.Clear();
-            foreach (var change in news.State)
+            foreach (var change in update.State)
             {
                 if (change.Value is EndpointInfo endpoint)
                     endpoints[change.Key] = endpoint;
@@ -90,16 +90,16 @@ internal static class Program
                     endpoints.Remove(change.Key);
             }
 
-            if ((news.StateReset || news.State.Count > 0) && !news.More)
+            if ((update.StateReset || update.State.Count > 0) && !update.More)
             {
                 var all = endpoints.Values.Select(e => $"{e.Name} {e.State}").Order(StringComparer.Ordinal);
-                Say($"{name} has {(endpoints.Count == 0 ? "nothing" : string.Join(", ", all))}");
+                WriteLine($"{name} has {(endpoints.Count == 0 ? "nothing" : string.Join(", ", all))}");
             }
         }
     }
 
     /// <summary>Writes a complete line. Safe to call from concurrent tasks.</summary>
-    private static void Say(string line)
+    private static void WriteLine(string line)
     {
         lock (Console.Out)
         {

@@ -21,21 +21,21 @@ internal static class Runner
     public static int Main(string[] args)
     {
         var assembly = Assembly.GetExecutingAssembly();
-        using var framework = new XunitTestFramework(new Results());
-        using var found = new Discovered();
+        using var framework = new XunitTestFramework(new ResultSink());
+        using var found = new DiscoverySink();
         using var discoverer = framework.GetDiscoverer(Reflector.Wrap(assembly));
         discoverer.Find(includeSourceInformation: false, found, new Options());
         found.Done.WaitOne();
 
         var (shared, names) = args is ["--shared", var folder, .. var rest] ? (folder, rest) : (null, args);
-        var wanted = found.Cases.Where(c =>
+        var selected = found.Cases.Where(c =>
             names.Length == 0
-                ? !OnlyByName(c)
+                ? !IsExplicitOnly(c)
                 : names.Any(a => c.DisplayName.Contains(a, StringComparison.OrdinalIgnoreCase))
         );
-        using var results = new Results();
+        using var results = new ResultSink();
         using var executor = framework.GetExecutor(assembly.GetName());
-        foreach (var part in shared is null ? [wanted] : Share(wanted, shared))
+        foreach (var part in shared is null ? [selected] : ClaimTestClasses(selected, shared))
         {
             executor.RunTests(part, results, new Options());
             results.Done.WaitOne();
@@ -51,20 +51,20 @@ internal static class Runner
     /// <summary>
     /// Identifies slow tests, marked <c>[Trait("run", "by name")]</c>, which run only when selected by name.
     /// </summary>
-    private static bool OnlyByName(ITestCase test) => Runs(test, "by name");
+    private static bool IsExplicitOnly(ITestCase test) => HasRunTrait(test, "by name");
 
-    private static bool Runs(ITestCase test, string wanted) =>
-        test.Traits.TryGetValue("run", out var how) && how.Contains(wanted);
+    private static bool HasRunTrait(ITestCase test, string value) =>
+        test.Traits.TryGetValue("run", out var values) && values.Contains(value);
 
     /// <summary>
     /// Lazily claims the test classes that no other runner has claimed. Slow classes, marked <c>[Trait("run",
     /// "first")]</c>, come first and the rest follow by descending size, so that the runners finish at about the same
     /// time.
     /// </summary>
-    private static IEnumerable<IEnumerable<ITestCase>> Share(IEnumerable<ITestCase> cases, string folder) =>
+    private static IEnumerable<IEnumerable<ITestCase>> ClaimTestClasses(IEnumerable<ITestCase> cases, string folder) =>
         cases
             .GroupBy(c => c.TestMethod.TestClass.Class.Name)
-            .OrderByDescending(g => g.Any(c => Runs(c, "first")))
+            .OrderByDescending(g => g.Any(c => HasRunTrait(c, "first")))
             .ThenByDescending(g => g.Count())
             .ThenBy(g => g.Key, StringComparer.Ordinal)
             .Where(g => MakeDirectory(Path.Combine(folder, g.Key), 0x1C0) == 0);
@@ -95,7 +95,7 @@ internal static class Runner
         public void SetValue<TValue>(string name, TValue value) => _values[name] = value;
     }
 
-    private sealed class Discovered : LongLivedMarshalByRefObject, IMessageSink, IDisposable
+    private sealed class DiscoverySink : LongLivedMarshalByRefObject, IMessageSink, IDisposable
     {
         public List<ITestCase> Cases { get; } = [];
 
@@ -113,7 +113,7 @@ internal static class Runner
         public void Dispose() => Done.Dispose();
     }
 
-    private sealed class Results : LongLivedMarshalByRefObject, IMessageSink, IDisposable
+    private sealed class ResultSink : LongLivedMarshalByRefObject, IMessageSink, IDisposable
     {
         private readonly Lock _lock = new();
 
@@ -133,13 +133,13 @@ internal static class Runner
         public bool OnMessage(IMessageSinkMessage message)
         {
             lock (_lock)
-                Count(message);
+                RecordResult(message);
             return true;
         }
 
         public void Dispose() => Done.Dispose();
 
-        private void Count(IMessageSinkMessage message)
+        private void RecordResult(IMessageSinkMessage message)
         {
             switch (message)
             {

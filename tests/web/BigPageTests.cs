@@ -9,9 +9,9 @@ namespace IpvlanActors.Tests.Web;
 
 /// <summary>Tests the web page with 200 hosts and 5,000 endpoints, including examples of each failure state.</summary>
 [Collection(BrowserCollection.Name)]
-public sealed class BigPageTests(Browser browser, InventedCluster cluster) : IClassFixture<InventedCluster>
+public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IClassFixture<SyntheticCluster>
 {
-    private const int MostElements = 6000;
+    private const int MaxElements = 6000;
 
     private static readonly (string Host, string Why)[] Reasons =
     [
@@ -33,10 +33,10 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
             .ToContainTextAsync("h1 reaches 191 of 197 hosts that advertise routes; 2 uncertain; 4 unreachable");
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("5,000");
         Assert.Equal(
-            (InventedCluster.Hosts + 1).ToString(CultureInfo.InvariantCulture),
+            (SyntheticCluster.Hosts + 1).ToString(CultureInfo.InvariantCulture),
             await page.Locator("#reach").GetAttributeAsync("aria-rowcount")
         );
-        Assert.InRange(await page.Locator("*").CountAsync(), 500, MostElements);
+        Assert.InRange(await page.Locator("*").CountAsync(), 500, MaxElements);
 
         await page.Locator("#list").EvaluateAsync("list => { list.scrollTop = list.scrollHeight; }");
         await Expect(page.Locator("#list")).ToContainTextAsync("c4999");
@@ -64,17 +64,17 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     public async Task Reachability_reasons_are_accessible_by_keyboard()
     {
         var page = await browser.Open(cluster.Address);
-        foreach (var (host, why) in Reasons)
+        foreach (var (host, reason) in Reasons)
         {
             await page.Keyboard.PressAsync("/");
             await page.Keyboard.PressAsync("Control+A");
             await page.Keyboard.TypeAsync(host);
             await Expect(page.Locator("#reach [role=rowheader]").First).ToContainTextAsync(host);
             await page.Locator("#reach").FocusAsync();
-            await GoTo(page, host);
-            Assert.Contains($"{host} in net-0: {why}", await Text(page, "#why"), StringComparison.Ordinal);
+            await SelectHostCell(page, host);
+            Assert.Contains($"{host} in net-0: {reason}", await GetText(page, "#why"), StringComparison.Ordinal);
             var active = await page.Locator("#reach").GetAttributeAsync("aria-activedescendant");
-            Assert.Contains(why.Split(' ')[0], await Text(page, $"[id='{active}']"), StringComparison.Ordinal);
+            Assert.Contains(reason.Split(' ')[0], await GetText(page, $"[id='{active}']"), StringComparison.Ordinal);
         }
 
         await page.Keyboard.PressAsync("Enter");
@@ -109,10 +109,10 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     [BrowserFact]
     public async Task HTML_in_a_host_name_is_rendered_as_text()
     {
-        cluster.Rename(12, InventedCluster.Evil);
+        cluster.Rename(12, SyntheticCluster.XssPayload);
         try
         {
-            await IsText();
+            await AssertHostNameIsEscaped();
         }
         finally
         {
@@ -120,7 +120,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
         }
     }
 
-    private async Task IsText()
+    private async Task AssertHostNameIsEscaped()
     {
         var page = await browser.Open(cluster.Address);
         var (dialogs, scripts) = (0, await page.Locator("script").CountAsync());
@@ -131,9 +131,9 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
         };
         await page.FillAsync("#search", "onerror");
         await Expect(page.Locator("#reach [role=rowheader]")).ToHaveCountAsync(1);
-        await Expect(page.Locator("#reach [role=rowheader]")).ToContainTextAsync(InventedCluster.Evil);
+        await Expect(page.Locator("#reach [role=rowheader]")).ToContainTextAsync(SyntheticCluster.XssPayload);
         await page.Locator("#reach [role=rowheader]").ClickAsync();
-        await Expect(page.Locator("#detail-title")).ToHaveTextAsync(InventedCluster.Evil);
+        await Expect(page.Locator("#detail-title")).ToHaveTextAsync(SyntheticCluster.XssPayload);
         Assert.Equal(
             (0, scripts, 0),
             (dialogs, await page.Locator("script").CountAsync(), await page.Locator("img").CountAsync())
@@ -147,7 +147,8 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
         await Expect(page.Locator("#live")).ToContainTextAsync("4 unreachable");
         await page.EvaluateAsync(
             "() => { window.heard = []; new MutationObserver(() => "
-                + "heard.push(document.getElementById('live').textContent)).observe(document.getElementById('live'), { childList: true }); }"
+                + "heard.push(document.getElementById('live').textContent)).observe(document.getElementById('live'), "
+                + "{ childList: true }); }"
         );
         foreach (var host in Enumerable.Range(30, 5))
             cluster.SetDead(host, true);
@@ -164,15 +165,15 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     [InlineData(ColorScheme.Dark)]
     public async Task Axe_reports_no_violations_in_either_colour_scheme(ColorScheme scheme)
     {
-        var page = await browser.Open(cluster.Address, scheme, isBare: true);
-        await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.Pictures, $"big-{scheme}.png") });
+        var page = await browser.Open(cluster.Address, scheme, bypassCsp: true);
+        await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.ScreenshotDirectory, $"big-{scheme}.png") });
         await page.FillAsync("#search", "h7"); // Keep a few items of each kind; a full scan takes a minute.
         await page.Locator("#problems summary").ClickAsync();
         await page.Locator(".legend summary").ClickAsync();
         await page.ClickAsync("#tab-routes");
         await page.Locator("#reach [role=rowheader]").First.ClickAsync();
         await Expect(page.Locator("#detail-title")).ToHaveTextAsync("h7");
-        await Nothing(page);
+        await AssertNoAxeViolations(page);
     }
 
     [BrowserTheory]
@@ -180,7 +181,7 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     [InlineData(ColorScheme.Dark)]
     public async Task Small_cluster_shows_reachability_as_text_without_the_map(ColorScheme scheme)
     {
-        var small = new InventedCluster(hosts: 11, endpoints: 60);
+        var small = new SyntheticCluster(hosts: 11, endpoints: 60);
         await small.InitializeAsync();
         try
         {
@@ -188,7 +189,9 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
             await Expect(page.Locator("#map")).ToBeHiddenAsync();
             await Expect(page.Locator("#reach [role=row]", new() { HasTextString = "h3" }).First)
                 .ToContainTextAsync("withdrawn");
-            await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.Pictures, $"small-{scheme}.png") });
+            await page.ScreenshotAsync(
+                new() { Path = Path.Combine(Browser.ScreenshotDirectory, $"small-{scheme}.png") }
+            );
         }
         finally
         {
@@ -197,16 +200,16 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
     }
 
     /// <summary>Uses the arrow keys to select the host's row and the first multi-host network.</summary>
-    private static async Task GoTo(IPage page, string host)
+    private static async Task SelectHostCell(IPage page, string host)
     {
         await page.Keyboard.PressAsync("Control+Home");
         for (
             var row = 0;
-            await Text(page, "#why") is var text && !text.StartsWith($"{host} at ", StringComparison.Ordinal);
+            await GetText(page, "#why") is var text && !text.StartsWith($"{host} at ", StringComparison.Ordinal);
             row++
         )
         {
-            Assert.True(row < InventedCluster.Hosts, text);
+            Assert.True(row < SyntheticCluster.Hosts, text);
             await page.Keyboard.PressAsync("ArrowDown");
         }
 
@@ -214,20 +217,20 @@ public sealed class BigPageTests(Browser browser, InventedCluster cluster) : ICl
             await page.Keyboard.PressAsync("ArrowRight");
     }
 
-    private static async Task Nothing(IPage page)
+    private static async Task AssertNoAxeViolations(IPage page)
     {
-        var found = await page.RunAxe();
+        var result = await page.RunAxe();
         Assert.True(
-            found.Violations.Length == 0,
+            result.Violations.Length == 0,
             string.Join(
                 "\n",
-                found.Violations.Select(v =>
+                result.Violations.Select(v =>
                     $"{v.Id}: {v.Help}: {string.Join(" | ", v.Nodes.Take(3).Select(n => n.Html))}"
                 )
             )
         );
     }
 
-    private static async Task<string> Text(IPage page, string selector) =>
+    private static async Task<string> GetText(IPage page, string selector) =>
         await page.Locator(selector).TextContentAsync() ?? "";
 }

@@ -14,21 +14,21 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
 {
     private static readonly (string, string)[] L3 = [("parent", "eth0"), ("ipvlan_mode", "l3")];
     private readonly TestHost _host = new();
-    private readonly WebListener _door = new();
+    private readonly WebListener _listener = new();
     private TestNode _node = null!;
 
     public Task InitializeAsync() => Start();
 
     public async Task DisposeAsync()
     {
-        await _door.DisposeAsync();
+        await _listener.DisposeAsync();
         await _host.DisposeAsync();
     }
 
     [BrowserFact]
     public async Task Page_shows_new_networks_and_endpoints_without_a_reload()
     {
-        var page = await browser.Open(_door.Address);
+        var page = await browser.Open(_listener.Address);
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("0");
 
         await _node.Create("web", "10.1.0.0/24", L3);
@@ -47,7 +47,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
-        var page = await browser.Open(_door.Address);
+        var page = await browser.Open(_listener.Address);
         await page.Locator("#list [role=rowheader]").First.ClickAsync();
 
         await Expect(page.Locator("#detail-title")).ToHaveTextAsync("c1");
@@ -58,7 +58,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         await Expect(page.Locator(".state", new() { HasTextString = "/run/netns/c1" })).ToHaveCountAsync(0);
         await page.Locator("#at").PressAsync("Home");
         await Expect(page.Locator("#at-what")).ToContainTextAsync("initial state");
-        await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.Pictures, "journal.png") });
+        await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.ScreenshotDirectory, "journal.png") });
     }
 
     [BrowserFact]
@@ -66,10 +66,10 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     {
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
-        var page = await browser.Open(_door.Address);
+        var page = await browser.Open(_listener.Address);
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("1");
 
-        await _door.Close();
+        await _listener.Close();
         await Expect(page.Locator("#connection")).ToContainTextAsync("disconnected since");
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("1");
         await Start();
@@ -82,24 +82,26 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Page_loads_only_same_origin_resources_and_supports_ETag_caching()
     {
-        var page = await browser.Open(_door.Address);
-        var asked = new List<string>();
-        page.Request += (_, request) => asked.Add(request.Url);
+        var page = await browser.Open(_listener.Address);
+        var requestedUrls = new List<string>();
+        page.Request += (_, request) => requestedUrls.Add(request.Url);
         await page.ReloadAsync();
         await page.WaitForSelectorAsync("body.is-drawn");
-        Assert.True(asked.Count > 10);
-        Assert.All(asked, url => Assert.StartsWith(_door.Address.ToString(), url, StringComparison.Ordinal));
+        Assert.True(requestedUrls.Count > 10);
+        Assert.All(requestedUrls, url =>
+            Assert.StartsWith(_listener.Address.ToString(), url, StringComparison.Ordinal)
+        );
 
-        using var http = new HttpClient { BaseAddress = _door.Address };
+        using var http = new HttpClient { BaseAddress = _listener.Address };
         using var first = await http.GetAsync("/");
         Assert.Contains(
             "default-src 'none'",
             first.Headers.GetValues("Content-Security-Policy").Single(),
             StringComparison.Ordinal
         );
-        using var again = new HttpRequestMessage(HttpMethod.Get, "/");
-        again.Headers.IfNoneMatch.Add(first.Headers.ETag!);
-        Assert.Equal(HttpStatusCode.NotModified, (await http.SendAsync(again)).StatusCode);
+        using var conditionalRequest = new HttpRequestMessage(HttpMethod.Get, "/");
+        conditionalRequest.Headers.IfNoneMatch.Add(first.Headers.ETag!);
+        Assert.Equal(HttpStatusCode.NotModified, (await http.SendAsync(conditionalRequest)).StatusCode);
         Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync("/page/nothing.js")).StatusCode);
     }
 
@@ -107,8 +109,8 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Bidirectional_control_characters_are_replaced_in_displayed_text()
     {
-        var page = await browser.Open(_door.Address);
-        var shown = await page.EvaluateAsync<string>(
+        var page = await browser.Open(_listener.Address);
+        var html = await page.EvaluateAsync<string>(
             """
             async () => {
               const { el, setText } = await import('/page/dom.js');
@@ -118,27 +120,27 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
             }
             """
         );
-        Assert.Equal("<p title=\"a?b\">c?d</p><p>e?f</p>", shown);
+        Assert.Equal("<p title=\"a?b\">c?d</p><p>e?f</p>", html);
     }
 
     [BrowserFact]
     public async Task Selected_colour_scheme_persists_across_reloads()
     {
-        var page = await browser.Open(_door.Address);
-        var light = await Paper(page);
+        var page = await browser.Open(_listener.Address);
+        var light = await GetBackgroundColour(page);
         await page.SelectOptionAsync("#theme", "dark");
-        Assert.NotEqual(light, await Paper(page));
+        Assert.NotEqual(light, await GetBackgroundColour(page));
         await page.ReloadAsync();
         Assert.Equal("dark", await page.Locator("html").GetAttributeAsync("data-theme"));
     }
 
-    private static Task<string> Paper(IPage page) =>
+    private static Task<string> GetBackgroundColour(IPage page) =>
         page.EvaluateAsync<string>("getComputedStyle(document.documentElement).backgroundColor");
 
     private async Task Start()
     {
         _node = await _host.Start();
-        await _door.Open(
+        await _listener.Open(
             new Node(_node.System, _node.Context, _node.Commands, _node.View.Host.Incarnation),
             Path.GetDirectoryName(_host.Journal)!
         );

@@ -93,8 +93,8 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
         try
         {
             return RequiresRole && PeerCertificate.Of(certificate).Role == CertificateRole.None
-                ? $"certificate {GetCommonName(certificate)} has no role, but ipvland.security.tls.require-role is set. Renew "
-                    + "it with 'ipvland certs --renew'."
+                ? $"certificate {GetCommonName(certificate)} has no role, but ipvland.security.tls.require-role is "
+                    + "set. Renew it with 'ipvland certs --renew'."
                 : null;
         }
         catch (CredentialsException e)
@@ -120,8 +120,8 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
 
         if (!presented.MayBeHost)
         {
-            return $"certificate {presented.Name} has the {presented.Role.ToString().ToLowerInvariant()} role, but the host "
-                + "role is required to accept connections.";
+            return $"certificate {presented.Name} has the {presented.Role.ToString().ToLowerInvariant()} role, but the "
+                + "host role is required to accept connections.";
         }
 
         peers.AddHost(Address.Parse(peer), presented);
@@ -133,17 +133,17 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
         {
             X509ChainStatusFlags.NotTimeValid =>
                 $"certificate {GetCommonName(certificate)} (valid from {FormatTime(certificate.NotBefore)} to "
-                    + $"{FormatTime(certificate.NotAfter)}) or its CA has expired or is not yet valid. Renew it, or correct "
-                    + "this host's clock.",
+                    + $"{FormatTime(certificate.NotAfter)}) or its CA has expired or is not yet valid. Renew it, or "
+                    + "correct this host's clock.",
             X509ChainStatusFlags.PartialChain
             or X509ChainStatusFlags.UntrustedRoot
             or X509ChainStatusFlags.NotSignatureValid => $"certificate {GetCommonName(certificate)} is signed by "
                 + $"{certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: true)}, but this host trusts "
-                + $"{string.Join(", ", Authorities.Select(GetCommonName))}. All hosts must use the same CA. Check which one is "
-                + "the cluster's CA.",
+                + $"{string.Join(", ", Authorities.Select(GetCommonName))}. All hosts must use the same CA. Check "
+                + "which one is the cluster's CA.",
             X509ChainStatusFlags.NotValidForUsage =>
-                $"certificate {GetCommonName(certificate)} has the wrong extended key usage. It must allow both server and "
-                    + "client authentication.",
+                $"certificate {GetCommonName(certificate)} has the wrong extended key usage. It must allow both server "
+                    + "and client authentication.",
             _ => $"certificate {GetCommonName(certificate)} is invalid: {status}.",
         };
 

@@ -91,7 +91,8 @@ public readonly record struct GivenRoute(Prefix Destination, Ip? Via)
     public override string ToString() =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{Destination}{(Via is { } via ? $" via {via}" : "")}{FormatAttribute("metric", Metric)}{FormatAttribute("mtu", Mtu)}"
+            $"{Destination}{(Via is { } via ? $" via {via}" : "")}{FormatAttribute("metric", Metric)}"
+                + $"{FormatAttribute("mtu", Mtu)}"
                 + $"{FormatAttribute("advmss", AdvMss)}{FormatAttribute("table", Table)}"
         );
 

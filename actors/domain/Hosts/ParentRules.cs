@@ -265,7 +265,8 @@ public static class ParentRules
         {
             return Refuse(
                 RefusalCodes.ParentInUse,
-                $"parent {text}: VLAN {id} on {baseName} already exists as {existingVlan.Name}. Use '-o parent={existingVlan.Name}'."
+                $"parent {text}: VLAN {id} on {baseName} already exists as {existingVlan.Name}. Use '-o "
+                    + $"parent={existingVlan.Name}'."
             );
         }
 

@@ -185,8 +185,8 @@ public static class AddressSelector
                 )
                 : new(
                     RefusalCodes.AddressElsewhere,
-                    $"address {address} is lent to host {lent.To}. Use a different address, or remove the endpoint that "
-                        + "uses it on that host."
+                    $"address {address} is lent to host {lent.To}. Use a different address, or remove the endpoint "
+                        + "that uses it on that host."
                 );
         }
 

@@ -34,7 +34,9 @@ public sealed record RecordLoan(Stamp Stamp, Ip Address, HostId To, long Epoch) 
 
 /// <summary>Allocates addresses for one endpoint.</summary>
 /// <param name="RequestedAddresses">One entry per address to allocate. See <see cref="RequestedAddresses"/>.</param>
-/// <param name="ExcludedAddresses">The host's own addresses. The kernel would silently allow a container to duplicate them.</param>
+/// <param name="ExcludedAddresses">
+/// The host's own addresses. The kernel would silently allow a container to duplicate them.
+/// </param>
 /// <param name="ExhaustedSubnets">Subnets for which the registry just reported no free block.</param>
 /// <param name="Cooldown">
 /// The delay before a released address is reallocated automatically, so that stale neighbour cache entries do not send

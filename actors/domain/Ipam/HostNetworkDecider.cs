@@ -168,8 +168,8 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
         {
             return Refuse(
                 RefusalCodes.EndpointExists,
-                $"endpoint {c.EndpointName} (id {existingId.Short}) already exists in network {state.Spec!.Name}. Use a "
-                    + "different name, or remove it first."
+                $"endpoint {c.EndpointName} (id {existingId.Short}) already exists in network {state.Spec!.Name}. Use "
+                    + "a different name, or remove it first."
             );
         }
 

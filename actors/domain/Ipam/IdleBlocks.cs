@@ -19,7 +19,9 @@ public static class IdleBlocks
     /// is not the host's last in the subnet, and enough addresses remain to avoid an immediate new claim. Unused loans
     /// always qualify.
     /// </summary>
-    /// <param name="exhaustedSubnets">Subnets without a free block. No spare is kept in these, because other hosts need it.</param>
+    /// <param name="exhaustedSubnets">
+    /// Subnets without a free block. No spare is kept in these, because other hosts need it.
+    /// </param>
     public static IEnumerable<Prefix> FindReleasable(
         HostNetworkState state,
         DateTimeOffset now,
@@ -79,7 +81,8 @@ public static class IdleBlocks
     private static double GetLowWaterMark(SubnetSpec subnet, HostNetworkState state)
     {
         var bits = subnet.Prefix.Family.BitWidth() - BlockPlan.GetPrefixLength(subnet, state.Spec!.Settings);
-        return bits < MinPreallocationBits ? 0 : Math.Max(1UL << Math.Min(bits - 2, 62), MinFreeAddresses); // a quarter of a block
+        // A quarter of a block.
+        return bits < MinPreallocationBits ? 0 : Math.Max(1UL << Math.Min(bits - 2, 62), MinFreeAddresses);
     }
 
     /// <summary>

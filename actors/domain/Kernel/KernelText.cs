@@ -37,10 +37,10 @@ public static class KernelText
     /// <summary>Returns the command that creates a slave in its namespace under its temporary name.</summary>
     public static string AddSlave(Slave slave) =>
         slave.IsParentInSandbox
-            ? $"ip{NetnsOption(slave.Sandbox)} link add link {slave.Parent} name {slave.TemporaryName} type ipvlan mode "
-                + $"{Format(slave.Mode)} {Format(slave.Flag)}"
-            : $"ip link add link {slave.Parent} name {slave.TemporaryName} netns {GetNamespaceName(slave.Sandbox)} type "
-                + $"ipvlan mode {Format(slave.Mode)} {Format(slave.Flag)}";
+            ? $"ip{NetnsOption(slave.Sandbox)} link add link {slave.Parent} name {slave.TemporaryName} type ipvlan "
+                + $"mode {Format(slave.Mode)} {Format(slave.Flag)}"
+            : $"ip link add link {slave.Parent} name {slave.TemporaryName} netns {GetNamespaceName(slave.Sandbox)} "
+                + $"type ipvlan mode {Format(slave.Mode)} {Format(slave.Flag)}";
 
     public static string ParentNotFound(Slave slave) =>
         slave.IsParentInSandbox
@@ -64,7 +64,8 @@ public static class KernelText
         slave.Bandwidth is null ? [] : [LimitEgress(slave), AddIngress(slave), LimitIngress(slave)];
 
     public static string LimitEgress(Slave slave) =>
-        $"tc{NetnsOption(slave.Sandbox)} qdisc replace dev {slave.Name} root tbf {Format(slave.Bandwidth?.Egress)} latency 50ms";
+        $"tc{NetnsOption(slave.Sandbox)} qdisc replace dev {slave.Name} root tbf {Format(slave.Bandwidth?.Egress)} "
+        + "latency 50ms";
 
     public static string AddIngress(Slave slave) =>
         $"tc{NetnsOption(slave.Sandbox)} qdisc add dev {slave.Name} ingress";

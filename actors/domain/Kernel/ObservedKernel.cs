@@ -93,7 +93,9 @@ public sealed record ObservedSandbox(Sandbox Sandbox, bool Exists, ImmutableArra
     /// <summary>Links that ipvland does not manage, excluding loopback. Usually empty.</summary>
     public ImmutableArray<ObservedLink> UnmanagedLinks { get; init; } = [];
 
-    /// <summary>The link in <see cref="UnmanagedLinks"/> that has the default route (IPv4 preferred), or null.</summary>
+    /// <summary>
+    /// The link in <see cref="UnmanagedLinks"/> that has the default route (IPv4 preferred), or null.
+    /// </summary>
     public LinkName? DefaultLink { get; init; }
 
     public ObservedLink? Link(LinkName name) =>

@@ -43,7 +43,8 @@ public static class NetworkComparison
         var (parent, actualParent) = (expected.Parents.ForHost(host), spec.Parents.ForHost(host));
         if (parent is not ("" or ParentChoice.Auto) && parent != actualParent)
         {
-            yield return $"has {(spec.IsIsolated ? "no parent" : $"parent {actualParent}")} on host {host}, but {parent} was "
+            yield return $"has {(spec.IsIsolated ? "no parent" : $"parent {actualParent}")} on host {host}, "
+                + $"but {parent} was "
                 + $"requested (for a per-host parent, create the network with '-o parent@{host}={parent}')";
         }
 

@@ -109,7 +109,8 @@ public sealed class NetworkOption(string key, string help)
     private Refusal Refuse(string name, string value, string allowedValues) =>
         new(
             RefusalCodes.OptionInvalid,
-            $"{FormatError?.Invoke(value) ?? $"invalid option {name}={value} (default: {DefaultText})"}. The value must be "
+            $"{FormatError?.Invoke(value) ?? $"invalid option {name}={value} (default: {DefaultText})"}. "
+                + "The value must be "
                 + $"{allowedValues}."
         );
 

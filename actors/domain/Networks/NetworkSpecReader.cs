@@ -87,7 +87,8 @@ public static class NetworkSpecReader
         {
             return new(
                 RefusalCodes.NameInvalid,
-                $"network name is too long: {request.Name.Length} characters (maximum {InputLimits.MaxNetworkNameLength})."
+                $"network name is too long: {request.Name.Length} characters (maximum "
+                    + $"{InputLimits.MaxNetworkNameLength})."
             );
         }
 
@@ -106,8 +107,8 @@ public static class NetworkSpecReader
             {
                 return new(
                     RefusalCodes.RequestInvalid,
-                    $"{listName}: too many values for network {request.Name}: {count} (maximum {InputLimits.MaxNetworkListItems}). "
-                        + "Split it into several networks."
+                    $"{listName}: too many values for network {request.Name}: {count} (maximum "
+                        + $"{InputLimits.MaxNetworkListItems}). Split it into several networks."
                 );
             }
         }
@@ -148,8 +149,8 @@ public static class NetworkSpecReader
             refusals.Add(
                 new(
                     RefusalCodes.NameInvalid,
-                    $"invalid network name '{name}'. It must consist of 1 to {InputLimits.MaxNetworkNameLength} letters, "
-                        + "digits, '_', '.' or '-', and start with a letter or digit."
+                    $"invalid network name '{name}'. It must consist of 1 to {InputLimits.MaxNetworkNameLength} "
+                        + "letters, digits, '_', '.' or '-', and start with a letter or digit."
                 )
             );
         }

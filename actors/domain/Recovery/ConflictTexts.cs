@@ -79,7 +79,8 @@ internal static class ConflictTexts
             id,
             [.. addresses.Select(Prefix.Single)],
             [host],
-            $"host {draft.GetHostName(host)} uses {FormatList(addresses.Select(a => a.ToString()))} in network {network}.",
+            $"host {draft.GetHostName(host)} uses {FormatList(addresses.Select(a => a.ToString()))} in network "
+                + $"{network}.",
             removed is null
                 ? "Stop those containers, or restore a backup with 'ipvland journal restore FILE'."
                 : $"Restore the network with 'ipvlanctl network recover {id.Short}', or remove the endpoints "

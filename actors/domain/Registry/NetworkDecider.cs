@@ -285,12 +285,12 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
 
     private static string FormatStaleRegistryError(ClaimBlock claim, NetworkState state) =>
         $"cannot allocate blocks in network {state.Spec!.Name}: the registry was restored from an outdated copy (it is "
-        + $"at epoch {state.LastEpoch}, but host {claim.Stamp.Host} has a claim from epoch {claim.LastSeenEpoch}). Restore the "
-        + "registry's latest journal.";
+        + $"at epoch {state.LastEpoch}, but host {claim.Stamp.Host} has a claim from epoch {claim.LastSeenEpoch}). "
+        + "Restore the registry's latest journal.";
 
     private static string FormatOwnedElsewhereError(Ip requested, Prefix block, HostId owner) =>
-        $"address {requested} is in block {block}, which is owned by host {owner}. Use an address outside that block, or "
-        + "start the container on that host.";
+        $"address {requested} is in block {block}, which is owned by host {owner}. Use an address outside that block, "
+        + "or start the container on that host.";
 
     private static string FormatExhaustedError(SubnetSpec subnet, DateTimeOffset? soonest, NetworkState state)
     {

@@ -146,8 +146,8 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
         {
             return Refuse(
                 RefusalCodes.NetworkExists,
-                $"network with name {spec.Name} already exists (id {existing.Short}). Use a different name, or remove that "
-                    + "network first."
+                $"network with name {spec.Name} already exists (id {existing.Short}). Use a different name, or remove "
+                    + "that network first."
             );
         }
 

@@ -7,7 +7,9 @@ namespace IpvlanActors.Domain.Routes;
 /// which works without the daemon. A hop is dead only if both fail, and recovers as soon as either succeeds.
 /// </summary>
 /// <param name="LostProbes">The number of consecutive lost probes.</param>
-/// <param name="NeighbourFailures">The number of consecutive checks in which neighbour resolution had no response.</param>
+/// <param name="NeighbourFailures">
+/// The number of consecutive checks in which neighbour resolution had no response.
+/// </param>
 /// <param name="IsProbePending">Whether a probe is outstanding.</param>
 /// <param name="IsDead">Whether the hop is down. Its routes are then withdrawn so that senders get an error.</param>
 public sealed record HopHealth(int LostProbes, int NeighbourFailures, bool IsProbePending, bool IsDead)

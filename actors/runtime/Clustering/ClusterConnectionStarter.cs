@@ -85,8 +85,8 @@ internal sealed class ClusterConnectionStarter(
     {
         _joinTarget = target;
         connection.Close(
-            $"the cluster has split, and the partition containing {target.Address.HostPort()} takes precedence. Joining "
-                + "that partition.",
+            $"the cluster has split, and the partition containing {target.Address.HostPort()} takes precedence. "
+                + "Joining that partition.",
             resetBackoff: true
         );
     }

@@ -99,7 +99,9 @@ public sealed record ChangeAccessRequest(Stamp Stamp, string Holder, bool IsRevo
 public sealed record AccessChanged(long Version) : IClusterMessage;
 
 /// <param name="Version">The catalogue version at the time of the reply.</param>
-/// <param name="LaterIncarnation">An equal or higher incarnation recorded for another instance of this host, or 0.</param>
+/// <param name="LaterIncarnation">
+/// An equal or higher incarnation recorded for another instance of this host, or 0.
+/// </param>
 /// <param name="At">The registry's clock time, or null if not reported. Informational only.</param>
 public sealed record HostKnown(HostId Host, long Version = 0, long LaterIncarnation = 0, DateTimeOffset? At = null)
     : IClusterMessage

@@ -110,8 +110,8 @@ public sealed class ClusterSupervisor(
                 break;
             case QuarantinedByPeer quarantined when _connection.IsOpen && Sender.Equals(_connection.Cluster!.Node):
                 _connection.Close(
-                    $"{quarantined.By.HostPort()} considered this host permanently down and removed it from the cluster. "
-                        + "Rejoining."
+                    $"{quarantined.By.HostPort()} considered this host permanently down and removed it from the "
+                        + "cluster. Rejoining."
                 );
                 break;
             case SeedsProbed or QuarantinedByPeer or ClusterTerminated:

@@ -16,8 +16,8 @@ internal sealed record PublishCatalogue(Catalogue Catalogue) : INoSerializationV
 
 /// <summary>
 /// Publishes this host's next hops and, if the registry runs here, the catalogue (<see cref="FeedPublisher"/>), and
-/// replicates other hosts' feeds (<see cref="FeedReplicas"/>). Changes go directly to all peers. Digests are gossiped, so
-/// that late joiners and partitioned hosts detect and request missed changes.
+/// replicates other hosts' feeds (<see cref="FeedReplicas"/>). Changes go directly to all peers. Digests are gossiped,
+/// so that late joiners and partitioned hosts detect and request missed changes.
 /// </summary>
 /// <param name="host">The actors in the host system that receive peer updates.</param>
 /// <param name="onCatalogue">Receives each new catalogue.</param>

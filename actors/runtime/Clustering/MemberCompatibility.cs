@@ -47,8 +47,9 @@ internal static class MemberCompatibility
         if (olderMember.ProtocolRole != self.ProtocolRole)
         {
             return "cluster protocol version or registry storage mismatch: this host uses "
-                + $"'{self.ProtocolRole ?? "none"}', but {olderMember.Address} uses '{olderMember.ProtocolRole ?? "none"}'. Use "
-                + "the same ipvland version and ipvland.registry.journal setting on all hosts.";
+                + $"'{self.ProtocolRole ?? "none"}', but {olderMember.Address} uses "
+                + $"'{olderMember.ProtocolRole ?? "none"}'. Use the same ipvland version and ipvland.registry.journal "
+                + "setting on all hosts.";
         }
 
         if (self.DatabaseId is { } store && olderMember.DatabaseId is { } other && store != other)
@@ -63,9 +64,9 @@ internal static class MemberCompatibility
             && self.Roles.Contains(MemberRoles.Registry)
             && olderMember.Roles.Contains(MemberRoles.Registry)
             && self.Promotion?.Supersedes(olderMember.Promotion) != true
-            ? $"this host and {olderMember.Address} both have ipvland.cluster.registry = true, but a SQLite registry can run "
-                + "on only one host. Set it to false on this host, or store the registry in PostgreSQL. If the other "
-                + "host is permanently gone, run 'ipvlanctl cluster forget HOST' on a cluster member."
+            ? $"this host and {olderMember.Address} both have ipvland.cluster.registry = true, but a SQLite registry "
+                + "can run on only one host. Set it to false on this host, or store the registry in PostgreSQL. If the "
+                + "other host is permanently gone, run 'ipvlanctl cluster forget HOST' on a cluster member."
             : null;
     }
 }

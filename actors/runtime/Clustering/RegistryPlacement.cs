@@ -69,8 +69,8 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         else
             host.Tell(new SetRegistryAllowed(IsAllowed: false));
         connection.Close(
-            $"{KnownMembers.HostPort(replaced.ReportedBy)} reports that another host has taken over the registry. Rejoining "
-                + "without the registry role.",
+            $"{KnownMembers.HostPort(replaced.ReportedBy)} reports that another host has taken over the registry. "
+                + "Rejoining without the registry role.",
             resetBackoff: true
         );
     }

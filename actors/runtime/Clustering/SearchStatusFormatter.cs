@@ -61,11 +61,11 @@ internal static class SearchStatusFormatter
                 + "'ipvlanctl cluster form' to create it now.";
         }
 
-        return $"this host is waiting to rejoin its cluster (since {since:yyyy-MM-dd HH:mm:ss}Z).{peerSummary} Containers "
-            + "keep running, and this host still allocates addresses from its own blocks. Start the missing hosts: "
-            + "re-forming the cluster requires a quorum (more than half of its hosts). If they are permanently gone, "
-            + "run 'ipvlanctl cluster forget HOST' here for each one, or 'ipvlanctl cluster form' to continue without "
-            + "them.";
+        return $"this host is waiting to rejoin its cluster (since {since:yyyy-MM-dd HH:mm:ss}Z).{peerSummary} "
+            + "Containers keep running, and this host still allocates addresses from its own blocks. Start the missing "
+            + "hosts: re-forming the cluster requires a quorum (more than half of its hosts). If they are permanently "
+            + "gone, run 'ipvlanctl cluster forget HOST' here for each one, or 'ipvlanctl cluster form' to continue "
+            + "without them.";
     }
 
     /// <summary>Explains why a host that is configured to run the registry is waiting to join.</summary>

@@ -27,7 +27,9 @@ internal sealed class CommandAdmission
     /// <summary>Removals free resources, so they neither wait behind other commands nor need free memory.</summary>
     private readonly ConcurrencyLimit _removals = new("removals", MaxConcurrent, MaxQueued, maxMemoryFraction: 1);
 
-    /// <param name="cancellationToken">Cancelled when the client disconnects. A queued command is then not started.</param>
+    /// <param name="cancellationToken">
+    /// Cancelled when the client disconnects. A queued command is then not started.
+    /// </param>
     public async Task<object> Run(INodeCommand command, Func<Task<object>> handle, CancellationToken cancellationToken)
     {
         if (GetLimit(command) is not { } limit)

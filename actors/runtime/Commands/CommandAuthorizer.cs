@@ -32,8 +32,8 @@ internal sealed class CommandAuthorizer(ReadModels models)
             ? notFound
             : new(
                 RefusalCodes.Forbidden,
-                $"{principal.Name} may only change networks named {string.Join(" or ", principal.Networks)}. Use a token or "
-                    + "certificate with access to this network."
+                $"{principal.Name} may only change networks named {string.Join(" or ", principal.Networks)}. Use a "
+                    + "token or certificate with access to this network."
             );
     }
 

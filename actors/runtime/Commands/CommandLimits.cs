@@ -94,8 +94,8 @@ internal static class CommandLimits
         return values.FirstOrDefault(t => t.Length > InputLimits.MaxAddressLength) is { } text
             ? new(
                 code,
-                $"{fieldName}: an entry is too long ({text.Length} characters, maximum {InputLimits.MaxAddressLength}). Use a "
-                    + "value such as 10.1.0.9 or 10.0.0.0/8."
+                $"{fieldName}: an entry is too long ({text.Length} characters, maximum "
+                    + $"{InputLimits.MaxAddressLength}). Use a value such as 10.1.0.9 or 10.0.0.0/8."
             )
             : null;
     }

@@ -57,7 +57,8 @@ internal sealed class CreateNetworkHandler(
                 rollbackFailure with
                 {
                     Text =
-                        $"Network {spec.Name} still exists because rolling back its creation failed: {rollbackFailure.Text}",
+                        $"Network {spec.Name} still exists because rolling back its creation failed: "
+                        + $"{rollbackFailure.Text}",
                 },
             ])
             : new Refused(reason);

@@ -24,8 +24,8 @@ internal static class EndpointRequestReader
             refusals.Add(
                 new(
                     RefusalCodes.NameInvalid,
-                    $"invalid endpoint name '{name}'. Use 1 to {InputLimits.MaxEndpointNameLength} letters, digits, '_', '.' "
-                        + "or '-', starting with a letter or digit."
+                    $"invalid endpoint name '{name}'. Use 1 to {InputLimits.MaxEndpointNameLength} letters, digits, "
+                        + "'_', '.' or '-', starting with a letter or digit."
                 )
             );
         }

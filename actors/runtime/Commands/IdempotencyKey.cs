@@ -23,8 +23,8 @@ internal readonly record struct IdempotencyKey(string Key, string Request)
             ? null
             : new(
                 RefusalCodes.KeyInvalid,
-                $"invalid idempotency key ({key.Length} characters): it must be 1 to {InputLimits.MaxKeyLength} printable "
-                    + "ASCII characters. For example, use a new GUID for each request."
+                $"invalid idempotency key ({key.Length} characters): it must be 1 to {InputLimits.MaxKeyLength} "
+                    + "printable ASCII characters. For example, use a new GUID for each request."
             );
 
     /// <param name="request">The whole request, serialized as a string.</param>

@@ -108,8 +108,8 @@ internal sealed class IdempotentCommands(
         new(
             new Refusal(
                 RefusalCodes.KeyReused,
-                $"idempotency key '{key}' was already used for {resource} by a different request. Use a new key for each "
-                    + "new request."
+                $"idempotency key '{key}' was already used for {resource} by a different request. Use a new key for "
+                    + "each new request."
             )
         );
 

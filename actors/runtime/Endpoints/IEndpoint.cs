@@ -17,7 +17,10 @@ internal interface IEndpoint
     /// <summary>The state including pending writes. Commands are validated against it.</summary>
     EndpointState PendingState { get; }
 
-    /// <summary>Starts an operation. Requests are stashed until <see cref="CompleteOperation"/> or <see cref="CompleteRemoval"/>.</summary>
+    /// <summary>
+    /// Starts an operation. Requests are stashed until <see cref="CompleteOperation"/> or
+    /// <see cref="CompleteRemoval"/>.
+    /// </summary>
     void BeginOperation();
 
     /// <summary>

@@ -15,7 +15,8 @@ internal static class KernelRefusal
             ),
             FaultClass.Exists => new(
                 RefusalCodes.InterfaceExists,
-                $"{fault.Text}: {fault.SuggestedFix ?? "remove the conflicting link or route, or use another --ifname."}"
+                $"{fault.Text}: "
+                    + $"{fault.SuggestedFix ?? "remove the conflicting link or route, or use another --ifname."}"
             ),
             FaultClass.Unsupported => new(
                 RefusalCodes.KernelLacks,

@@ -52,8 +52,8 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.StoppingStrategy;
 
     /// <summary>
-    /// Decides a command. <paramref name="callback"/> receives the error, or null, once all events that the result depends
-    /// on are persisted. It runs synchronously only if there is nothing to write.
+    /// Decides a command. <paramref name="callback"/> receives the error, or null, once all events that the result
+    /// depends on are persisted. It runs synchronously only if there is nothing to write.
     /// </summary>
     /// <returns>Whether the command was accepted.</returns>
     protected bool Decide(TCommand command, Action<Refusal?> callback)

@@ -92,8 +92,8 @@ internal static class ClusterConditions
             yield return Error(
                 HealthCodes.HostDuplicated,
                 $"the member at {member.Address} is ignored because it has the same host ID as "
-                    + $"{NodeProblems.GetMemberName(member, models)} at {member.OlderDuplicate}. Its data directory was copied from that "
-                    + "host",
+                    + $"{NodeProblems.GetMemberName(member, models)} at {member.OlderDuplicate}. Its data directory "
+                    + "was copied from that host",
                 $"Stop ipvland at {member.Address}."
             );
         }

@@ -41,8 +41,9 @@ internal static class NetworkConditions
                     : "";
                 yield return Error(
                     HealthCodes.AddressInUse,
-                    $"address {address} of network {network.Spec!.Name} is in use by another machine{macSuffix}, so it stays "
-                        + $"reserved. Its block previously belonged to {models.Catalogue.Current.HostName(lent.To)}",
+                    $"address {address} of network {network.Spec!.Name} is in use by another machine{macSuffix}, so it "
+                        + "stays reserved. Its block previously belonged to "
+                        + $"{models.Catalogue.Current.HostName(lent.To)}",
                     "Remove the container that still uses the address on that host, or reconnect it to the network."
                 );
             }

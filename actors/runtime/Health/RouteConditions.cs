@@ -60,7 +60,8 @@ internal static class RouteConditions
         {
             yield return Error(
                 HealthCodes.RouteRejected,
-                $"route {block} to host {models.Catalogue.Current.HostName(owner)} was rejected: {verdict.Rejection!.Reason}"
+                $"route {block} to host {models.Catalogue.Current.HostName(owner)} was rejected: "
+                    + $"{verdict.Rejection!.Reason}"
             );
         }
     }

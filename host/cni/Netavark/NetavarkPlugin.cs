@@ -168,8 +168,9 @@ internal sealed class NetavarkPlugin
     private void WarnAboutPortMappings(PodmanContainer container, EndpointDetail joined) =>
         _environment.Warnings.Write(
             Encoding.UTF8.GetBytes(
-                $"ipvland: -p {PrintableText.Sanitize(container.PortMappings)} has no effect in network {joined.Network}. "
-                    + $"Connect directly to the container's own ports at {joined.Addresses[0].Split('/')[0]}\n"
+                $"ipvland: -p {PrintableText.Sanitize(container.PortMappings)} has no effect in network "
+                    + $"{joined.Network}. Connect directly to the container's own ports at "
+                    + $"{joined.Addresses[0].Split('/')[0]}\n"
             )
         );
 

@@ -126,8 +126,8 @@ internal sealed class PodmanContainer
         {
             throw new CniException(
                 CniCode.Unsupported,
-                $"--network {_network.ReadString("name")}:{unknown}=...: unknown option '{unknown}'. Only {RouteOption} and "
-                    + "Podman's built-in options are supported"
+                $"--network {_network.ReadString("name")}:{unknown}=...: unknown option '{unknown}'. Only "
+                    + $"{RouteOption} and Podman's built-in options are supported"
             );
         }
 

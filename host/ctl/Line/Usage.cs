@@ -76,7 +76,8 @@ internal static class Usage
         if (parsed.UnmatchedTokens.Count > 0 && error.Message.StartsWith("Unrecognized", StringComparison.Ordinal))
         {
             return command.Subcommands.Count > 0
-                ? $"unknown command: {parsed.UnmatchedTokens[0]}{CommandSuggestions.ForCommand(parsed.UnmatchedTokens[0], command)}"
+                ? "unknown command: "
+                    + $"{parsed.UnmatchedTokens[0]}{CommandSuggestions.ForCommand(parsed.UnmatchedTokens[0], command)}"
                 : $"unexpected argument: {error.Message.Split('\'')[1]}. Usage: {FormatSynopsis(command)}";
         }
 

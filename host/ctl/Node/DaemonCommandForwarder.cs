@@ -16,8 +16,8 @@ internal static class DaemonCommandForwarder
         if (FindDaemon(session) is not { } daemon)
         {
             return session.ReportError(
-                $"this command requires {DaemonProgram.Name}, which was not found in {session.Environment.BinaryDirectory} or PATH. "
-                    + "Install it in the same directory as ipvlanctl",
+                $"this command requires {DaemonProgram.Name}, which was not found in "
+                    + $"{session.Environment.BinaryDirectory} or PATH. Install it in the same directory as ipvlanctl",
                 "no-ipvland",
                 ExitCode.Refused
             );

@@ -91,7 +91,8 @@ internal static class ClusterChecks
         foreach (var duplicates in hosts.GroupBy(h => h.Value.Name, StringComparer.Ordinal).Where(g => g.Count() > 1))
         {
             var text =
-                $"{duplicates.Count()} hosts are named {duplicates.Key}, so parent@{duplicates.Key} applies to all of them";
+                $"{duplicates.Count()} hosts are named {duplicates.Key}, so parent@{duplicates.Key} applies to all of "
+                + "them";
             var unreachable = duplicates
                 .Where(h => !models.Cluster.Current.Members.Any(m => m.Host == h.Key && m.Reachable))
                 .Select(h => h.Key.ToString())
@@ -103,8 +104,8 @@ internal static class ClusterChecks
                     ? "Set a unique ipvland.host.name on each host."
                     : "If these are different machines, set a unique ipvland.host.name on each. If one was reinstalled "
                         + "or lost its data directory, remove its old, unreachable identity with 'ipvlanctl cluster "
-                        + $"forget {unreachable[0]}'. Its address blocks, which containers may still use, then move to the "
-                        + $"running {duplicates.Key}."
+                        + $"forget {unreachable[0]}'. Its address blocks, which containers may still use, then move to "
+                        + $"the running {duplicates.Key}."
             );
         }
     }
@@ -147,8 +148,8 @@ internal static class ClusterChecks
 
         var name = NodeProblems.GetMemberName(registry, models);
         var skew =
-            $"{FormatDuration(offset.Ahead.Duration())} {(offset.Ahead > TimeSpan.Zero ? "behind" : "ahead of")} that of "
-            + $"{name}, where the registry runs";
+            $"{FormatDuration(offset.Ahead.Duration())} {(offset.Ahead > TimeSpan.Zero ? "behind" : "ahead of")} that "
+            + $"of {name}, where the registry runs";
         yield return offset.Exceeds(MaxClockSkew)
             ? Finding.Warning(
                 "clock",
@@ -159,7 +160,8 @@ internal static class ClusterChecks
             )
             : Finding.Passed(
                 "clock",
-                $"this host's clock is within {FormatDuration(offset.Ahead.Duration() + (offset.RoundTrip / 2))} of {name}'s"
+                $"this host's clock is within {FormatDuration(offset.Ahead.Duration() + (offset.RoundTrip / 2))} of "
+                    + $"{name}'s"
             );
     }
 
@@ -186,7 +188,8 @@ internal static class ClusterChecks
             : remaining < ExpiryWarningPeriod
                 ? Finding.Warning(
                     "api",
-                    $"the API certificate for {api.Bind}:{api.Port} is valid for another {(int)remaining.TotalDays} days",
+                    $"the API certificate for {api.Bind}:{api.Port} is valid for another {(int)remaining.TotalDays} "
+                        + "days",
                     Advice
                 )
             : Finding.Passed(

@@ -74,8 +74,10 @@ internal static class LinkChecks
         {
             yield return Finding.Error(
                 "parent",
-                $"parent {link.Name} of {FormatNames(networks)} is a port of {master.Name}, which intercepts its packets",
-                $"Either {ParentRules.SuggestAlternative(link.Name, master)}, or run 'ip link set {link.Name} nomaster'."
+                $"parent {link.Name} of {FormatNames(networks)} is a port of {master.Name}, which intercepts its "
+                    + "packets",
+                $"Either {ParentRules.SuggestAlternative(link.Name, master)}, or run 'ip link set {link.Name} "
+                    + "nomaster'."
             );
         }
 
@@ -163,8 +165,8 @@ internal static class LinkChecks
         {
             yield return Finding.Warning(
                 "default-route",
-                $"this host's IPv4 default route uses {defaultLinks[0]}, not {parent}, so containers in {FormatNames(routed)} can "
-                    + $"only reach IPv4 destinations that have a route on {parent}",
+                $"this host's IPv4 default route uses {defaultLinks[0]}, not {parent}, so containers in "
+                    + $"{FormatNames(routed)} can only reach IPv4 destinations that have a route on {parent}",
                 $"If {parent} has a router, run 'ip route add default via ROUTER dev {parent} metric 1000'. The host "
                     + "keeps using its current default route. Otherwise re-create the network with another parent or "
                     + "with '-o default_route=no'."

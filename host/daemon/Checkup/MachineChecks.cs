@@ -83,7 +83,8 @@ internal static class MachineChecks
         {
             yield return Finding.Warning(
                 "journal",
-                $"{data} is on {type} at {mountPoint}, where file locks and fsync are less reliable than on a local disk",
+                $"{data} is on {type} at {mountPoint}, where file locks and fsync are less reliable than on a local "
+                    + "disk",
                 "Set ipvland.data to a directory on a local disk. To store the registry remotely, use PostgreSQL."
             );
         }
@@ -168,8 +169,8 @@ internal static class MachineChecks
             yield return Finding.Warning(
                 "ipv6-routes",
                 $"Linux {release} is limited to {max} IPv6 routes, including those that the kernel creates",
-                $"Run 'sysctl net.ipv6.route.max_size={FormatNumber(MinIpv6RouteLimit * 8)}', or upgrade to Linux 6.3 or later, "
-                    + "which has no such limit."
+                $"Run 'sysctl net.ipv6.route.max_size={FormatNumber(MinIpv6RouteLimit * 8)}', or upgrade to Linux 6.3 "
+                    + "or later, which has no such limit."
             );
         }
     }
@@ -233,8 +234,8 @@ internal static class MachineChecks
             yield return Finding.Warning(
                 "rp_filter",
                 $"new containers inherit net.ipv4.conf.{scope}.rp_filter = 1. Containers in several networks "
-                    + $"({string.Join(", ", multihomed.Take(3))}{(multihomed.Count > 3 ? ", ..." : "")}) then drop routed "
-                    + "packets that do not arrive on the network of their default route",
+                    + $"({string.Join(", ", multihomed.Take(3))}{(multihomed.Count > 3 ? ", ..." : "")}) then drop "
+                    + "routed packets that do not arrive on the network of their default route",
                 "Run 'sysctl net.ipv4.conf.all.rp_filter=2' before starting the containers, or use 'docker run "
                     + "--sysctl net.ipv4.conf.all.rp_filter=2'."
             );

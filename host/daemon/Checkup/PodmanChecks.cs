@@ -36,7 +36,8 @@ internal static class PodmanChecks
             yield return Finding.Warning(
                 "podman",
                 $"{Setting} in {file} omits ipvland's directory, so Podman cannot find the plugin",
-                $"Add \"{PluginDirectories[0]}\" to the list, or \"{PluginDirectories[1]}\" if ipvland was installed from source."
+                $"Add \"{PluginDirectories[0]}\" to the list, or \"{PluginDirectories[1]}\" if ipvland was installed "
+                    + "from source."
             );
         }
     }

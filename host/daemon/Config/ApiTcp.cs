@@ -32,7 +32,8 @@ public sealed record ApiTcp(
         {
             return DependentKeys.FirstOrDefault(tcp.IsSet) is { } dependentKey
                 ? throw new ConfigException(
-                    $"{Key}.{dependentKey} is set, but {Key}.bind is not. Set bind to enable the TCP API, or remove {dependentKey}."
+                    $"{Key}.{dependentKey} is set, but {Key}.bind is not. Set bind to enable the TCP API, or remove "
+                        + $"{dependentKey}."
                 )
                 : null;
         }

@@ -77,7 +77,8 @@ internal static partial class ConfigCheck
                 if (error is null)
                     return problems;
                 var origin = error.Setting is { } settingName ? GetOrigin(settingName, file, lines, environment) : file;
-                if (!resetSettings.Any(c => error.Message.Contains(c, StringComparison.Ordinal))) // Skip follow-on errors.
+                // Skip follow-on errors.
+                if (!resetSettings.Any(c => error.Message.Contains(c, StringComparison.Ordinal)))
                     problems.Add(origin is null ? error.Message : $"{origin}: {error.Message}");
                 if (error.Setting is not { } setting || !resetSettings.Add(setting))
                     return problems;

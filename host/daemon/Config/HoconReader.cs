@@ -52,7 +52,9 @@ internal sealed class HoconReader
             : throw reader.SyntaxError($"unmatched '{reader.Peek()}'. Remove it, or add the opening bracket");
     }
 
-    /// <param name="openingLine">The line of the opening brace, or null if the fields extend to the end of the file.</param>
+    /// <param name="openingLine">
+    /// The line of the opening brace, or null if the fields extend to the end of the file.
+    /// </param>
     private void ReadFields(string path, int? openingLine)
     {
         while (true)

@@ -163,8 +163,8 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
             ? requested ?? subnet.Gateway ?? subnet.FirstUsable
             : throw Refuse(
                 RefusalCodes.GatewayInvalid,
-                $"--gateway {requested} conflicts with the existing gateway {subnet.Gateway} of subnet {subnet.Prefix}. "
-                    + "Omit --gateway."
+                $"--gateway {requested} conflicts with the existing gateway {subnet.Gateway} of subnet "
+                    + $"{subnet.Prefix}. Omit --gateway."
             );
 
     private static Ip GetFirstUsable(Prefix subnet) =>

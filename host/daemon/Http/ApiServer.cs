@@ -29,7 +29,8 @@ internal static class ApiServer
     }
 
     /// <param name="listen">
-    /// Configures the listener. Callers must authenticate unless it uses <see cref="ApiAuthentication.TrustSocketUsers"/>.
+    /// Configures the listener. Callers must authenticate unless it uses
+    /// <see cref="ApiAuthentication.TrustSocketUsers"/>.
     /// </param>
     public static WebApplication Build(DaemonContext daemon, Action<KestrelServerOptions> listen)
     {
@@ -68,7 +69,9 @@ internal static class ApiServer
     }
 
     /// <summary>Maps the API routes shared by all listeners.</summary>
-    /// <param name="isPublic">Whether any local user can reach the listener. If so, expensive routes are omitted.</param>
+    /// <param name="isPublic">
+    /// Whether any local user can reach the listener. If so, expensive routes are omitted.
+    /// </param>
     public static void Map(IEndpointRouteBuilder app, DaemonContext daemon, bool isPublic)
     {
         NetworkApi.Map(app, daemon.Node);

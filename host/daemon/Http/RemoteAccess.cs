@@ -60,7 +60,9 @@ internal sealed class RemoteAccess(RevocationListState revocations)
         Interlocked.Decrement(ref _waiting);
     }
 
-    /// <summary>A stream checks <see cref="IsCredentialInvalid"/> before each write. The timer closes idle ones.</summary>
+    /// <summary>
+    /// A stream checks <see cref="IsCredentialInvalid"/> before each write. The timer closes idle ones.
+    /// </summary>
     private static async Task ServeStream(HttpContext context, StreamCredential credential, RequestDelegate next)
     {
         context.Features.Set(credential);

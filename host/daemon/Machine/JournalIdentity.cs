@@ -1,3 +1,4 @@
+using System.Globalization;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Machine;
@@ -18,8 +19,10 @@ internal static class JournalIdentity
         // Closing a descriptor of an open database would release the POSIX locks that SQLite holds on it.
         if (FileStatus.Read(path) is null)
             File.Open(path, FileMode.OpenOrCreate, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete).Dispose();
-        return FormattableString.Invariant(
-            $"{GetFileIdentity(path)} machine {MachineIdentity.ReadProductUuid() ?? "unknown"} copy {SqliteJournalFile.GetBackupId(path)}"
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{GetFileIdentity(path)} machine {MachineIdentity.ReadProductUuid() ?? "unknown"} copy "
+                + $"{SqliteJournalFile.GetBackupId(path)}"
         );
     }
 
@@ -27,7 +30,13 @@ internal static class JournalIdentity
     {
         var file = FileStatus.Read(path) ?? throw new IOException($"{path} no longer exists.");
         return file.BirthTime is { } birthTime
-            ? FormattableString.Invariant($"inode {file.Inode} born {birthTime.Seconds}.{birthTime.Nanoseconds:D9}")
-            : FormattableString.Invariant($"inode {file.Inode} device {file.Device.Major}:{file.Device.Minor}");
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"inode {file.Inode} born {birthTime.Seconds}.{birthTime.Nanoseconds:D9}"
+            )
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"inode {file.Inode} device {file.Device.Major}:{file.Device.Minor}"
+            );
     }
 }

@@ -16,7 +16,8 @@ internal static class Systemd
     public static void NotifyReady() => Notify("READY=1\nSTATUS=");
 
     /// <summary>
-    /// Reports a reload, which lasts until <see cref="NotifyReloaded"/>. systemd uses the timestamp to distinguish reloads.
+    /// Reports a reload, which lasts until <see cref="NotifyReloaded"/>. systemd uses the timestamp to distinguish
+    /// reloads.
     /// </summary>
     public static void NotifyReloading() =>
         Notify(

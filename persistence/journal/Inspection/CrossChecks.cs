@@ -146,13 +146,14 @@ internal sealed class CrossChecks
             {
                 if (!owners.TryGetValue(block, out var owner))
                 {
-                    yield return $"this host holds block {block} of network {network.Short} (epoch {localBlock.Epoch}), but "
-                        + "the registry records no owner";
+                    yield return $"this host holds block {block} of network {network.Short} (epoch "
+                        + $"{localBlock.Epoch}), but the registry records no owner";
                 }
                 else if (owner.Host != _host.Id || owner.Epoch < localBlock.Epoch) // higher: the reply is still pending
                 {
-                    yield return $"this host holds block {block} of network {network.Short} (epoch {localBlock.Epoch}), but "
-                        + $"the registry assigns it to host {owner.Host} (epoch {owner.Epoch})";
+                    yield return $"this host holds block {block} of network {network.Short} (epoch "
+                        + $"{localBlock.Epoch}), but the registry assigns it to host {owner.Host} (epoch "
+                        + $"{owner.Epoch})";
                 }
             }
         }

@@ -66,7 +66,8 @@ internal static class EventRules
         {
             if (state.FindOverlappingSubnet(subnet.Prefix) is not { Network.Name: var owner })
                 continue;
-            yield return $"subnet {subnet.Prefix} was already used by network {owner} ({state.FindByName(owner)?.Short})";
+            yield return $"subnet {subnet.Prefix} was already used by network {owner} "
+                + $"({state.FindByName(owner)?.Short})";
         }
     }
 

@@ -172,7 +172,7 @@ public sealed class JournalCheck
                 ),
                 new(
                     "journals agree with each other",
-                    crossChecks?.Counts ?? "skipped",
+                    crossChecks?.Counts ?? "not judged",
                     [.. crossChecks?.FindProblems() ?? []]
                 ),
             ],

@@ -18,7 +18,8 @@ public static class JournalText
     public static string FormatLine(JournalEntry entry) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{FormatTime(entry.At)} {entry.Row.SequenceNr, 6}  {entry.Row.Manifest, -19} {Describe(entry)}{FormatPrincipal(entry.Principal)}"
+            $"{FormatTime(entry.At)} {entry.Row.SequenceNr, 6}  {entry.Row.Manifest, -19} "
+                + $"{Describe(entry)}{FormatPrincipal(entry.Principal)}"
         );
 
     /// <summary>Returns the suffix that names the caller, or an empty string if the node initiated the event.</summary>
@@ -120,7 +121,8 @@ public static class JournalText
         @event switch
         {
             NetworkAttached e =>
-                $"parent {Format(e.Parent)}, network {e.Network.Short} created {FormatTime(e.Created)}: {Format(e.Spec)}",
+                $"parent {Format(e.Parent)}, network {e.Network.Short} created {FormatTime(e.Created)}: "
+                    + $"{Format(e.Spec)}",
             ParentLinkCreated e => $"parent link {Format(e.Link)} is managed by ipvland",
             BlockReceived e => $"{e.Block} assigned to this host, epoch {e.Epoch}",
             AddressAllocated e => $"{e.Address} to {e.EndpointName} ({e.Endpoint.Short}), {Format(e.Kind)}",

@@ -94,9 +94,9 @@ public static class JournalTransfer
             if (existing.Count > stream.Count || !existing.Zip(stream).All(p => p.First.IsEquivalentTo(p.Second)))
             {
                 throw new IOException(
-                    $"cannot import {file}: the journal already has {existing.Count} events for {stream[0].PersistenceId} "
-                        + "that do not match the export. Nothing was changed. Import into a journal that has no events "
-                        + "for this ID."
+                    $"cannot import {file}: the journal already has {existing.Count} events for "
+                        + $"{stream[0].PersistenceId} that do not match the export. Nothing was changed. Import into a "
+                        + "journal that has no events for this ID."
                 );
             }
 

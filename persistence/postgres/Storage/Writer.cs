@@ -201,8 +201,8 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         {
             _termEndReason = string.Create(
                 CultureInfo.InvariantCulture,
-                $"host {current.Host} took over the registry in {database.Name} at {current.Since:yyyy-MM-dd HH:mm:ss} UTC "
-                    + $"(term {current.Number}), so {host} (term {expected.Number}) has stopped writing"
+                $"host {current.Host} took over the registry in {database.Name} at {current.Since:yyyy-MM-dd HH:mm:ss} "
+                    + $"UTC (term {current.Number}), so {host} (term {expected.Number}) has stopped writing"
             );
             throw new TermEndedException(_termEndReason);
         }

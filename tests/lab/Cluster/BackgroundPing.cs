@@ -8,14 +8,14 @@ namespace IpvlanActors.Tests.Lab.Cluster;
 /// <summary>A container of one host pings a container of another, five times a second, until it is stopped.</summary>
 internal sealed partial class BackgroundPing : IAsyncDisposable
 {
-    private readonly string _words;
+    private readonly string _description;
     private readonly Process _process;
-    private readonly SortedSet<int> _answered = [];
+    private readonly SortedSet<int> _replies = [];
     private readonly Lock _lock = new();
 
-    private BackgroundPing(string words, Netns from, string address)
+    private BackgroundPing(string description, Netns from, string address)
     {
-        _words = words;
+        _description = description;
         _process = new()
         {
             StartInfo = new("nsenter", [$"--net={from.Path}", "ping", "-n", "-i", "0.2", address])
@@ -23,7 +23,7 @@ internal sealed partial class BackgroundPing : IAsyncDisposable
                 RedirectStandardOutput = true,
             },
         };
-        _process.OutputDataReceived += (_, line) => Note(line.Data ?? "");
+        _process.OutputDataReceived += (_, line) => OnOutputLine(line.Data ?? "");
         _process.Start();
         _process.BeginOutputReadLine();
     }
@@ -31,17 +31,17 @@ internal sealed partial class BackgroundPing : IAsyncDisposable
     /// <summary>
     /// Starts pinging between the first pair of containers with connectivity, or returns null if there is none.
     /// </summary>
-    public static async Task<BackgroundPing?> Between(Site site, IEnumerable<Site> others)
+    public static async Task<BackgroundPing?> StartBetween(ClusterMachine site, IEnumerable<ClusterMachine> others)
     {
         foreach (var container in site.Host.Containers)
         {
             foreach (var (other, peer) in others.SelectMany(s => s.Host.Containers.Select(c => (s, c))))
             {
-                if (AddressOf(await peer.Look()) is { } address && await container.Space.Answers(address))
+                if (GetAddress(await peer.Snapshot()) is { } address && await container.Namespace.PingOnce(address))
                 {
                     return new(
                         $"ping from {container.Name} on {site.Name} to {address} on {other.Name}",
-                        container.Space,
+                        container.Namespace,
                         address
                     );
                 }
@@ -58,7 +58,7 @@ internal sealed partial class BackgroundPing : IAsyncDisposable
     {
         await DisposeAsync();
         lock (_lock)
-            return _answered.Count == 0 ? [1] : [.. Enumerable.Range(1, _answered.Max).Except(_answered)];
+            return _replies.Count == 0 ? [1] : [.. Enumerable.Range(1, _replies.Max).Except(_replies)];
     }
 
     public async ValueTask DisposeAsync()
@@ -68,19 +68,19 @@ internal sealed partial class BackgroundPing : IAsyncDisposable
         await _process.WaitForExitAsync();
     }
 
-    public override string ToString() => _words;
+    public override string ToString() => _description;
 
-    private void Note(string line)
+    private void OnOutputLine(string line)
     {
         if (Sequence().Match(line) is { Success: true } match)
         {
             lock (_lock)
-                _answered.Add(int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture));
+                _replies.Add(int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture));
         }
     }
 
-    private static string? AddressOf(View view) =>
-        view.Find("eth0") is { Global: [var first, ..] } ? first.Split('/')[0] : null;
+    private static string? GetAddress(NetnsSnapshot view) =>
+        view.Find("eth0") is { GlobalAddresses: [var first, ..] } ? first.Split('/')[0] : null;
 
     [GeneratedRegex(@"bytes from .*icmp_seq=(\d+)")]
     private static partial Regex Sequence();

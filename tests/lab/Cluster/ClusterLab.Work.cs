@@ -7,16 +7,16 @@ namespace IpvlanActors.Tests.Lab.Cluster;
 /// <summary>Schedule steps for normal cluster operations.</summary>
 internal sealed partial class ClusterLab
 {
-    private const int MostNetworks = 5;
-    private const int MostContainers = 6;
+    private const int MaxNetworks = 5;
+    private const int MaxContainers = 6;
 
     private readonly List<string> _networks = [];
-    private int _networksMade;
+    private int _networksCreated;
 
-    private async Task Do(Step step)
+    private async Task Execute(Step step)
     {
         var started = DateTimeOffset.UtcNow;
-        var outcome = await Do(step, _sites[step.Host]);
+        var outcome = await Execute(step, _sites[step.Host]);
         Write(
             string.Create(
                 CultureInfo.InvariantCulture,
@@ -25,7 +25,7 @@ internal sealed partial class ClusterLab
         );
     }
 
-    private Task<string> Do(Step step, Site site) =>
+    private Task<string> Execute(Step step, ClusterMachine site) =>
         step.Act switch
         {
             Act.Create => Create(site, step.Number),
@@ -33,51 +33,51 @@ internal sealed partial class ClusterLab
             Act.Join => Join(site, step.Number, at: ""),
             Act.JoinAt => Join(site, step.Number, at: "."),
             Act.Remove => Remove(site, step.Number),
-            Act.Die => Die(site, step.Number),
-            Act.Bogus => Provoke(site, step.Number),
-            Act.Noise => Shout(site, _sites[step.Other], step.Number),
-            _ => Hurt(step, site),
+            Act.Die => KillContainer(site, step.Number),
+            Act.Bogus => RunInvalidCommand(site, step.Number),
+            Act.Noise => SendGarbage(site, _sites[step.Other], step.Number),
+            _ => InjectFault(step, site),
         };
 
     /// <summary>
     /// Creates a network: usually dual-stack L3 on eth0, otherwise IPv4-only L3 with single-address blocks or L2 on a
     /// dedicated VLAN.
     /// </summary>
-    private async Task<string> Create(Site site, int number)
+    private async Task<string> Create(ClusterMachine site, int number)
     {
-        if (_networks.Count >= MostNetworks)
+        if (_networks.Count >= MaxNetworks)
             return "skipped: network limit reached";
-        var n = ++_networksMade;
-        var words = (number % 4) switch
+        var n = ++_networksCreated;
+        var options = (number % 4) switch
         {
             0 or 1 => $"--subnet=10.{100 + n}.0.0/24 --subnet=2001:db8:{n}::/64 -o parent=eth0 -o ipvlan_mode=l3",
             2 => $"--subnet=10.{100 + n}.0.0/28 -o parent=eth0 -o ipvlan_mode=l3",
             _ => $"--subnet=10.{100 + n}.0.0/24 --subnet=2001:db8:{n}::/64 -o parent=eth0.{n}",
         };
-        var said = await site.Host.Ctl.Type($"network create {words} n{n}");
-        if (said.Code == Support.Ctl.Done)
+        var result = await site.Host.Ctl.Run($"network create {options} n{n}");
+        if (result.ExitCode == Support.Ctl.Success)
         {
             _networks.Add($"n{n}");
-            Promised(site, Promise.NetworkCreated, said.Out.Trim());
+            RecordAcknowledgement(site, AcknowledgedOperation.NetworkCreated, result.Out.Trim());
         }
 
-        return Outcome(said);
+        return FormatOutcome(result);
     }
 
-    private async Task<string> RemoveNetwork(Site site, int number)
+    private async Task<string> RemoveNetwork(ClusterMachine site, int number)
     {
         if (_networks.Count < 2)
             return "skipped: fewer than two networks";
         var network = _networks[number % _networks.Count];
-        var said = await site.Host.Ctl.Type($"network rm {network}");
-        if (said.Code == Support.Ctl.Done)
+        var result = await site.Host.Ctl.Run($"network rm {network}");
+        if (result.ExitCode == Support.Ctl.Success)
             _networks.Remove(network);
-        return $"{network}: {Outcome(said)}";
+        return $"{network}: {FormatOutcome(result)}";
     }
 
-    private async Task<string> Join(Site site, int number, string at)
+    private async Task<string> Join(ClusterMachine site, int number, string at)
     {
-        if (site.Host.Containers.Count >= MostContainers)
+        if (site.Host.Containers.Count >= MaxContainers)
             return "skipped: container limit reached";
         if (_networks.Count == 0)
             return "skipped: no network";
@@ -87,45 +87,47 @@ internal sealed partial class ClusterLab
                 ? ""
                 : $" --ip=10.{100 + int.Parse(network[1..], CultureInfo.InvariantCulture)}.0.{2 + (number % 60)}";
         var container = await site.Host.NewContainer();
-        var said = await site.Host.Ctl.Type(LabHost.JoinLine(container, network + address));
-        if (said.Code != Support.Ctl.Done)
+        var result = await site.Host.Ctl.Run(LabHost.JoinCommand(container, network + address));
+        if (result.ExitCode != Support.Ctl.Success)
         {
-            await site.Host.Forget(container); // Delete the namespace even if the join partly succeeded.
-            return $"{network}{address}: {Outcome(said)}";
+            await site.Host.DeleteNamespace(container); // Delete the namespace even if the join partly succeeded.
+            return $"{network}{address}: {FormatOutcome(result)}";
         }
 
-        site.Host.Joined(container, said.Out.Trim());
-        Promised(site, Promise.EndpointJoined, said.Out.Trim());
+        site.Host.RecordJoin(container, result.Out.Trim());
+        RecordAcknowledgement(site, AcknowledgedOperation.EndpointJoined, result.Out.Trim());
         return $"{container.Name} in {network}{address}";
     }
 
-    private async Task<string> Remove(Site site, int number)
+    private async Task<string> Remove(ClusterMachine site, int number)
     {
         if (site.Host.Containers.Count == 0)
             return "skipped: no container";
         var container = site.Host.Containers[number % site.Host.Containers.Count];
-        var said = await site.Host.Ctl.Type($"endpoint rm {container.Id}");
-        if (said.Code == Support.Ctl.Done)
+        var result = await site.Host.Ctl.Run($"endpoint rm {container.Id}");
+        if (result.ExitCode == Support.Ctl.Success)
         {
-            Promised(site, Promise.EndpointRemoved, container.Id);
-            await site.Host.Forget(container);
+            RecordAcknowledgement(site, AcknowledgedOperation.EndpointRemoved, container.Id);
+            await site.Host.DeleteNamespace(container);
         }
 
-        return $"{container.Name}: {Outcome(said)}";
+        return $"{container.Name}: {FormatOutcome(result)}";
     }
 
-    private static async Task<string> Die(Site site, int number)
+    private static async Task<string> KillContainer(ClusterMachine site, int number)
     {
         if (site.Host.Containers.Count == 0)
             return "skipped: no container";
         var container = site.Host.Containers[number % site.Host.Containers.Count];
-        await site.Host.Forget(container);
+        await site.Host.DeleteNamespace(container);
         return container.Name;
     }
 
-    private void Promised(Site site, Promise what, string id) =>
-        _recorder.Acknowledged.Add(new(site.Name, DateTimeOffset.UtcNow, what, id));
+    private void RecordAcknowledgement(ClusterMachine site, AcknowledgedOperation operation, string id) =>
+        _recorder.Acknowledged.Add(new(site.Name, DateTimeOffset.UtcNow, operation, id));
 
-    private static string Outcome(Said said) =>
-        said.Code == Support.Ctl.Done ? "done" : $"{said.Code} {said.Err.Trim().ReplaceLineEndings(" ")}";
+    private static string FormatOutcome(ShellResult result) =>
+        result.ExitCode == Support.Ctl.Success
+            ? "done"
+            : $"{result.ExitCode} {result.Err.Trim().ReplaceLineEndings(" ")}";
 }

@@ -11,11 +11,11 @@ namespace IpvlanActors.Tests.Lab.Cluster;
 internal sealed partial class ClusterLab : IAsyncDisposable
 {
     private readonly Underlay _underlay;
-    private readonly List<Site> _sites;
+    private readonly List<ClusterMachine> _sites;
     private readonly Recorder _recorder;
-    private readonly List<string> _diary = [];
+    private readonly List<string> _stepLog = [];
 
-    private ClusterLab(Underlay underlay, List<Site> sites)
+    private ClusterLab(Underlay underlay, List<ClusterMachine> sites)
     {
         _underlay = underlay;
         _sites = sites;
@@ -23,22 +23,28 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     }
 
     /// <summary>The executed steps and their outcomes, one line each.</summary>
-    public IReadOnlyList<string> Diary => _diary;
+    public IReadOnlyList<string> StepLog => _stepLog;
 
-    /// <param name="broken">The IPVLAND_BREAK value for each host. See tests/faults/FaultInjection.cs.</param>
-    public static async Task<ClusterLab> Make(int hosts, IReadOnlyDictionary<string, string>? broken = null)
+    /// <param name="injectedBugs">The IPVLAND_BREAK value for each host. See tests/faults/FaultInjection.cs.</param>
+    public static async Task<ClusterLab> CreateAsync(
+        int hosts,
+        IReadOnlyDictionary<string, string>? injectedBugs = null
+    )
     {
         var names = Enumerable.Range(1, hosts).Select(n => $"h{n}").ToList();
-        var underlay = await Underlay.Make([.. names.Select((name, i) => (name, Uplink(i)))]);
+        var underlay = await Underlay.Create([.. names.Select((name, i) => (name, Uplink(i)))]);
         var sites = names
-            .Select((name, i) => new Site(name, LabHost.On(underlay.Hosts[i], ConfigOf(name, Uplink(i), hosts))))
+            .Select(
+                (name, i) =>
+                    new ClusterMachine(name, LabHost.On(underlay.Hosts[i], BuildConfig(name, Uplink(i), hosts)))
+            )
             .ToList();
         var lab = new ClusterLab(underlay, sites);
         foreach (var site in sites)
-            site.Host.Daemon.Break = broken?.GetValueOrDefault(site.Name);
+            site.Host.Daemon.InjectedBugs = injectedBugs?.GetValueOrDefault(site.Name);
         try
         {
-            await lab.Begin();
+            await lab.Initialize();
             return lab;
         }
         catch
@@ -49,20 +55,20 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     }
 
     /// <summary>Runs a schedule, clears all faults, waits for convergence and returns the evidence.</summary>
-    /// <param name="patience">The convergence timeout in seconds, before scaling for slow machines.</param>
-    public async Task<Evidence> Run(Schedule schedule, double patience)
+    /// <param name="timeoutSeconds">The convergence timeout in seconds, before scaling for slow machines.</param>
+    public async Task<Evidence> Run(Schedule schedule, double timeoutSeconds)
     {
         foreach (var step in schedule.Steps)
         {
-            await Do(step);
+            await Execute(step);
             await Task.Delay(TimeSpan.FromSeconds(1)); // Let the snapshot include delayed effects of the step.
-            await _recorder.Look();
+            await _recorder.TakeSnapshot();
         }
 
-        await Heal();
-        await Settle(patience);
-        await BeQuiet();
-        return _recorder.Tell();
+        await ClearFaults();
+        await WaitForConvergence(timeoutSeconds);
+        await RecordQuietPeriod();
+        return _recorder.GetEvidence();
     }
 
     public string Logs() => string.Join("\n", _sites.Select(s => s.Host.Daemon.LogTail()));
@@ -75,44 +81,44 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         await _underlay.DisposeAsync();
     }
 
-    private static string[] Uplink(int host, int turn = 0) =>
-        [$"10.0.0.{host + 1 + (10 * turn)}/24", $"fd00::{host + 1 + (10 * turn)}/64"];
+    private static string[] Uplink(int host, int addressSet = 0) =>
+        [$"10.0.0.{host + 1 + (10 * addressSet)}/24", $"fd00::{host + 1 + (10 * addressSet)}/64"];
 
     /// <summary>
     /// Builds a host's configuration. The seed list keeps the original addresses even after renumbering.
     /// </summary>
-    private static DaemonConfig ConfigOf(string name, string[] uplink, int hosts) =>
+    private static DaemonConfig BuildConfig(string name, string[] uplink, int hosts) =>
         DaemonConfig.InCluster(
             name,
-            AddressOf(uplink),
-            [.. Enumerable.Range(0, hosts).Select(i => AddressOf(Uplink(i)))]
+            GetAddress(uplink),
+            [.. Enumerable.Range(0, hosts).Select(i => GetAddress(Uplink(i)))]
         );
 
-    private static string AddressOf(string[] uplink) => uplink[0].Split('/')[0];
+    private static string GetAddress(string[] uplink) => uplink[0].Split('/')[0];
 
-    private async Task Begin()
+    private async Task Initialize()
     {
         foreach (var site in _sites)
         {
-            site.Host.Daemon.Boot = Guid.NewGuid();
-            site.Host.Daemon.Ahead = TimeSpan.Zero;
-            await site.Host.Daemon.OwnDisk(DiskSize);
-            await PutForeignThings(site);
-            await site.Host.Remember();
+            site.Host.Daemon.BootId = Guid.NewGuid();
+            site.Host.Daemon.ClockSkew = TimeSpan.Zero;
+            await site.Host.Daemon.MountDataDisk(DiskSize);
+            await AddForeignState(site);
+            await site.Host.CaptureBaseline();
         }
 
-        _recorder.Listen();
+        _recorder.StartMonitors();
         await Task.WhenAll(_sites.Select(s => s.Host.Daemon.Start()));
-        await AllSeeEachOther();
-        await _recorder.Look();
+        await WaitForAllMembers();
+        await _recorder.TakeSnapshot();
     }
 
     /// <summary>Adds a foreign link and routes that the daemon must never modify. Idempotent.</summary>
-    private static async Task PutForeignThings(Site site)
+    private static async Task AddForeignState(ClusterMachine site)
     {
-        if ((await site.Host.Space.Look()).Find("others") is null)
+        if ((await site.Host.Namespace.Snapshot()).Find("others") is null)
         {
-            await site.Host.Space.Ip(
+            await site.Host.Namespace.Ip(
                 "link add others type dummy",
                 "link set others alias ipvlan:not-yours",
                 "link set others up",
@@ -120,13 +126,13 @@ internal sealed partial class ClusterLab : IAsyncDisposable
             );
         }
 
-        await site.Host.Space.Ip(
+        await site.Host.Namespace.Ip(
             "route replace 198.51.100.0/24 via 10.0.0.254 dev eth0 proto static metric 4213 onlink",
             "route replace 2001:db8:ffff::/48 via fd00::fe dev eth0 proto static metric 4213"
         );
     }
 
-    private Task AllSeeEachOther() =>
+    private Task WaitForAllMembers() =>
         Eventually.Holds(
             async () =>
             {
@@ -143,16 +149,16 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         );
 
     /// <summary>Clears all faults and starts any stopped daemons.</summary>
-    private async Task Heal()
+    private async Task ClearFaults()
     {
         foreach (var site in _sites)
             await FreeDisk(site);
-        await Cut();
+        await SetPartitions();
         foreach (var site in _sites)
         {
-            await ParentBack(site);
+            await RestoreParent(site);
             await Unclone(site);
-            await Fit(site);
+            await RestoreConfig(site);
             if (!site.Host.Daemon.Running)
                 await Start(site);
         }
@@ -160,7 +166,7 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         Write("faults cleared");
         try
         {
-            await AllSeeEachOther();
+            await WaitForAllMembers();
         }
         catch (LabException split)
         {
@@ -171,16 +177,16 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     /// <summary>
     /// Waits until all journals and kernels agree, and records any differences left after the timeout.
     /// </summary>
-    private async Task Settle(double patience)
+    private async Task WaitForConvergence(double timeoutSeconds)
     {
-        var until = DateTimeOffset.UtcNow + Machine.Patience(patience);
+        var until = DateTimeOffset.UtcNow + Machine.ScaleTimeout(timeoutSeconds);
         while (await IsUnsettled() && DateTimeOffset.UtcNow < until)
             await Task.Delay(500);
         foreach (var site in _sites)
         {
             try
             {
-                await Agreement.MustHold(site.Host, patience / 2);
+                await KernelConsistency.AssertEventually(site.Host, timeoutSeconds / 2);
             }
             catch (LabException disagreement)
             {
@@ -188,34 +194,35 @@ internal sealed partial class ClusterLab : IAsyncDisposable
             }
         }
 
-        await _recorder.Look(settled: true);
+        await _recorder.TakeSnapshot(settled: true);
         Write("settled");
     }
 
-    private async Task<bool> IsUnsettled() => Rest.Check(await _recorder.Look(keep: false), _recorder.Stories()).Any();
+    private async Task<bool> IsUnsettled() =>
+        SteadyStateInvariants.Check(await _recorder.TakeSnapshot(keep: false), _recorder.GetHistories()).Any();
 
     /// <summary>
     /// Records a period in which the daemons must not write to the kernel, even though a foreign address change
     /// triggers a reconciliation.
     /// </summary>
-    private async Task BeQuiet()
+    private async Task RecordQuietPeriod()
     {
         await Task.Delay(TimeSpan.FromSeconds(2));
         var from = DateTimeOffset.UtcNow;
         foreach (var site in _sites)
-            await site.Host.Space.Ip("addr add 203.0.113.1/24 dev others", "addr del 203.0.113.1/24 dev others");
+            await site.Host.Namespace.Ip("addr add 203.0.113.1/24 dev others", "addr del 203.0.113.1/24 dev others");
         await Task.Delay(TimeSpan.FromSeconds(3));
         _recorder.QuietTimes.Add(new(from, DateTimeOffset.UtcNow));
-        await _recorder.Look();
+        await _recorder.TakeSnapshot();
     }
 
     /// <summary>
     /// Appends a line to the run log and saves it to the results folder, so that progress can be followed.
     /// </summary>
-    private void Write(string what)
+    private void Write(string message)
     {
-        _diary.Add($"{DateTimeOffset.UtcNow:HH:mm:ss.f} {what}");
-        if (Machine.Results is { } folder)
-            File.WriteAllLines(Path.Combine(folder, "cluster, progress.txt"), _diary);
+        _stepLog.Add($"{DateTimeOffset.UtcNow:HH:mm:ss.f} {message}");
+        if (Machine.ResultsDirectory is { } folder)
+            File.WriteAllLines(Path.Combine(folder, "cluster, progress.txt"), _stepLog);
     }
 }

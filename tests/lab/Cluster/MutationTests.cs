@@ -11,7 +11,7 @@ public class MutationTests
     [Trait("run", "first")]
     public async Task Checker_detects_injected_kernel_faults()
     {
-        var broken = new Dictionary<string, string>
+        var injectedBugs = new Dictionary<string, string>
         {
             ["h1"] = "sweep,touch-others",
             ["h2"] = "keep-routes,restless",
@@ -19,11 +19,16 @@ public class MutationTests
         };
         var schedule = Schedule.Parse(3, "Create h1; Join h1; Join h2; Restart h1; Remove h1");
 
-        var (violations, told) = await Trial.Run(schedule, "injected kernel faults", broken, patience: 4);
+        var (violations, report) = await ScheduleRunner.Run(
+            schedule,
+            "injected kernel faults",
+            injectedBugs,
+            timeoutSeconds: 4
+        );
 
-        AreFound(
+        AssertViolations(
             violations,
-            told,
+            report,
             ("I3", "h3", "h2 has never owned the prefix"),
             ("I5", "h2", "which is a stale route"),
             ("I6", "h1", "added: unreachable 198.51.101.0/24"),
@@ -38,38 +43,43 @@ public class MutationTests
     [LabFact]
     public async Task Checker_detects_nodes_that_ignore_fencing()
     {
-        var broken = new Dictionary<string, string> { ["h2"] = "skip-fence", ["h3"] = "skip-fence" };
+        var injectedBugs = new Dictionary<string, string> { ["h2"] = "skip-fence", ["h3"] = "skip-fence" };
         var schedule = Schedule.Parse(
             3,
             "Create h1; Join h1; Join h2; PowerOff h2; Forget h1 h2; Boot h2; Join h2; Clone h1 h3; Join h1; Join h3"
         );
 
-        var (violations, told) = await Trial.Run(schedule, "fencing disabled", broken, patience: 4);
+        var (violations, report) = await ScheduleRunner.Run(
+            schedule,
+            "fencing disabled",
+            injectedBugs,
+            timeoutSeconds: 4
+        );
 
-        AreFound(
+        AssertViolations(
             violations,
-            told,
+            report,
             ("I1", "h3", "h1"),
             ("I2", "h2", "the registry assigned it to no host"),
             ("I2", "h2", "holds")
         );
     }
 
-    private static void AreFound(
+    private static void AssertViolations(
         IReadOnlyList<Violation> violations,
-        string told,
-        params (string Invariant, string Host, string Words)[] wanted
+        string report,
+        params (string Invariant, string Host, string Words)[] expected
     )
     {
-        foreach (var (invariant, host, words) in wanted)
+        foreach (var (invariant, host, text) in expected)
         {
             Assert.True(
                 violations.Any(v =>
                     v.Invariant == invariant
                     && v.Evidence.Contains(host, StringComparison.Ordinal)
-                    && v.Evidence.Contains(words, StringComparison.Ordinal)
+                    && v.Evidence.Contains(text, StringComparison.Ordinal)
                 ),
-                $"Expected violation not found: {invariant} on {host} ({words})\n{told}"
+                $"Expected violation not found: {invariant} on {host} ({text})\n{report}"
             );
         }
     }

@@ -8,11 +8,11 @@ using IpvlanActors.Tests.Lab.Support;
 namespace IpvlanActors.Tests.Lab.Cluster;
 
 /// <summary>Collects kernel snapshots, kernel events and journals from a cluster, without evaluating them.</summary>
-internal sealed class Recorder(IReadOnlyList<Site> sites) : IAsyncDisposable
+internal sealed class Recorder(IReadOnlyList<ClusterMachine> sites) : IAsyncDisposable
 {
     private const uint PeerMetric = 4213;
 
-    private readonly List<Round> _rounds = [];
+    private readonly List<ClusterObservation> _rounds = [];
     private readonly List<KernelLine> _log = [];
     private readonly List<Process> _monitors = [];
     private readonly Lock _logLock = new();
@@ -23,20 +23,20 @@ internal sealed class Recorder(IReadOnlyList<Site> sites) : IAsyncDisposable
 
     public List<Acknowledgement> Acknowledged { get; } = [];
 
-    public List<Provocation> Provocations { get; } = [];
+    public List<InvalidInputResult> InvalidInputs { get; } = [];
 
     public List<Mismatch> Mismatches { get; } = [];
 
     public List<string> Disagreements { get; } = [];
 
     /// <summary>Starts <c>ip monitor</c> on every host.</summary>
-    public void Listen()
+    public void StartMonitors()
     {
         foreach (var site in sites)
         {
             var start = new ProcessStartInfo(
                 "ip",
-                ["-n", site.Host.Space.Name, "-o", "monitor", "link", "address", "route"]
+                ["-n", site.Host.Namespace.Name, "-o", "monitor", "link", "address", "route"]
             )
             {
                 RedirectStandardOutput = true,
@@ -50,26 +50,28 @@ internal sealed class Recorder(IReadOnlyList<Site> sites) : IAsyncDisposable
     }
 
     /// <summary>Takes a snapshot of all hosts and containers.</summary>
-    public async Task<Round> Look(bool settled = false, bool keep = true)
+    public async Task<ClusterObservation> TakeSnapshot(bool settled = false, bool keep = true)
     {
         var from = DateTimeOffset.UtcNow;
-        var spaces = sites.SelectMany(s => s.Host.Containers.Select(c => c.Space).Prepend(s.Host.Space)).ToList();
-        var views = new Queue<View>(await Task.WhenAll(spaces.Select(s => s.Look())));
-        var looks = ImmutableArray.CreateBuilder<HostLook>();
+        var spaces = sites
+            .SelectMany(s => s.Host.Containers.Select(c => c.Namespace).Prepend(s.Host.Namespace))
+            .ToList();
+        var views = new Queue<NetnsSnapshot>(await Task.WhenAll(spaces.Select(s => s.Snapshot())));
+        var snapshots = ImmutableArray.CreateBuilder<HostKernelSnapshot>();
         foreach (var site in sites)
         {
             var host = views.Dequeue();
             var containers = site.Host.Containers.Select(c => (c.Name, View: views.Dequeue())).ToList();
-            site.Note(host);
-            looks.Add(
+            site.RecordAddresses(host);
+            snapshots.Add(
                 new(
                     site.Name,
-                    [.. host.OurRoutes.Where(r => r.Metric == PeerMetric).Select(Seen).OfType<SeenRoute>()],
+                    [.. host.OurRoutes.Where(r => r.Metric == PeerMetric).Select(ParseRoute).OfType<SampledRoute>()],
                     [
                         .. containers.SelectMany(c =>
                             c.View.Links.Where(l => l.IsOurs)
                                 .SelectMany(l =>
-                                    l.Global.Select(a => new SeenAddress(
+                                    l.GlobalAddresses.Select(a => new SampledAddress(
                                         InterfaceAddress.Parse(a).Address,
                                         c.Name,
                                         l.Alias
@@ -77,31 +79,31 @@ internal sealed class Recorder(IReadOnlyList<Site> sites) : IAsyncDisposable
                                 )
                         ),
                     ],
-                    [.. host.OfOthers],
-                    [.. site.Host.Before.OfOthers]
+                    [.. host.ForeignState],
+                    [.. site.Host.Baseline.ForeignState]
                 )
             );
         }
 
-        var round = new Round(from, DateTimeOffset.UtcNow, settled, looks.ToImmutable());
+        var round = new ClusterObservation(from, DateTimeOffset.UtcNow, settled, snapshots.ToImmutable());
         if (keep)
             _rounds.Add(round);
         return round;
     }
 
-    public ImmutableArray<HostStory> Stories() => [.. sites.Select(s => s.Story())];
+    public ImmutableArray<RecordedHost> GetHistories() => [.. sites.Select(s => s.GetHistory())];
 
-    public Evidence Tell()
+    public Evidence GetEvidence()
     {
         lock (_logLock)
         {
-            return new(Stories(), [.. _rounds])
+            return new(GetHistories(), [.. _rounds])
             {
                 Restarts = [.. Restarts],
                 KernelLog = [.. _log],
                 QuietTimes = [.. QuietTimes],
                 Acknowledged = [.. Acknowledged],
-                Provocations = [.. Provocations],
+                InvalidInputs = [.. InvalidInputs],
                 Mismatches = [.. Mismatches],
                 Disagreements = [.. Disagreements],
             };
@@ -126,7 +128,7 @@ internal sealed class Recorder(IReadOnlyList<Site> sites) : IAsyncDisposable
             _log.Add(new(host, DateTimeOffset.UtcNow, line));
     }
 
-    private static SeenRoute? Seen(Route route)
+    private static SampledRoute? ParseRoute(Route route)
     {
         var words = route.Text.Split(' ');
         var via = words.SkipWhile(w => w != "via").Skip(1).FirstOrDefault(w => w is not "inet6" and not "inet");
@@ -140,56 +142,57 @@ internal sealed class Recorder(IReadOnlyList<Site> sites) : IAsyncDisposable
 }
 
 /// <summary>A machine in the cluster under test, including the history of its disk.</summary>
-internal sealed class Site(string name, LabHost host)
+internal sealed class ClusterMachine(string name, LabHost host)
 {
     private readonly HashSet<Ip> _addresses = [];
-    private readonly List<DateTimeOffset> _wipes = [];
+    private readonly List<DateTimeOffset> _powerFailures = [];
     private readonly HashSet<(string, long, object)> _inherited = [];
-    private readonly DateTimeOffset _begun = DateTimeOffset.UtcNow;
-    private ImmutableArray<Journaled> _lost = [];
+    private readonly DateTimeOffset _startedAt = DateTimeOffset.UtcNow;
+    private ImmutableArray<ObservedEvent> _savedEvents = [];
 
     public string Name => name;
 
     public LabHost Host => host;
 
     /// <summary>The faults currently active on this machine.</summary>
-    public HashSet<Act> Troubles { get; } = [];
+    public HashSet<Act> ActiveFaults { get; } = [];
 
     /// <summary>Selects the machine's underlay addresses. Zero until the machine is renumbered.</summary>
-    public int Turn { get; set; }
+    public int AddressSet { get; set; }
 
     /// <summary>The path of the data directory's backup.</summary>
-    public string Copy => host.Daemon.Data + ".copy";
+    public string BackupPath => host.Daemon.Data + ".copy";
 
     /// <summary>The path where the original data directory is kept while the machine runs as a clone.</summary>
-    public string OwnDisk => host.Daemon.Data + ".own";
+    public string OriginalDiskPath => host.Daemon.Data + ".own";
 
-    public bool IsOff => Troubles.Contains(Act.PowerOff);
+    public bool IsOff => ActiveFaults.Contains(Act.PowerOff);
 
     /// <summary>Records all uplink addresses, including link-local ones, as possible next hops.</summary>
-    public void Note(View view)
+    public void RecordAddresses(NetnsSnapshot view)
     {
         foreach (var address in view.Find("eth0")?.Addresses ?? [])
             _addresses.Add(InterfaceAddress.Parse(address.Text).Address);
     }
 
-    public void Wiped() => _wipes.Add(DateTimeOffset.UtcNow);
+    public void RecordPowerFailure() => _powerFailures.Add(DateTimeOffset.UtcNow);
 
     /// <summary>Saves the journal's events before the disk is replaced.</summary>
-    public void KeepJournal() => _lost = Everything();
+    public void SaveJournal() => _savedEvents = GetAllEvents();
 
     /// <summary>Marks all events currently on disk as written by another machine.</summary>
-    public void Inherit() => _inherited.UnionWith(Read().Select(e => (e.PersistenceId, e.SequenceNr, e.Event)));
+    public void MarkInherited() => _inherited.UnionWith(Read().Select(e => (e.PersistenceId, e.SequenceNr, e.Event)));
 
-    public HostStory Story() => new(name, [.. _addresses], Everything()) { Current = Read(), Wipes = [.. _wipes] };
+    public RecordedHost GetHistory() =>
+        new(name, [.. _addresses], GetAllEvents()) { Current = Read(), PowerFailures = [.. _powerFailures] };
 
-    private ImmutableArray<Journaled> Everything()
+    private ImmutableArray<ObservedEvent> GetAllEvents()
     {
-        var known = _lost.ToHashSet();
-        return [.. _lost, .. Read().Where(e => !known.Contains(e))];
+        var known = _savedEvents.ToHashSet();
+        return [.. _savedEvents, .. Read().Where(e => !known.Contains(e))];
     }
 
-    private ImmutableArray<Journaled> Read() =>
+    private ImmutableArray<ObservedEvent> Read() =>
         !File.Exists(host.Daemon.Journal)
             ? []
             :
@@ -197,17 +200,18 @@ internal sealed class Site(string name, LabHost host)
                 .. JournalReader
                     .Read(host.Daemon.Journal)
                     .Where(e => e.Event is not null)
-                    .Select(e => new Journaled(
+                    .Select(e => new ObservedEvent(
                         e.Row.PersistenceId,
                         e.Row.SequenceNr,
                         e.Event!,
                         _inherited.Contains((e.Row.PersistenceId, e.Row.SequenceNr, e.Event!))
                     ))
-                    .Select(e => e with { Ahead = AheadOf(e.At) }),
+                    .Select(e => e with { ClockSkew = InferClockSkew(e.At) }),
             ];
 
     /// <summary>
     /// Infers the skew of any host's timestamp. Skews are whole days, and a run is much shorter than a day.
     /// </summary>
-    private TimeSpan AheadOf(DateTimeOffset stamp) => TimeSpan.FromDays(Math.Round((stamp - _begun).TotalDays));
+    private TimeSpan InferClockSkew(DateTimeOffset stamp) =>
+        TimeSpan.FromDays(Math.Round((stamp - _startedAt).TotalDays));
 }

@@ -107,45 +107,45 @@ public sealed record Step(Act Act, int Host, int Other = -1, int Number = 0)
             $"{Act} h{Host + 1}{(Other < 0 ? "" : $" h{Other + 1}")}{(Number == 0 ? "" : $" {Number}")}"
         );
 
-    public static bool NeedsTwo(Act act) =>
+    public static bool NeedsTwoHosts(Act act) =>
         act is Act.Part or Act.PartOneWay or Act.PartAgents or Act.Clone or Act.Forget or Act.Noise;
 
     /// <exception cref="FormatException">The text is not a valid step.</exception>
-    public static Step Parse(string text, int cluster)
+    public static Step Parse(string text, int hostCount)
     {
         var words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (!Enum.TryParse<Act>(words[0], ignoreCase: true, out var act) || !char.IsLetter(words[0][0]))
-            throw Bad($"unknown action '{words[0]}'; expected one of {string.Join(", ", Enum.GetNames<Act>())}");
-        var hosts = words.Skip(1).TakeWhile(w => w[0] == 'h').Select(HostIn).ToArray();
-        var wanted = NeedsTwo(act) ? 2 : 1;
-        if (hosts.Length != wanted)
+            throw Invalid($"unknown action '{words[0]}'; expected one of {string.Join(", ", Enum.GetNames<Act>())}");
+        var hosts = words.Skip(1).TakeWhile(w => w[0] == 'h').Select(ParseHost).ToArray();
+        var required = NeedsTwoHosts(act) ? 2 : 1;
+        if (hosts.Length != required)
         {
-            throw Bad(
-                $"{act} needs {(wanted == 2 ? "two hosts" : "one host")}, as in "
-                    + $"'{new Step(act, 0, wanted == 2 ? 1 : -1)}', but got {hosts.Length}"
+            throw Invalid(
+                $"{act} needs {(required == 2 ? "two hosts" : "one host")}, as in "
+                    + $"'{new Step(act, 0, required == 2 ? 1 : -1)}', but got {hosts.Length}"
             );
         }
 
-        if (hosts.Distinct().Count() < wanted)
-            throw Bad("the two hosts must be different");
-        return new(act, hosts[0], wanted == 2 ? hosts[1] : -1, NumberIn(words[(1 + wanted)..]));
+        if (hosts.Distinct().Count() < required)
+            throw Invalid("the two hosts must be different");
+        return new(act, hosts[0], required == 2 ? hosts[1] : -1, ParseNumber(words[(1 + required)..]));
 
-        int HostIn(string word) =>
+        int ParseHost(string word) =>
             int.TryParse(word[1..], NumberStyles.None, CultureInfo.InvariantCulture, out var n)
             && n >= 1
-            && n <= cluster
+            && n <= hostCount
                 ? n - 1
-                : throw Bad($"invalid host '{word}'; expected h1 to h{cluster}");
+                : throw Invalid($"invalid host '{word}'; expected h1 to h{hostCount}");
 
-        int NumberIn(string[] rest) =>
+        int ParseNumber(string[] rest) =>
             rest switch
             {
                 [] => 0,
                 [var word] when int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var n) => n,
-                _ => throw Bad($"expected at most one number after the hosts, not '{string.Join(' ', rest)}'"),
+                _ => throw Invalid($"expected at most one number after the hosts, not '{string.Join(' ', rest)}'"),
             };
 
-        FormatException Bad(string why) => new($"Step '{text}': {why}.");
+        FormatException Invalid(string reason) => new($"Step '{text}': {reason}.");
     }
 }
 
@@ -167,7 +167,7 @@ public sealed partial record Schedule(int Hosts, ImmutableArray<Step> Steps)
         );
 
     /// <summary>A three-host schedule containing every kind of step. Part of every lab run.</summary>
-    public static Schedule Everything { get; } =
+    public static Schedule AllActions { get; } =
         Parse(
             3,
             """
@@ -182,10 +182,10 @@ public sealed partial record Schedule(int Hosts, ImmutableArray<Step> Steps)
 
     /// <summary>The same seed, hosts, length and weights give the same steps.</summary>
     public static Schedule Random(int seed, int hosts, int length, ImmutableDictionary<Act, int>? weights = null) =>
-        new Dice(seed, hosts, weights ?? Usual).Throw(length);
+        new Generator(seed, hosts, weights ?? DefaultWeights).Generate(length);
 
     /// <summary>The default step weights, chosen so that about half the steps are normal operations.</summary>
-    public static ImmutableDictionary<Act, int> Usual { get; } =
+    public static ImmutableDictionary<Act, int> DefaultWeights { get; } =
         new Dictionary<Act, int>
         {
             [Act.Create] = 6,

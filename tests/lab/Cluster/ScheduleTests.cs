@@ -16,36 +16,36 @@ public class ScheduleTests
     [LabFact]
     [Trait("run", "first")]
     public Task A_schedule_with_every_kind_of_fault_breaks_no_invariant() =>
-        MustHold(Schedule.Everything, "everything");
+        AssertInvariants(Schedule.AllActions, "everything");
 
     [LabFact]
     public async Task A_random_schedule_of_work_and_faults_breaks_no_invariant()
     {
-        var (hosts, steps) = (Number("IPVLAND_HOSTS", 3), Number("IPVLAND_STEPS", 12));
-        if (Environment.GetEnvironmentVariable("IPVLAND_SCHEDULE") is { Length: > 0 } words)
+        var (hosts, steps) = (ReadSetting("IPVLAND_HOSTS", 3), ReadSetting("IPVLAND_STEPS", 12));
+        if (Environment.GetEnvironmentVariable("IPVLAND_SCHEDULE") is { Length: > 0 } text)
         {
-            await MustHold(Schedule.Parse(hosts, words), "custom schedule");
+            await AssertInvariants(Schedule.Parse(hosts, text), "custom schedule");
             return;
         }
 
-        var seed = Number("IPVLAND_SEED", Seed);
-        var minutes = Number("IPVLAND_SOAK_MINUTES", 0);
-        var running = Stopwatch.StartNew();
-        await MustHold(Schedule.Random(seed, hosts, steps), $"seed {seed}");
-        while (running.Elapsed.TotalMinutes < minutes)
+        var seed = ReadSetting("IPVLAND_SEED", Seed);
+        var minutes = ReadSetting("IPVLAND_SOAK_MINUTES", 0);
+        var stopwatch = Stopwatch.StartNew();
+        await AssertInvariants(Schedule.Random(seed, hosts, steps), $"seed {seed}");
+        while (stopwatch.Elapsed.TotalMinutes < minutes)
         {
             seed = System.Random.Shared.Next();
-            await MustHold(Schedule.Random(seed, hosts, steps), $"seed {seed}");
+            await AssertInvariants(Schedule.Random(seed, hosts, steps), $"seed {seed}");
         }
     }
 
-    private static async Task MustHold(Schedule schedule, string name)
+    private static async Task AssertInvariants(Schedule schedule, string name)
     {
-        var (violations, told) = await Trial.Run(schedule, name);
-        Assert.True(violations.Count == 0, told);
+        var (violations, report) = await ScheduleRunner.Run(schedule, name);
+        Assert.True(violations.Count == 0, report);
     }
 
-    private static int Number(string variable, int otherwise) =>
+    private static int ReadSetting(string variable, int fallback) =>
         int.TryParse(
             Environment.GetEnvironmentVariable(variable),
             NumberStyles.None,
@@ -53,5 +53,5 @@ public class ScheduleTests
             out var number
         )
             ? number
-            : otherwise;
+            : fallback;
 }

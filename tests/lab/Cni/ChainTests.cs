@@ -5,14 +5,14 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Cni;
 
 /// <summary>Tests chained CNI plugins and the built-in replacement for the bandwidth plugin.</summary>
-public class ChainTests(OneHost fixture) : OnOneHost(fixture)
+public class ChainTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
 {
     private readonly CniRuntime _runtime = new(fixture.Host);
 
     [LabFact]
     public async Task Kubernetes_bandwidth_limits_are_restored_on_restart_and_removed_on_DEL()
     {
-        var conf = _runtime.Conf(
+        var conf = _runtime.CreateConfig(
             "vlan20",
             """
             { "master": "eth0.20", "ipam": { "type": "ipvland", "subnet": "192.168.20.0/24" },
@@ -23,10 +23,10 @@ public class ChainTests(OneHost fixture) : OnOneHost(fixture)
         );
         var c1 = await Host.NewContainer();
         var result = await _runtime.Add(conf, c1);
-        await ShowsLimits();
+        await AssertLimitsInstalled();
         Assert.Contains(
             "ingress 100mbit (burst 25mbit), egress 10mbit (burst 2.5mbit)",
-            await Host.Ctl.Must($"endpoint inspect --format table cni.eth0.{c1.Space.Name}"),
+            await Host.Ctl.RunChecked($"endpoint inspect --format table cni.eth0.{c1.Namespace.Name}"),
             StringComparison.Ordinal
         );
 
@@ -34,21 +34,21 @@ public class ChainTests(OneHost fixture) : OnOneHost(fixture)
         await Tc("qdisc del dev eth0 root");
         await Tc("qdisc del dev eth0 ingress");
         await Host.Daemon.Start();
-        await Eventually.Holds(ShowsLimits, 10, Host);
+        await Eventually.Holds(AssertLimitsInstalled, 10, Host);
         Assert.Equal((0, ""), await _runtime.Check(conf, result, c1));
 
         await _runtime.Delete(conf, c1);
         Assert.Equal("", await Tc("actions list action police"));
-        await Host.Remove("vlan20");
+        await Host.RemoveNetwork("vlan20");
 
-        async Task ShowsLimits()
+        async Task AssertLimitsInstalled()
         {
             Assert.Contains("rate 10Mbit", await Tc("qdisc show dev eth0 root"), StringComparison.Ordinal);
             Assert.Contains("rate 100Mbit", await Tc("filter show dev eth0 ingress"), StringComparison.Ordinal);
         }
 
-        async Task<string> Tc(string words) =>
-            (await Shell.Run("tc", ["-n", c1.Space.Name, .. words.Split(' ')])).Must().Out.Trim();
+        async Task<string> Tc(string arguments) =>
+            (await Shell.Run("tc", ["-n", c1.Namespace.Name, .. arguments.Split(' ')])).EnsureSuccess().Out.Trim();
     }
 
     /// <summary>
@@ -58,43 +58,43 @@ public class ChainTests(OneHost fixture) : OnOneHost(fixture)
     [CniFact("/usr/lib/cni/tuning", "/usr/lib/cni/sbr")]
     public async Task Changes_by_chained_tuning_and_sbr_plugins_survive_a_restart()
     {
-        var conf = _runtime.Conf(
+        var conf = _runtime.CreateConfig(
             "vlan20",
             """{"master":"eth0.20","ipam":{"type":"ipvland","subnet":"192.168.20.0/24","routes":[]}}"""
         );
         var (c1, c2) = (await Host.NewContainer(), await Host.NewContainer());
-        await c1.Space.Ip(
+        await c1.Namespace.Ip(
             "link add eth0 type dummy",
             "addr add 192.0.2.2/24 dev eth0",
             "link set eth0 up",
             "route add default via 192.0.2.1 dev eth0"
         );
-        var before = await c1.Look();
+        var before = await c1.Snapshot();
         JsonNode result = await _runtime.Add(conf, c1, "net1");
-        var tuning = Chained("tuning", """{"sysctl":{"net.ipv4.conf.net1.log_martians":"1"}}""");
+        var tuning = CreateChainedConfig("tuning", """{"sysctl":{"net.ipv4.conf.net1.log_martians":"1"}}""");
         result = await _runtime.Add(tuning, c1, "net1");
-        var sbr = Chained("sbr", "{}");
+        var sbr = CreateChainedConfig("sbr", "{}");
         result = await _runtime.Add(sbr, c1, "net1");
-        var made = (await c1.Look()).Everything;
-        Assert.DoesNotContain(made, l => l.StartsWith("192.168.20.0/24", StringComparison.Ordinal));
+        var configured = (await c1.Snapshot()).AllState;
+        Assert.DoesNotContain(configured, l => l.StartsWith("192.168.20.0/24", StringComparison.Ordinal));
         await _runtime.Add(conf, c2);
-        await c2.Pings("192.168.20.2"); // The reply uses the source-based routing table.
+        await c2.AssertCanPing("192.168.20.2"); // The reply uses the source-based routing table.
 
         await Host.Daemon.Kill();
         await Host.Daemon.Start();
         Assert.Equal((0, ""), await _runtime.Check(conf, result, c1, "net1"));
-        Lines.Same(made, (await c1.Look()).Everything);
+        Lines.AssertEquivalent(configured, (await c1.Snapshot()).AllState);
 
         await _runtime.Delete(sbr, c1, "net1");
         await _runtime.Delete(tuning, c1, "net1");
         await _runtime.Delete(conf, c1, "net1");
         await _runtime.Delete(conf, c2);
-        Lines.Same(before.Everything, (await c1.Look()).Everything);
-        await Host.Remove("vlan20");
+        Lines.AssertEquivalent(before.AllState, (await c1.Snapshot()).AllState);
+        await Host.RemoveNetwork("vlan20");
 
-        JsonObject Chained(string type, string keys)
+        JsonObject CreateChainedConfig(string type, string json)
         {
-            var next = _runtime.Conf("vlan20", keys, type);
+            var next = _runtime.CreateConfig("vlan20", json, type);
             next["prevResult"] = result.DeepClone();
             return next;
         }

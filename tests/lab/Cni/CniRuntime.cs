@@ -11,14 +11,14 @@ namespace IpvlanActors.Tests.Lab.Cni;
 internal sealed class CniRuntime(LabHost host)
 {
     /// <summary>The install directory of Debian's containernetworking-plugins package.</summary>
-    public const string Theirs = "/usr/lib/cni";
+    public const string ReferencePluginDirectory = "/usr/lib/cni";
 
-    public static string Ours { get; } = Path.Combine(Machine.Programs, "cni");
+    public static string PluginDirectory { get; } = Path.Combine(Machine.BinDirectory, "cni");
 
-    /// <param name="keys">A JSON object with all configuration keys except cniVersion, name, type and socket.</param>
-    public JsonObject Conf(string name, string keys, string type = "ipvland", string version = "1.0.0")
+    /// <param name="json">A JSON object with all configuration keys except cniVersion, name, type and socket.</param>
+    public JsonObject CreateConfig(string name, string json, string type = "ipvland", string version = "1.0.0")
     {
-        var conf = JsonNode.Parse(keys)!.AsObject();
+        var conf = JsonNode.Parse(json)!.AsObject();
         (conf["cniVersion"], conf["name"], conf["type"]) = (version, name, type);
         if (type == "ipvland")
             conf["socket"] = host.Daemon.Socket;
@@ -28,13 +28,15 @@ internal sealed class CniRuntime(LabHost host)
     /// <summary>Runs ADD and throws if it fails.</summary>
     public async Task<JsonNode> Add(JsonObject conf, Container container, string ifName = "eth0")
     {
-        var said = await Run("ADD", conf, container, ifName);
-        return said.Code == 0 ? JsonNode.Parse(said.Out)! : throw new LabException($"{said}\n{host.Daemon.LogTail()}");
+        var result = await Run("ADD", conf, container, ifName);
+        return result.ExitCode == 0
+            ? JsonNode.Parse(result.Out)!
+            : throw new LabException($"{result}\n{host.Daemon.LogTail()}");
     }
 
     /// <summary>Runs DEL and asserts that it succeeds.</summary>
     public async Task Delete(JsonObject conf, Container container, string ifName = "eth0") =>
-        Assert.Equal((0, ""), await Silent("DEL", conf, container, ifName));
+        Assert.Equal((0, ""), await RunForStatus("DEL", conf, container, ifName));
 
     public async Task<(int Code, string Out)> Check(
         JsonObject conf,
@@ -43,30 +45,30 @@ internal sealed class CniRuntime(LabHost host)
         string ifName = "eth0"
     )
     {
-        var with = conf.DeepClone().AsObject();
-        with["prevResult"] = result.DeepClone();
-        return await Silent("CHECK", with, container, ifName);
+        var checkConfig = conf.DeepClone().AsObject();
+        checkConfig["prevResult"] = result.DeepClone();
+        return await RunForStatus("CHECK", checkConfig, container, ifName);
     }
 
-    public async Task<(int Code, string Out)> Silent(
+    public async Task<(int Code, string Out)> RunForStatus(
         string command,
         JsonObject conf,
         Container? container = null,
         string ifName = "eth0"
     )
     {
-        var said = await Run(command, conf, container, ifName);
-        return (said.Code, said.Out);
+        var result = await Run(command, conf, container, ifName);
+        return (result.ExitCode, result.Out);
     }
 
     /// <summary>
     /// Runs a plugin in the host's namespace. The reference plugins require this, although ours does not.
     /// </summary>
-    public async Task<Said> Run(string command, JsonObject conf, Container? container, string ifName = "eth0")
+    public async Task<ShellResult> Run(string command, JsonObject conf, Container? container, string ifName = "eth0")
     {
         var type = (string)conf["type"]!;
-        var program = Path.Combine(type == "ipvland" ? Ours : Theirs, type);
-        var start = new ProcessStartInfo("nsenter", [$"--net={host.Space.Path}", program])
+        var program = Path.Combine(type == "ipvland" ? PluginDirectory : ReferencePluginDirectory, type);
+        var start = new ProcessStartInfo("nsenter", [$"--net={host.Namespace.Path}", program])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -75,9 +77,9 @@ internal sealed class CniRuntime(LabHost host)
         (string, string?)[] variables =
         [
             ("CNI_COMMAND", command),
-            ("CNI_PATH", $"{Ours}:{Theirs}"),
-            ("CNI_CONTAINERID", container?.Space.Name),
-            ("CNI_NETNS", container?.Space.Path),
+            ("CNI_PATH", $"{PluginDirectory}:{ReferencePluginDirectory}"),
+            ("CNI_CONTAINERID", container?.Namespace.Name),
+            ("CNI_NETNS", container?.Namespace.Path),
             ("CNI_IFNAME", container is null ? null : ifName),
         ];
         foreach (var (name, value) in variables)
@@ -86,7 +88,7 @@ internal sealed class CniRuntime(LabHost host)
         var (output, errors) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.StandardInput.WriteAsync(conf.ToJsonString());
         process.StandardInput.Close();
-        await process.WaitForExitAsync().WaitAsync(Machine.Patience(30));
+        await process.WaitForExitAsync().WaitAsync(Machine.ScaleTimeout(30));
         return new($"{command} {type} {container?.Name}", process.ExitCode, await output, await errors);
     }
 }
@@ -96,7 +98,7 @@ internal sealed class CniRuntime(LabHost host)
 internal sealed class CniFactAttribute : FactAttribute
 {
     public CniFactAttribute(params string[] programs) =>
-        Skip = Machine.Missing
+        Skip = Machine.SkipReason
             ?? (
                 programs.FirstOrDefault(p => !File.Exists(p)) is { } missing
                     ? $"{missing} not found. Install containernetworking-plugins, podman and busybox-static."

@@ -4,7 +4,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Cni;
 
 /// <summary>Tests the CNI plugin with real Podman, integrated only through a network configuration file.</summary>
-public sealed class PodmanTests(OneHost fixture) : OnOneHost(fixture), IDisposable
+public sealed class PodmanTests(SingleHostFixture fixture) : SingleHostTestBase(fixture), IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("podman-").FullName;
 
@@ -12,7 +12,7 @@ public sealed class PodmanTests(OneHost fixture) : OnOneHost(fixture), IDisposab
     /// Sets up Podman with all its state in the test's folder. Cgroups are not used, because all tests share them in
     /// the lab kernel.
     /// </summary>
-    private string Script =>
+    private string SetupScript =>
         $$"""
             set -e
             cd {{_folder}}
@@ -26,7 +26,7 @@ public sealed class PodmanTests(OneHost fixture) : OnOneHost(fixture), IDisposab
             cat > containers.conf <<END
             [network]
             network_backend = "cni"
-            cni_plugin_dirs = ["{{CniRuntime.Ours}}", "{{CniRuntime.Theirs}}"]
+            cni_plugin_dirs = ["{{CniRuntime.PluginDirectory}}", "{{CniRuntime.ReferencePluginDirectory}}"]
             network_config_dir = "{{_folder}}/net.d"
             default_network = "pods"
             [engine]
@@ -42,30 +42,31 @@ public sealed class PodmanTests(OneHost fixture) : OnOneHost(fixture), IDisposab
             tar -C root -c . | ./podman import --quiet - busy
             """;
 
-    private const string Run = "run --network pods --cgroups=disabled --security-opt seccomp=unconfined";
+    private const string RunCommand = "run --network pods --cgroups=disabled --security-opt seccomp=unconfined";
 
     [CniFact("/usr/bin/podman", "/usr/bin/busybox", "/usr/lib/cni/tuning")]
     public async Task Podman_containers_reach_each_other_on_a_network_defined_by_a_conflist()
     {
-        (await Shell.Run("sh", ["-c", Script], seconds: 60)).Must();
-        (await Podman($"{Run} -d --name a --entrypoint /bin/sleep busy 1000")).Must();
-        var ping = await Podman($"{Run} --rm --name b --entrypoint /bin/ping busy -c 1 -W 5 192.168.20.2");
-        Assert.Contains("1 packets received", ping.Must().Out, StringComparison.Ordinal);
+        (await Shell.Run("sh", ["-c", SetupScript], seconds: 60)).EnsureSuccess();
+        (await Podman($"{RunCommand} -d --name a --entrypoint /bin/sleep busy 1000")).EnsureSuccess();
+        var ping = await Podman($"{RunCommand} --rm --name b --entrypoint /bin/ping busy -c 1 -W 5 192.168.20.2");
+        Assert.Contains("1 packets received", ping.EnsureSuccess().Out, StringComparison.Ordinal);
         var endpoint = Assert.Single(await Host.Ctl.Endpoints());
         Assert.Equal(["192.168.20.2/24"], endpoint.Addresses);
-        (await Podman("rm -f -t 0 a")).Must();
+        (await Podman("rm -f -t 0 a")).EnsureSuccess();
         Assert.Empty(await Host.Ctl.Endpoints());
-        await Host.Remove("pods");
+        await Host.RemoveNetwork("pods");
     }
 
     public void Dispose()
     {
-        using var gone = System.Diagnostics.Process.Start(
+        using var cleanup = System.Diagnostics.Process.Start(
             "sh",
             ["-c", $"umount -R {_folder}/storage/* 2> /dev/null; rm -rf {_folder}"]
         );
-        gone.WaitForExit();
+        cleanup.WaitForExit();
     }
 
-    private Task<Said> Podman(string line) => Shell.Run(Path.Combine(_folder, "podman"), line.Split(' '), seconds: 60);
+    private Task<ShellResult> Podman(string line) =>
+        Shell.Run(Path.Combine(_folder, "podman"), line.Split(' '), seconds: 60);
 }

@@ -51,7 +51,7 @@ internal static class CrashPoints
     /// <summary>
     /// Crash points of a block release. The first is on the releasing host, the second on the registry host.
     /// </summary>
-    public static readonly TheoryData<string> GiveBack = ["block-release.surrendered", "block-release.released"];
+    public static readonly TheoryData<string> Release = ["block-release.surrendered", "block-release.released"];
 
     public static readonly TheoryData<string> Remove =
     [

@@ -9,12 +9,13 @@ namespace IpvlanActors.Tests.Lab.Crash;
 /// returning. After the restart, a retry must succeed with the same result as without the crash, and no address may be
 /// allocated twice. The tests deliberately share two hosts, so each starts from the state the previous one left.
 /// </summary>
-public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
-    : IClassFixture<TwoHostKillTests.Quick>,
+public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
+    : IClassFixture<TwoHostKillTests.ShortCooldownFixture>,
         IAsyncLifetime
 {
-    private const string Words = "--subnet=10.80.0.0/24 -o parent=eth0 -o ipvlan_mode=l3 -o block_size=28 net";
-    private const int Killed = 137;
+    private const string NetworkArguments =
+        "--subnet=10.80.0.0/24 -o parent=eth0 -o ipvlan_mode=l3 -o block_size=28 net";
+    private const int SigkillExitCode = 137;
 
     public static TheoryData<string> LeaveCluster => CrashPoints.LeaveCluster;
 
@@ -24,7 +25,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
 
     public static TheoryData<string> Lend => CrashPoints.Lend;
 
-    public static TheoryData<string> GiveBack => CrashPoints.GiveBack;
+    public static TheoryData<string> Release => CrashPoints.Release;
 
     private LabHost H1 => pair.H1;
 
@@ -33,27 +34,27 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
     /// <summary>Joins a container on each host, so that both own a block.</summary>
     public async Task InitializeAsync()
     {
-        if (Machine.Missing is not null)
+        if (Machine.SkipReason is not null)
             return;
         foreach (var host in new[] { H1, H2 }.Where(h => !h.Daemon.Running)) // the test before may have failed
             await host.Daemon.Start();
         if (!(await H1.Ctl.Networks()).Any())
-            await H1.Create(Words);
+            await H1.CreateNetwork(NetworkArguments);
         await Eventually.Holds(async () => Assert.Single(await H2.Ctl.Networks()), seconds: 20, H1, H2);
         foreach (var host in new[] { H1, H2 })
-            await Joined(host, "net");
+            await JoinContainer(host, "net");
     }
 
     public async Task DisposeAsync()
     {
-        if (Machine.Missing is not null)
+        if (Machine.SkipReason is not null)
             return;
         foreach (var host in new[] { H1, H2 })
         {
             foreach (var endpoint in await host.Ctl.Endpoints())
-                await host.Ctl.Must($"endpoint rm {endpoint.Id}");
+                await host.Ctl.RunChecked($"endpoint rm {endpoint.Id}");
             foreach (var container in host.Containers.ToArray())
-                await host.Forget(container);
+                await host.DeleteNamespace(container);
         }
     }
 
@@ -63,28 +64,28 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
     public async Task Cluster_recovers_from_a_crash_while_lending_an_address(string point)
     {
         var victim = point == "loan.lent-out" ? H2 : H1;
-        var address = await FreeIn(H2, 13);
+        var address = await FindFreeAddress(H2, 13);
         var container = await H1.NewContainer();
-        await Kill(victim, point, H1, LabHost.JoinLine(container, $"net --ip={address}"));
+        await RunUntilCrash(victim, point, H1, LabHost.JoinCommand(container, $"net --ip={address}"));
 
-        await ComesBack(victim);
+        await RestartAfterCrash(victim);
 
-        H1.Joined(container, await Eventual(H1, LabHost.JoinLine(container, $"net --ip={address}")));
-        Assert.Equal([$"{address}/24"], (await container.Look()).Link("eth0").Global);
-        await Refused(H2, address);
-        await Agree();
+        H1.RecordJoin(container, await RunWithRetry(H1, LabHost.JoinCommand(container, $"net --ip={address}")));
+        Assert.Equal([$"{address}/24"], (await container.Snapshot()).Link("eth0").GlobalAddresses);
+        await AssertJoinRejected(H2, address);
+        await AssertConsistent();
     }
 
     [LabTheory]
-    [MemberData(nameof(GiveBack))]
+    [MemberData(nameof(Release))]
     public async Task Cluster_recovers_from_a_crash_while_returning_an_address(string point)
     {
         var victim = point == "block-release.surrendered" ? H2 : H1;
-        var address = await FreeIn(H1, 12);
-        var container = await Joined(H2, $"net --ip={address}");
-        await Kill(victim, point, H2, $"endpoint rm {container.Id}");
+        var address = await FindFreeAddress(H1, 12);
+        var container = await JoinContainer(H2, $"net --ip={address}");
+        await RunUntilCrash(victim, point, H2, $"endpoint rm {container.Id}");
 
-        await ComesBack(victim);
+        await RestartAfterCrash(victim);
 
         await Eventually.Holds(
             async () => Assert.DoesNotContain((await H1.Ctl.Network("net")).Blocks, b => b.Block == $"{address}/32"),
@@ -92,26 +93,27 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
             H1,
             H2
         );
-        await Joined(H1, $"net --ip={address}");
-        await Agree();
+        await JoinContainer(H1, $"net --ip={address}");
+        await AssertConsistent();
     }
 
     [LabTheory]
     [MemberData(nameof(Forget))]
     public async Task Registry_recovers_from_a_crash_while_forgetting_a_host(string point)
     {
-        await Dies(H2);
-        await Kill(H1, point, H1, "cluster forget h2");
+        await KillAndWaitForUnreachable(H2);
+        await RunUntilCrash(H1, point, H1, "cluster forget h2");
 
-        await ComesBack(H1, alone: true);
+        await RestartAfterCrash(H1, alone: true);
 
         await Eventually.Holds(
             async () =>
             {
-                var said = await H1.Ctl.Type("cluster forget h2"); // The registry may have finished already.
+                var result = await H1.Ctl.Run("cluster forget h2"); // The registry may have finished already.
                 Assert.True(
-                    said.Code == Support.Ctl.Done || said.Err.Contains("h2 not found", StringComparison.Ordinal),
-                    said.ToString()
+                    result.ExitCode == Support.Ctl.Success
+                        || result.Err.Contains("h2 not found", StringComparison.Ordinal),
+                    result.ToString()
                 );
                 Assert.DoesNotContain((await H1.Ctl.Network("net")).Blocks, b => b.Host == "h2");
             },
@@ -119,34 +121,34 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
             H1,
             H2
         );
-        await Returns();
-        await Joined(H2, "net");
-        await Agree();
+        await RejoinH2();
+        await JoinContainer(H2, "net");
+        await AssertConsistent();
     }
 
     [LabTheory]
     [MemberData(nameof(Fence))]
     public async Task Forgotten_host_finishes_fencing_its_endpoints_after_a_crash(string point)
     {
-        await Dies(H2);
-        await Eventual(H1, "cluster forget h2");
-        H2.Daemon.DieAt(point);
+        await KillAndWaitForUnreachable(H2);
+        await RunWithRetry(H1, "cluster forget h2");
+        H2.Daemon.SetCrashPoint(point);
         await H2.Daemon.Start(crashAt: point);
 
-        await ComesBack(H2);
+        await RestartAfterCrash(H2);
 
         await Eventually.Holds(
             async () =>
             {
                 Assert.DoesNotContain(await H2.Ctl.Endpoints(), e => e.State == "joined");
                 foreach (var container in H2.Containers)
-                    Assert.Equal(["lo"], (await container.Look()).Links.Select(l => l.Name));
+                    Assert.Equal(["lo"], (await container.Snapshot()).Links.Select(l => l.Name));
             },
             seconds: 20,
             H1,
             H2
         );
-        await Agree();
+        await AssertConsistent();
     }
 
     [LabTheory]
@@ -154,21 +156,21 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
     public async Task Host_recovers_from_a_crash_while_leaving_the_cluster(string point)
     {
         foreach (var container in H2.Containers.ToArray())
-            await H2.Stop(container);
-        await Kill(H2, point, H2, "cluster leave");
+            await H2.RemoveContainer(container);
+        await RunUntilCrash(H2, point, H2, "cluster leave");
 
-        await ComesBack(H2);
+        await RestartAfterCrash(H2);
 
-        await Eventual(H2, "cluster leave");
+        await RunWithRetry(H2, "cluster leave");
         Assert.DoesNotContain((await H1.Ctl.Network("net")).Blocks, b => b.Host == "h2");
         await H2.Daemon.Stop();
-        await Returns();
-        await Joined(H2, "net");
-        await Agree();
+        await RejoinH2();
+        await JoinContainer(H2, "net");
+        await AssertConsistent();
     }
 
     /// <summary>Kills the daemon and waits until its peer marks it unreachable. Its containers keep running.</summary>
-    private async Task Dies(LabHost host)
+    private async Task KillAndWaitForUnreachable(LabHost host)
     {
         await host.Daemon.Kill();
         var other = host == H1 ? H2 : H1;
@@ -184,16 +186,16 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
     /// Arms a crash point and runs a command that reaches it. Retries, because the command may be rejected while the
     /// other host is rejoining.
     /// </summary>
-    private async Task Kill(LabHost victim, string point, LabHost asked, string line)
+    private async Task RunUntilCrash(LabHost victim, string point, LabHost commandHost, string line)
     {
-        victim.Daemon.DieAt(point);
-        var said = new Said("", Support.Ctl.Unreachable, "", "");
+        victim.Daemon.SetCrashPoint(point);
+        var result = new ShellResult("", Support.Ctl.Unreachable, "", "");
         await Eventually.Holds(
             async () =>
             {
                 if (victim.Daemon.Running)
-                    said = await asked.Ctl.Type(line);
-                Assert.False(victim.Daemon.Running, $"Crash point {point} was not reached: {said}");
+                    result = await commandHost.Ctl.Run(line);
+                Assert.False(victim.Daemon.Running, $"Crash point {point} was not reached: {result}");
             },
             seconds: 20,
             H1,
@@ -201,24 +203,24 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
         );
     }
 
-    private async Task ComesBack(LabHost victim, bool alone = false)
+    private async Task RestartAfterCrash(LabHost victim, bool alone = false)
     {
-        Assert.Equal(Killed, await victim.Daemon.Ended(seconds: 20));
+        Assert.Equal(SigkillExitCode, await victim.Daemon.WaitForExit(seconds: 20));
         await victim.Daemon.Start();
         if (!alone)
-            await pair.Met();
+            await pair.WaitForCluster();
     }
 
-    private async Task Returns()
+    private async Task RejoinH2()
     {
         await H2.Daemon.Start();
-        await pair.Met();
+        await pair.WaitForCluster();
     }
 
     /// <summary>
     /// Returns an address in one of the host's blocks, waiting until any loan from the previous test has ended.
     /// </summary>
-    private async Task<string> FreeIn(LabHost host, uint number)
+    private async Task<string> FindFreeAddress(LabHost host, uint number)
     {
         var address = "";
         await Eventually.Holds(
@@ -241,46 +243,47 @@ public sealed class TwoHostKillTests(TwoHostKillTests.Quick pair)
     /// <summary>
     /// Retries a command until it succeeds, since it may be rejected while the other host is rejoining.
     /// </summary>
-    private async Task<string> Eventual(LabHost host, string line)
+    private async Task<string> RunWithRetry(LabHost host, string line)
     {
-        var said = new Said("", Support.Ctl.Unreachable, "", "");
+        var result = new ShellResult("", Support.Ctl.Unreachable, "", "");
         await Eventually.Holds(
-            async () => Assert.True((said = await host.Ctl.Type(line)).Code == Support.Ctl.Done, said.ToString()),
+            async () =>
+                Assert.True((result = await host.Ctl.Run(line)).ExitCode == Support.Ctl.Success, result.ToString()),
             seconds: 20,
             H1,
             H2
         );
-        return said.Out.Trim();
+        return result.Out.Trim();
     }
 
-    private async Task<Container> Joined(LabHost host, string words)
+    private async Task<Container> JoinContainer(LabHost host, string arguments)
     {
         var container = await host.NewContainer();
-        return host.Joined(container, await Eventual(host, LabHost.JoinLine(container, words)));
+        return host.RecordJoin(container, await RunWithRetry(host, LabHost.JoinCommand(container, arguments)));
     }
 
-    private static async Task Refused(LabHost host, string address)
+    private static async Task AssertJoinRejected(LabHost host, string address)
     {
         var container = await host.NewContainer();
-        var said = await host.Ctl.Type(LabHost.JoinLine(container, $"net --ip={address}"));
-        Assert.Equal(Support.Ctl.Refused, said.Code);
-        Assert.Contains(address, said.Err, StringComparison.Ordinal);
+        var result = await host.Ctl.Run(LabHost.JoinCommand(container, $"net --ip={address}"));
+        Assert.Equal(Support.Ctl.Refused, result.ExitCode);
+        Assert.Contains(address, result.Err, StringComparison.Ordinal);
     }
 
-    private async Task Agree()
+    private async Task AssertConsistent()
     {
-        await Agreement.MustHold(H1);
-        await Agreement.MustHold(H2);
+        await KernelConsistency.AssertEventually(H1);
+        await KernelConsistency.AssertEventually(H2);
         var all = await Task.WhenAll(
             H1.Containers.Concat(H2.Containers)
-                .Select(async c => (await c.Look()).Links.SelectMany(l => l.Global).ToArray())
+                .Select(async c => (await c.Snapshot()).Links.SelectMany(l => l.GlobalAddresses).ToArray())
         );
         Assert.Equal(all.Sum(a => a.Length), all.SelectMany(a => a).Distinct().Count());
     }
 
     /// <summary>A host pair with a short cooldown for released addresses and blocks.</summary>
-    public sealed class Quick : Pair
+    public sealed class ShortCooldownFixture : TwoHostFixture
     {
-        protected override string More => "addresses { rest = 1s, block-rest = 1s }";
+        protected override string ExtraConfig => "addresses { rest = 1s, block-rest = 1s }";
     }
 }

@@ -5,23 +5,23 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>Runs the manual's two-host Compose example verbatim.</summary>
-public sealed partial class ComposeTests() : OnTwoDockers(autoCreate: true)
+public sealed partial class ComposeTests() : TwoDockerHostsTestBase(autoCreate: true)
 {
     [DockerFact]
     public async Task Compose_services_are_reachable_by_name_from_both_hosts()
     {
         var manual = await File.ReadAllTextAsync("host/manual/docker.md");
-        await BecomeOneCluster();
-        await Hosts[0].Ctl.Must(Create().Match(manual).Groups["words"].Value);
+        await WaitForCluster();
+        await Hosts[0].Ctl.RunChecked(CreateCommandPattern().Match(manual).Groups["words"].Value);
         foreach (var (n, docker) in Dockers.Index())
         {
             await Eventually.Holds(
-                async () => Assert.Equal(["shop"], await docker.Networks(Drivers[n])),
+                async () => Assert.Equal(["shop"], await docker.ListNetworks(Drivers[n])),
                 30,
                 [.. Hosts]
             );
             var file = Path.Combine(Path.GetTempPath(), $"compose-h{n + 1}.yaml");
-            await File.WriteAllTextAsync(file, Example($"h{n + 1}").Match(manual).Groups["file"].Value);
+            await File.WriteAllTextAsync(file, ComposeFilePattern($"h{n + 1}").Match(manual).Groups["file"].Value);
             await Compose(n, "up -d");
         }
 
@@ -31,7 +31,7 @@ public sealed partial class ComposeTests() : OnTwoDockers(autoCreate: true)
         await Compose(1, "down");
     }
 
-    private async Task Compose(int host, string words) =>
+    private async Task Compose(int host, string arguments) =>
         (
             await Shell.Run(
                 Dockerd.Compose,
@@ -42,15 +42,15 @@ public sealed partial class ComposeTests() : OnTwoDockers(autoCreate: true)
                     "shop",
                     "-f",
                     Path.Combine(Path.GetTempPath(), $"compose-h{host + 1}.yaml"),
-                    .. words.Split(' '),
+                    .. arguments.Split(' '),
                 ],
                 seconds: 60
             )
-        ).Must();
+        ).EnsureSuccess();
 
     [GeneratedRegex("^ipvlanctl (?<words>network create .* shop)$", RegexOptions.Multiline)]
-    private static partial Regex Create();
+    private static partial Regex CreateCommandPattern();
 
-    private static Regex Example(string host) =>
+    private static Regex ComposeFilePattern(string host) =>
         new($"^```yaml\n(?<file># compose.yaml on {host}\n.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline);
 }

@@ -18,10 +18,11 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
     public const string Compose = "/usr/bin/docker-compose";
     public static readonly string[] Programs = [Program, Containerd, Client, Compose];
 
-    private const int LinesShown = 40;
-    private static int _made;
+    private const int LogTailLines = 40;
+    private static int _instanceCount;
 
-    private readonly string _folder = $"/run/lab-docker-{Environment.ProcessId}-{Interlocked.Increment(ref _made)}";
+    private readonly string _folder =
+        $"/run/lab-docker-{Environment.ProcessId}-{Interlocked.Increment(ref _instanceCount)}";
     private readonly StringBuilder _log = new();
     private Process? _containerd;
     private Process? _process;
@@ -53,9 +54,9 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
                 .. options.Split(' ', StringSplitOptions.RemoveEmptyEntries),
             ]
         );
-        await Eventually.Holds(Answers, 30);
+        await Eventually.Holds(EnsureResponding, 30);
         if ((await Get("/images/json"))!.AsArray().Count == 0)
-            await Must($"import {_folder}/alpine.tar alpine");
+            await RunChecked($"import {_folder}/alpine.tar alpine");
     }
 
     /// <summary>
@@ -64,18 +65,18 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
     public async Task Stop()
     {
         await Shell.Run("kill", [$"{_process!.Id}"]);
-        await _process.WaitForExitAsync().WaitAsync(Machine.Patience(30));
+        await _process.WaitForExitAsync().WaitAsync(Machine.ScaleTimeout(30));
     }
 
     /// <summary>Kills dockerd with SIGKILL. Containers keep running.</summary>
     public async Task Kill()
     {
         _process!.Kill();
-        await _process.WaitForExitAsync().WaitAsync(Machine.Patience(5));
+        await _process.WaitForExitAsync().WaitAsync(Machine.ScaleTimeout(5));
     }
 
     /// <summary>Runs <c>docker</c> with the given arguments.</summary>
-    public Task<Said> Type(string line) =>
+    public Task<ShellResult> Run(string line) =>
         Shell.Run(
             Client,
             ["-H", $"unix://{Socket}", .. line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)],
@@ -83,36 +84,36 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
         );
 
     /// <summary>Runs <c>docker</c> and returns its output. Throws if it fails.</summary>
-    public async Task<string> Must(string line)
+    public async Task<string> RunChecked(string line)
     {
-        var said = await Type(line);
-        return said.Code == 0 ? said.Out.Trim() : throw new LabException($"{said}\n{LogTail()}");
+        var result = await Run(line);
+        return result.ExitCode == 0 ? result.Out.Trim() : throw new LabException($"{result}\n{LogTail()}");
     }
 
     /// <summary>A container's namespace as <c>ip</c> shows it.</summary>
-    public async Task<View> Look(string container) => await Netns.LookAt(await Process(container));
+    public async Task<NetnsSnapshot> Snapshot(string container) => await Netns.SnapshotProcess(await GetPid(container));
 
     /// <summary>Returns the PID of the container's init process, or 0 if it is not running.</summary>
-    public async Task<int> Process(string container) =>
+    public async Task<int> GetPid(string container) =>
         (await Get($"/containers/{container}/json"))?["State"]!["Pid"]!.GetValue<int>()
         ?? throw new LabException($"Container {container} not found.\n{LogTail()}");
 
     /// <summary>Pings an address from a container, retrying for up to <paramref name="seconds"/> seconds.</summary>
-    public async Task<bool> Pings(string container, string address, double seconds = 5)
+    public async Task<bool> CanPing(string container, string address, double seconds = 5)
     {
-        var process = $"{await Process(container)}";
-        var until = DateTime.UtcNow + Machine.Patience(seconds);
+        var process = $"{await GetPid(container)}";
+        var deadline = DateTime.UtcNow + Machine.ScaleTimeout(seconds);
         do
         {
             if (
                 (
                     await Shell.Run("nsenter", ["-t", process, "-n", "ping", "-n", "-q", "-c", "1", "-W", "1", address])
-                ).Code == 0
+                ).ExitCode == 0
             )
             {
                 return true;
             }
-        } while (DateTime.UtcNow < until);
+        } while (DateTime.UtcNow < deadline);
         return false;
     }
 
@@ -124,17 +125,17 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
     }
 
     /// <summary>Calls a plugin method as dockerd would, and throws if it returns an error.</summary>
-    public static async Task Speak(string method, string body)
+    public static async Task CallPlugin(string method, string body)
     {
-        using var plugin = Over("/run/docker/plugins/ipvland.sock");
+        using var plugin = CreateUnixSocketClient("/run/docker/plugins/ipvland.sock");
         using var response = await plugin.PostAsync("/" + method, new StringContent(body));
-        var said = await response.Content.ReadAsStringAsync();
-        if (said.Contains("\"Err\"", StringComparison.Ordinal))
-            throw new LabException($"{method}: {said}");
+        var responseBody = await response.Content.ReadAsStringAsync();
+        if (responseBody.Contains("\"Err\"", StringComparison.Ordinal))
+            throw new LabException($"{method}: {responseBody}");
     }
 
     /// <summary>Returns the names of the networks that use a driver.</summary>
-    public async Task<IReadOnlyList<string>> Networks(string driver) =>
+    public async Task<IReadOnlyList<string>> ListNetworks(string driver) =>
         [
             .. (await Get("/networks"))!
                 .AsArray()
@@ -151,10 +152,10 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             .Select(c => c!["Id"]!.GetValue<string>())
             .ToList();
         if (containers.Count > 0)
-            await Must($"rm -f {string.Join(' ', containers)}");
-        if (await Networks(driver) is { Count: > 0 } networks)
+            await RunChecked($"rm -f {string.Join(' ', containers)}");
+        if (await ListNetworks(driver) is { Count: > 0 } networks)
             // Ignore failures, because ipvland also removes the networks that it auto-created.
-            await Type($"network rm {string.Join(' ', networks)}");
+            await Run($"network rm {string.Join(' ', networks)}");
     }
 
     public string LogTail()
@@ -162,7 +163,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
         lock (_log)
         {
             return "--- last lines of dockerd "
-                + $"---\n{string.Join('\n', _log.ToString().Split('\n').TakeLast(LinesShown))}";
+                + $"---\n{string.Join('\n', _log.ToString().Split('\n').TakeLast(LogTailLines))}";
         }
     }
 
@@ -179,7 +180,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
 
         _containerd?.Dispose();
         _api?.Dispose();
-        if (Machine.Results is { } results)
+        if (Machine.ResultsDirectory is { } results)
             await File.WriteAllTextAsync(Path.Combine(results, $"{Path.GetFileName(_folder)}.log"), _log.ToString());
         await Shell.Run("umount", ["-l", _folder]);
     }
@@ -209,8 +210,8 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             esac
             """;
         Directory.CreateDirectory(_folder);
-        (await Shell.Run("mount", ["-t", "tmpfs", "lab-docker", _folder])).Must();
-        (await Shell.Run("sh", ["-ec", Image, _folder, Iptables])).Must();
+        (await Shell.Run("mount", ["-t", "tmpfs", "lab-docker", _folder])).EnsureSuccess();
+        (await Shell.Run("sh", ["-ec", Image, _folder, Iptables])).EnsureSuccess();
         _containerd = Launch(
             Containerd,
             [
@@ -222,17 +223,17 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
                 $"{_folder}/containerd.sock",
             ]
         );
-        _api = Over(Socket);
+        _api = CreateUnixSocketClient(Socket);
     }
 
-    private static HttpClient Over(string socket) =>
+    private static HttpClient CreateUnixSocketClient(string socket) =>
         new(
             new SocketsHttpHandler
             {
-                ConnectCallback = async (_, cancelled) =>
+                ConnectCallback = async (_, cancellationToken) =>
                 {
                     var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-                    await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancelled);
+                    await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancellationToken);
                     return new NetworkStream(connection, ownsSocket: true);
                 },
             }
@@ -241,7 +242,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             BaseAddress = new("http://docker"),
         };
 
-    private async Task Answers()
+    private async Task EnsureResponding()
     {
         try
         {

@@ -4,37 +4,37 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>Tests a network that spans two Docker hosts and is auto-created on the second.</summary>
-public sealed class TwoDockersTests() : OnTwoDockers(autoCreate: false)
+public sealed class TwoDockersTests() : TwoDockerHostsTestBase(autoCreate: false)
 {
     [DockerFact]
     public async Task Cluster_network_connects_Docker_containers_on_both_hosts()
     {
-        await BecomeOneCluster();
-        await Hosts[0].Ctl.Must("network create --subnet=10.7.0.0/24 -o parent=eth0 -o ipvlan_mode=l3 blue");
+        await WaitForCluster();
+        await Hosts[0].Ctl.RunChecked("network create --subnet=10.7.0.0/24 -o parent=eth0 -o ipvlan_mode=l3 blue");
         await Dockers[0]
-            .Must("network create -d ipvland --ipam-driver ipvland -o network=blue --ipam-opt network=blue blue");
+            .RunChecked("network create -d ipvland --ipam-driver ipvland -o network=blue --ipam-opt network=blue blue");
         await Eventually.Holds(
-            async () => Assert.Equal(["blue"], await Dockers[1].Networks(Drivers[1])),
+            async () => Assert.Equal(["blue"], await Dockers[1].ListNetworks(Drivers[1])),
             30,
             [.. Hosts]
         );
 
-        await Dockers[0].Must("run --net=blue --name=aa -id alpine /bin/sh");
-        await Dockers[1].Must("run --net=blue --name=bb -id alpine /bin/sh");
+        await Dockers[0].RunChecked("run --net=blue --name=aa -id alpine /bin/sh");
+        await Dockers[1].RunChecked("run --net=blue --name=bb -id alpine /bin/sh");
         var (a, b) = (
-            (await Dockers[0].Look("aa")).Link("eth0").Global[0],
-            (await Dockers[1].Look("bb")).Link("eth0").Global[0]
+            (await Dockers[0].Snapshot("aa")).Link("eth0").GlobalAddresses[0],
+            (await Dockers[1].Snapshot("bb")).Link("eth0").GlobalAddresses[0]
         );
         Assert.NotEqual(a, b);
-        Assert.True(await Dockers[0].Pings("aa", b.Split('/')[0], seconds: 20));
-        Assert.True(await Dockers[1].Pings("bb", a.Split('/')[0], seconds: 20));
+        Assert.True(await Dockers[0].CanPing("aa", b.Split('/')[0], seconds: 20));
+        Assert.True(await Dockers[1].CanPing("bb", a.Split('/')[0], seconds: 20));
 
         // An address in use on the other host is rejected, but a free address in its block can be borrowed.
-        var said = await Dockers[1].Type($"run --net=blue --name=cc --ip={a.Split('/')[0]} -id alpine /bin/sh");
-        Assert.Contains("Address already in use", said.Err, StringComparison.Ordinal);
-        await Dockers[1].Must("rm -f cc");
-        await Dockers[1].Must("run --net=blue --name=dd --ip=10.7.0.9 -id alpine /bin/sh");
-        Assert.True(await Dockers[0].Pings("aa", "10.7.0.9", seconds: 20));
+        var result = await Dockers[1].Run($"run --net=blue --name=cc --ip={a.Split('/')[0]} -id alpine /bin/sh");
+        Assert.Contains("Address already in use", result.Err, StringComparison.Ordinal);
+        await Dockers[1].RunChecked("rm -f cc");
+        await Dockers[1].RunChecked("run --net=blue --name=dd --ip=10.7.0.9 -id alpine /bin/sh");
+        Assert.True(await Dockers[0].CanPing("aa", "10.7.0.9", seconds: 20));
         Assert.Contains((await Hosts[1].Ctl.Network("blue")).Blocks, block =>
             block is { Block: "10.7.0.9/32", Host: "h2" }
         );
@@ -49,7 +49,7 @@ public sealed class TwoDockersTests() : OnTwoDockers(autoCreate: false)
     private async Task AssertDefaultIpamConflictIsRejected()
     {
         await Dockers[1]
-            .Must(
+            .RunChecked(
                 "network create -d ipvland2 --subnet=10.8.0.0/24 -o parent=eth0 -o ipvlan_mode=l3 -o network=green mine"
             );
         await Eventually.Holds(
@@ -57,15 +57,15 @@ public sealed class TwoDockersTests() : OnTwoDockers(autoCreate: false)
             20,
             [.. Hosts]
         );
-        await Dockers[0].Must("network create -d ipvland --subnet=10.8.0.0/24 -o network=green mine");
-        await Dockers[0].Must("run --net=mine --name=ee -id alpine /bin/sh");
-        var said = await Dockers[1].Type("run --net=mine --name=ff -id alpine /bin/sh");
-        Assert.True(said.Code != 0, $"Expected the command to fail: {said}");
-        Assert.Contains("10.8.0.2", said.Err, StringComparison.Ordinal);
-        Assert.Contains("h1", said.Err, StringComparison.Ordinal);
-        Assert.Contains("--ipam-driver", said.Err, StringComparison.Ordinal);
-        await Dockers[1].Must("rm -f ff");
-        await Dockers[1].Must("run --net=mine --name=ff --ip=10.8.0.9 -id alpine /bin/sh");
-        Assert.True(await Dockers[1].Pings("ff", "10.8.0.2", seconds: 20));
+        await Dockers[0].RunChecked("network create -d ipvland --subnet=10.8.0.0/24 -o network=green mine");
+        await Dockers[0].RunChecked("run --net=mine --name=ee -id alpine /bin/sh");
+        var result = await Dockers[1].Run("run --net=mine --name=ff -id alpine /bin/sh");
+        Assert.True(result.ExitCode != 0, $"Expected the command to fail: {result}");
+        Assert.Contains("10.8.0.2", result.Err, StringComparison.Ordinal);
+        Assert.Contains("h1", result.Err, StringComparison.Ordinal);
+        Assert.Contains("--ipam-driver", result.Err, StringComparison.Ordinal);
+        await Dockers[1].RunChecked("rm -f ff");
+        await Dockers[1].RunChecked("run --net=mine --name=ff --ip=10.8.0.9 -id alpine /bin/sh");
+        Assert.True(await Dockers[1].CanPing("ff", "10.8.0.2", seconds: 20));
     }
 }

@@ -4,7 +4,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Document;
 
 /// <summary>Tests "Dual Stack IPv4 IPv6 Ipvlan L2 Mode" and "... L3 Mode" from Docker's ipvlan documentation.</summary>
-public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
+public class DualStackTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
 {
     private const string V6Only =
         "--subnet=2001:db8:abc2::/64 --gateway=2001:db8:abc2::22 -o parent=eth0.139 v6ipvlan139";
@@ -20,11 +20,11 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
     [LabFact]
     public async Task An_IPv6_network_gets_a_default_IPv4_subnet_too()
     {
-        await Host.Create(V6Only);
-        var one = await Host.Run("v6ipvlan139");
-        var two = await Host.Run("v6ipvlan139");
+        await Host.CreateNetwork(V6Only);
+        var first = await Host.RunContainer("v6ipvlan139");
+        var second = await Host.RunContainer("v6ipvlan139");
 
-        await one.Shows(
+        await first.AssertConfiguration(
             addresses: ["10.64.0.2/18", "2001:db8:abc2::1/64"],
             routes:
             [
@@ -34,18 +34,18 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
                 "2001:db8:abc2::/64 dev eth0 proto kernel metric 256",
             ]
         );
-        await two.Addresses("10.64.0.3/18", "2001:db8:abc2::2/64");
-        await two.Pings("2001:db8:abc2::1", "2001:db8:abc2::22");
-        Assert.Equal("0", await one.Space.Sysctl("ipv6/conf/eth0/disable_ipv6"));
+        await second.AssertAddresses("10.64.0.3/18", "2001:db8:abc2::2/64");
+        await second.AssertCanPing("2001:db8:abc2::1", "2001:db8:abc2::22");
+        Assert.Equal("0", await first.Namespace.Sysctl("ipv6/conf/eth0/disable_ipv6"));
     }
 
     [LabFact]
     public async Task IPv6_network_with_IPv4_disabled_assigns_only_IPv6()
     {
-        await Host.Create($"--ipv4=false {V6Only}");
-        var one = await Host.Run("v6ipvlan139");
+        await Host.CreateNetwork($"--ipv4=false {V6Only}");
+        var first = await Host.RunContainer("v6ipvlan139");
 
-        await one.Shows(
+        await first.AssertConfiguration(
             addresses: ["2001:db8:abc2::1/64"],
             routes:
             [
@@ -58,10 +58,10 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
     [LabFact]
     public async Task IPv6_gateway_defaults_to_the_first_address()
     {
-        await Host.Create("--ipv4=false --subnet=2001:db8:abc2::/64 -o parent=eth0.139 v6ipvlan139");
-        var one = await Host.Run("v6ipvlan139");
+        await Host.CreateNetwork("--ipv4=false --subnet=2001:db8:abc2::/64 -o parent=eth0.139 v6ipvlan139");
+        var first = await Host.RunContainer("v6ipvlan139");
 
-        await one.Shows(
+        await first.AssertConfiguration(
             addresses: ["2001:db8:abc2::2/64"],
             routes:
             [
@@ -74,24 +74,24 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
     [LabFact]
     public async Task Static_IPv6_address_is_reusable_immediately_after_its_endpoint_is_removed()
     {
-        await Host.Create(V6Only);
+        await Host.CreateNetwork(V6Only);
         for (var round = 0; round < 3; round++)
         {
-            var container = await Host.Run("v6ipvlan139 --ip6=2001:db8:abc2::51");
-            Assert.Contains("2001:db8:abc2::51/64", (await container.Look()).Link("eth0").Global);
-            await Host.Stop(container);
+            var container = await Host.RunContainer("v6ipvlan139 --ip6=2001:db8:abc2::51");
+            Assert.Contains("2001:db8:abc2::51/64", (await container.Snapshot()).Link("eth0").GlobalAddresses);
+            await Host.RemoveContainer(container);
         }
     }
 
     [LabFact]
     public async Task VLAN_network_supports_two_IPv4_subnets_and_one_IPv6_subnet()
     {
-        await Host.Create(DualL2);
-        var first = await Host.Run("ipvlan140");
-        var second = await Host.Run("ipvlan140 --ip=192.168.140.10");
-        var other = await Host.Run("ipvlan140 --ip=192.168.142.10");
+        await Host.CreateNetwork(DualL2);
+        var first = await Host.RunContainer("ipvlan140");
+        var second = await Host.RunContainer("ipvlan140 --ip=192.168.140.10");
+        var other = await Host.RunContainer("ipvlan140 --ip=192.168.142.10");
 
-        await first.Shows(
+        await first.AssertConfiguration(
             addresses: ["192.168.140.2/24", "2001:db8:abc9::1/64"],
             routes:
             [
@@ -101,20 +101,20 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
                 "2001:db8:abc9::/64 dev eth0 proto kernel metric 256",
             ]
         );
-        await second.Addresses("192.168.140.10/24", "2001:db8:abc9::2/64");
-        await second.Pings("192.168.140.2", "192.168.140.1", "2001:db8:abc9::1", "2001:db8:abc9::22");
-        Assert.Contains("default via 192.168.142.1 dev eth0", (await other.Look()).RouteTexts);
-        await other.CannotPing("192.168.140.2");
-        await other.Pings("2001:db8:abc9::1");
+        await second.AssertAddresses("192.168.140.10/24", "2001:db8:abc9::2/64");
+        await second.AssertCanPing("192.168.140.2", "192.168.140.1", "2001:db8:abc9::1", "2001:db8:abc9::22");
+        Assert.Contains("default via 192.168.142.1 dev eth0", (await other.Snapshot()).RouteTexts);
+        await other.AssertCannotPing("192.168.140.2");
+        await other.AssertCanPing("2001:db8:abc9::1");
     }
 
     [LabFact]
     public async Task L3_container_gets_a_default_device_route_for_each_family()
     {
-        await Host.Create(DualL3);
-        var first = await Host.Run("ipnet110");
+        await Host.CreateNetwork(DualL3);
+        var first = await Host.RunContainer("ipnet110");
 
-        await first.Shows(
+        await first.AssertConfiguration(
             addresses: ["192.168.110.2/24", "2001:db8:abc6::2/64"],
             routes:
             [
@@ -130,26 +130,26 @@ public class DualStackTests(OneHost fixture) : OnOneHost(fixture)
     [LabFact]
     public async Task L3_addresses_can_be_requested_with_ip_ip6_or_both()
     {
-        await Host.Create(DualL3);
-        var first = await Host.Run("ipnet110");
-        var second = await Host.Run("ipnet110 --ip6=2001:db8:abc6::10");
-        var third = await Host.Run("ipnet110 --ip=192.168.112.50");
-        var taken = await Host.NewContainer();
+        await Host.CreateNetwork(DualL3);
+        var first = await Host.RunContainer("ipnet110");
+        var second = await Host.RunContainer("ipnet110 --ip6=2001:db8:abc6::10");
+        var third = await Host.RunContainer("ipnet110 --ip=192.168.112.50");
+        var conflicting = await Host.NewContainer();
 
-        await second.Addresses("192.168.110.3/24", "2001:db8:abc6::10/64");
-        await third.Addresses("192.168.112.50/24", "2001:db8:abc6::3/64");
+        await second.AssertAddresses("192.168.110.3/24", "2001:db8:abc6::10/64");
+        await third.AssertAddresses("192.168.112.50/24", "2001:db8:abc6::3/64");
 
         // Docker's example gives the fourth container the address of the third, so the third must be removed first.
-        var refused = await Host.Ctl.Type(
-            LabHost.JoinLine(taken, "ipnet110 --ip6=2001:db8:abc6::50 --ip=192.168.112.50")
+        var refused = await Host.Ctl.Run(
+            LabHost.JoinCommand(conflicting, "ipnet110 --ip6=2001:db8:abc6::50 --ip=192.168.112.50")
         );
-        Assert.Equal(Support.Ctl.Refused, refused.Code);
+        Assert.Equal(Support.Ctl.Refused, refused.ExitCode);
         Assert.Contains("192.168.112.50", refused.Err, StringComparison.Ordinal);
-        await Host.Stop(third);
-        var fourth = await Host.Join(taken, "ipnet110 --ip6=2001:db8:abc6::50 --ip=192.168.112.50");
+        await Host.RemoveContainer(third);
+        var fourth = await Host.Join(conflicting, "ipnet110 --ip6=2001:db8:abc6::50 --ip=192.168.112.50");
 
-        await fourth.Addresses("192.168.112.50/24", "2001:db8:abc6::50/64");
-        await fourth.Pings("192.168.110.2", "2001:db8:abc6::2", "192.168.110.3", "2001:db8:abc6::10");
-        await first.Pings("192.168.112.50", "2001:db8:abc6::50");
+        await fourth.AssertAddresses("192.168.112.50/24", "2001:db8:abc6::50/64");
+        await fourth.AssertCanPing("192.168.110.2", "2001:db8:abc6::2", "192.168.110.3", "2001:db8:abc6::10");
+        await first.AssertCanPing("192.168.112.50", "2001:db8:abc6::50");
     }
 }

@@ -4,15 +4,17 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Document;
 
 /// <summary>Tests "Ipvlan L2 Mode Example Usage" from Docker's ipvlan documentation, with eth0 as the parent.</summary>
-public class L2Tests(OneHost fixture) : OnOneHost(fixture)
+public class L2Tests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
 {
     [LabFact]
     public async Task A_container_is_on_the_same_network_as_its_parent()
     {
-        await Host.Create("--subnet=192.168.1.0/24 --gateway=192.168.1.1 -o ipvlan_mode=l2 -o parent=eth0 db_net");
-        var container = await Host.Run("db_net");
+        await Host.CreateNetwork(
+            "--subnet=192.168.1.0/24 --gateway=192.168.1.1 -o ipvlan_mode=l2 -o parent=eth0 db_net"
+        );
+        var container = await Host.RunContainer("db_net");
 
-        await container.Shows(
+        await container.AssertConfiguration(
             addresses: ["192.168.1.2/24"],
             routes:
             [
@@ -20,27 +22,27 @@ public class L2Tests(OneHost fixture) : OnOneHost(fixture)
                 "192.168.1.0/24 dev eth0 proto kernel scope link src 192.168.1.2",
             ]
         );
-        await container.Pings("192.168.1.1");
+        await container.AssertCanPing("192.168.1.1");
     }
 
     [LabFact]
     public async Task The_host_itself_is_not_reachable_from_its_containers()
     {
-        await Host.Create("--subnet=192.168.1.0/24 --gateway=192.168.1.1 -o parent=eth0 db_net");
-        var container = await Host.Run("db_net");
+        await Host.CreateNetwork("--subnet=192.168.1.0/24 --gateway=192.168.1.1 -o parent=eth0 db_net");
+        var container = await Host.RunContainer("db_net");
 
-        await container.Pings("192.168.1.1");
-        await container.CannotPing("192.168.1.250");
+        await container.AssertCanPing("192.168.1.1");
+        await container.AssertCannotPing("192.168.1.250");
     }
 
     [LabFact]
     public async Task Mode_defaults_to_L2_and_gateway_to_the_first_usable_address()
     {
-        await Host.Create("--subnet=192.168.1.0/24 -o parent=eth0 db_net_ipv");
-        var ipv1 = await Host.Run("db_net_ipv");
-        var ipv2 = await Host.Run("db_net_ipv");
+        await Host.CreateNetwork("--subnet=192.168.1.0/24 -o parent=eth0 db_net_ipv");
+        var ipv1 = await Host.RunContainer("db_net_ipv");
+        var ipv2 = await Host.RunContainer("db_net_ipv");
 
-        await ipv1.Shows(
+        await ipv1.AssertConfiguration(
             addresses: ["192.168.1.2/24"],
             routes:
             [
@@ -48,8 +50,8 @@ public class L2Tests(OneHost fixture) : OnOneHost(fixture)
                 "192.168.1.0/24 dev eth0 proto kernel scope link src 192.168.1.2",
             ]
         );
-        await ipv2.Addresses("192.168.1.3/24");
-        await ipv2.Pings("192.168.1.2", "192.168.1.1");
+        await ipv2.AssertAddresses("192.168.1.3/24");
+        await ipv2.AssertCanPing("192.168.1.2", "192.168.1.1");
         var network = await Host.Ctl.Network("db_net_ipv");
         Assert.Equal(("l2", "192.168.1.1"), (network.Mode, network.Subnets[0].Gateway));
     }
@@ -57,21 +59,21 @@ public class L2Tests(OneHost fixture) : OnOneHost(fixture)
     [LabFact]
     public async Task IPv4_only_endpoint_has_a_broadcast_address_and_IPv6_disabled()
     {
-        await Host.Create("--subnet=192.168.1.0/24 -o parent=eth0 db_net");
-        var container = await Host.Run("db_net");
+        await Host.CreateNetwork("--subnet=192.168.1.0/24 -o parent=eth0 db_net");
+        var container = await Host.RunContainer("db_net");
 
-        var eth0 = (await container.Look()).Link("eth0");
+        var eth0 = (await container.Snapshot()).Link("eth0");
         Assert.Equal("192.168.1.255", Assert.Single(eth0.Addresses).Broadcast);
-        Assert.Equal("1", await container.Space.Sysctl("ipv6/conf/eth0/disable_ipv6"));
+        Assert.Equal("1", await container.Namespace.Sysctl("ipv6/conf/eth0/disable_ipv6"));
     }
 
     [LabFact]
     public async Task Gateway_none_allocates_the_first_address_and_adds_no_default_route()
     {
-        await Host.Create("--subnet=192.168.1.0/24 -o gateway=none -o parent=eth0 db_net");
-        var container = await Host.Run("db_net");
+        await Host.CreateNetwork("--subnet=192.168.1.0/24 -o gateway=none -o parent=eth0 db_net");
+        var container = await Host.RunContainer("db_net");
 
-        await container.Shows(
+        await container.AssertConfiguration(
             addresses: ["192.168.1.1/24"],
             routes: ["192.168.1.0/24 dev eth0 proto kernel scope link src 192.168.1.1"]
         );
@@ -80,10 +82,10 @@ public class L2Tests(OneHost fixture) : OnOneHost(fixture)
     [LabFact]
     public async Task Containers_inherit_the_network_MTU()
     {
-        await Host.Create("--subnet=192.168.1.0/24 -o mtu=1400 -o parent=eth0 db_net");
-        var container = await Host.Run("db_net");
+        await Host.CreateNetwork("--subnet=192.168.1.0/24 -o mtu=1400 -o parent=eth0 db_net");
+        var container = await Host.RunContainer("db_net");
 
-        await container.Shows(
+        await container.AssertConfiguration(
             addresses: ["192.168.1.2/24"],
             routes:
             [
@@ -97,23 +99,23 @@ public class L2Tests(OneHost fixture) : OnOneHost(fixture)
     [LabFact]
     public async Task Ifname_option_sets_the_interface_name_in_the_container()
     {
-        await Host.Create("--subnet=192.168.1.0/24 -o parent=eth0 db_net");
-        var container = await Host.Run("db_net --ifname net7");
+        await Host.CreateNetwork("--subnet=192.168.1.0/24 -o parent=eth0 db_net");
+        var container = await Host.RunContainer("db_net --ifname net7");
 
-        Assert.Equal(["lo", "net7"], (await container.Look()).Links.Select(l => l.Name).Order());
-        await container.Pings("192.168.1.1");
+        Assert.Equal(["lo", "net7"], (await container.Snapshot()).Links.Select(l => l.Name).Order());
+        await container.AssertCanPing("192.168.1.1");
     }
 
     [LabFact]
     public async Task Private_containers_reach_the_outside_but_not_each_other()
     {
-        await Host.Create("--subnet=192.168.1.0/24 -o ipvlan_flag=private -o parent=eth0 db_net");
-        var one = await Host.Run("db_net");
-        var two = await Host.Run("db_net");
+        await Host.CreateNetwork("--subnet=192.168.1.0/24 -o ipvlan_flag=private -o parent=eth0 db_net");
+        var first = await Host.RunContainer("db_net");
+        var second = await Host.RunContainer("db_net");
 
-        Assert.Equal("private", (await one.Look()).Link("eth0").Isolation);
-        await two.Pings("192.168.1.1");
-        await two.CannotPing("192.168.1.2");
-        Assert.NotEqual(one.Id, two.Id);
+        Assert.Equal("private", (await first.Snapshot()).Link("eth0").Isolation);
+        await second.AssertCanPing("192.168.1.1");
+        await second.AssertCannotPing("192.168.1.2");
+        Assert.NotEqual(first.Id, second.Id);
     }
 }

@@ -7,7 +7,8 @@ namespace IpvlanActors.Tests.Lab.Document;
 /// Verifies that a rejected command exits with code 1, names the input and the violated rule, and changes neither the
 /// journal nor the kernel.
 /// </summary>
-public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests.There>
+public class RefusalTests(RefusalTests.ExistingNetworkFixture fixture)
+    : IClassFixture<RefusalTests.ExistingNetworkFixture>
 {
     /// <summary>
     /// Arguments for <c>network create</c>, the input that the error must name, and a regex for the rule.
@@ -100,33 +101,38 @@ public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests
 
     [LabTheory]
     [MemberData(nameof(BadNetworks))]
-    public Task Network_create_rejects_invalid_arguments(string words, string input, string rule) =>
-        Refuses($"network create {words}", input, rule);
+    public Task Network_create_rejects_invalid_arguments(string arguments, string input, string rule) =>
+        AssertRejected($"network create {arguments}", input, rule);
 
     [LabTheory]
     [MemberData(nameof(BadJoins))]
-    public async Task Endpoint_join_rejects_invalid_arguments(string words, string input, string rule)
+    public async Task Endpoint_join_rejects_invalid_arguments(string arguments, string input, string rule)
     {
-        await Refuses(LabHost.JoinLine(there.Empty, words), input, rule);
-        Assert.Equal(["lo"], (await there.Empty.Look()).Links.Select(l => l.Name));
+        await AssertRejected(LabHost.JoinCommand(fixture.UnconnectedContainer, arguments), input, rule);
+        Assert.Equal(["lo"], (await fixture.UnconnectedContainer.Snapshot()).Links.Select(l => l.Name));
     }
 
     [LabFact]
     public Task Join_to_a_missing_namespace_is_rejected() =>
-        Refuses("endpoint join there --netns /run/netns/nosuch", "/run/netns/nosuch", "namespace|exist|not found");
+        AssertRejected(
+            "endpoint join there --netns /run/netns/nosuch",
+            "/run/netns/nosuch",
+            "namespace|exist|not found"
+        );
 
     [LabFact]
-    public Task A_network_with_endpoints_is_not_removed() => Refuses("network rm there", "there", "endpoint");
+    public Task A_network_with_endpoints_is_not_removed() => AssertRejected("network rm there", "there", "endpoint");
 
     [LabTheory]
     [InlineData("network rm nosuch", "network")]
     [InlineData("endpoint rm nosuch", "endpoint")]
     [InlineData("endpoint leave nosuch", "endpoint")]
-    public Task Removing_an_unknown_object_is_rejected(string line, string rule) => Refuses(line, "nosuch", rule);
+    public Task Removing_an_unknown_object_is_rejected(string line, string rule) =>
+        AssertRejected(line, "nosuch", rule);
 
     [LabFact]
     public Task All_validation_errors_are_reported_together() =>
-        Refuses(
+        AssertRejected(
             "network create --subnet=nonsense -o ipvlan_mode=bogus -o parent=eth0.4095 bad",
             "nonsense",
             "(?s)bogus.*4095|4095.*bogus"
@@ -135,41 +141,41 @@ public class RefusalTests(RefusalTests.There there) : IClassFixture<RefusalTests
     [LabFact]
     public async Task Usage_error_exits_with_code_2()
     {
-        Assert.Equal(2, (await there.Host.Ctl.Type("network create --nosuchoption bad")).Code);
-        Assert.Equal(2, (await there.Host.Ctl.Type("nosuchcommand")).Code);
+        Assert.Equal(2, (await fixture.Host.Ctl.Run("network create --nosuchoption bad")).ExitCode);
+        Assert.Equal(2, (await fixture.Host.Ctl.Run("nosuchcommand")).ExitCode);
     }
 
-    private Task Refuses(string line, string input, string rule) =>
-        there.Host.Refuses(line, input, rule, there.Kernel, there.Events);
+    private Task AssertRejected(string line, string input, string rule) =>
+        fixture.Host.AssertRejected(line, input, rule, fixture.Kernel, fixture.EventCount);
 
     /// <summary>
     /// Provides a network named "there" with one endpoint, and an unconnected container. Rejected commands must change
     /// nothing, so the state is not reset between tests.
     /// </summary>
-    public sealed class There : IAsyncLifetime
+    public sealed class ExistingNetworkFixture : IAsyncLifetime
     {
-        private readonly OneHost _machine = new();
+        private readonly SingleHostFixture _hostFixture = new();
 
-        public LabHost Host => _machine.Host;
+        public LabHost Host => _hostFixture.Host;
 
-        public Container Empty { get; private set; } = null!;
+        public Container UnconnectedContainer { get; private set; } = null!;
 
-        public View Kernel { get; private set; } = null!;
+        public NetnsSnapshot Kernel { get; private set; } = null!;
 
-        public long Events { get; private set; }
+        public long EventCount { get; private set; }
 
         public async Task InitializeAsync()
         {
-            await _machine.InitializeAsync();
-            if (Machine.Missing is not null)
+            await _hostFixture.InitializeAsync();
+            if (Machine.SkipReason is not null)
                 return;
-            await Host.Create("--subnet=192.168.60.0/24 --aux-address=r1=192.168.60.9 -o parent=eth0.60 there");
-            await Host.Run("there --ip=192.168.60.2");
-            Empty = await Host.NewContainer();
-            Events = await Host.EventsOnceSettled();
-            Kernel = await Host.Space.Look();
+            await Host.CreateNetwork("--subnet=192.168.60.0/24 --aux-address=r1=192.168.60.9 -o parent=eth0.60 there");
+            await Host.RunContainer("there --ip=192.168.60.2");
+            UnconnectedContainer = await Host.NewContainer();
+            EventCount = await Host.WaitForStartupEvents();
+            Kernel = await Host.Namespace.Snapshot();
         }
 
-        public Task DisposeAsync() => _machine.DisposeAsync();
+        public Task DisposeAsync() => _hostFixture.DisposeAsync();
     }
 }

@@ -15,9 +15,9 @@ public sealed class BandwidthTests : IDisposable
     private const long Mega = 1_000_000;
 
     /// <summary>Allows 250,000 bytes in the first second. Unlimited throughput is about 100 times higher.</summary>
-    private static readonly RateLimit Slow = new(Mega, Mega);
-    private static readonly Bandwidth Both = new(Slow, Slow);
-    private static readonly TimeSpan Time = TimeSpan.FromSeconds(1);
+    private static readonly RateLimit LowLimit = new(Mega, Mega);
+    private static readonly Bandwidth BidirectionalLimits = new(LowLimit, LowLimit);
+    private static readonly TimeSpan MeasurementDuration = TimeSpan.FromSeconds(1);
     private readonly KernelHost _host = new();
 
     public void Dispose() => _host.Dispose();
@@ -28,11 +28,11 @@ public sealed class BandwidthTests : IDisposable
     [InlineData(IpvlanMode.L3S)]
     public void Limits_apply_between_containers_on_the_same_host(IpvlanMode mode)
     {
-        var (web, db) = (Plug('b', "10.1.0.2/16", mode, Both), Plug('c', "10.1.0.3/16", mode, null));
+        var (web, db) = (Plug('b', "10.1.0.2/16", mode, BidirectionalLimits), Plug('c', "10.1.0.3/16", mode, null));
         var third = Plug('d', "10.1.0.4/16", mode, null);
-        var unlimited = Bytes(db, third, "10.1.0.4");
-        AssertSlow(Bytes(db, web, "10.1.0.2"), unlimited);
-        AssertSlow(Bytes(web, db, "10.1.0.3"), unlimited);
+        var unlimited = MeasureBytes(db, third, "10.1.0.4");
+        AssertThrottled(MeasureBytes(db, web, "10.1.0.2"), unlimited);
+        AssertThrottled(MeasureBytes(web, db, "10.1.0.3"), unlimited);
     }
 
     [KernelTheory(Needs.Ipvlan)]
@@ -40,7 +40,7 @@ public sealed class BandwidthTests : IDisposable
     [InlineData(IpvlanMode.L3)]
     public void Limits_apply_to_external_traffic(IpvlanMode mode)
     {
-        var (web, db) = (Plug('b', "10.1.0.2/16", mode, Both), Plug('c', "10.1.0.3/16", mode, null));
+        var (web, db) = (Plug('b', "10.1.0.2/16", mode, BidirectionalLimits), Plug('c', "10.1.0.3/16", mode, null));
         var machine = _host.AddSandbox("machine");
         _host.Ip($"link set peer0 netns {KernelText.GetNamespaceName(machine)}");
         _host.Ip("link set peer0 up", machine);
@@ -52,9 +52,9 @@ public sealed class BandwidthTests : IDisposable
             _host.Ip("route add 10.0.0.0/24 dev eth0", db);
         }
 
-        var unlimited = Bytes(machine, db, "10.1.0.3");
-        AssertSlow(Bytes(machine, web, "10.1.0.2"), unlimited);
-        AssertSlow(Bytes(web, machine, "10.0.0.2"), unlimited);
+        var unlimited = MeasureBytes(machine, db, "10.1.0.3");
+        AssertThrottled(MeasureBytes(machine, web, "10.1.0.2"), unlimited);
+        AssertThrottled(MeasureBytes(web, machine, "10.0.0.2"), unlimited);
     }
 
     [KernelFact(Needs.Ipvlan)]
@@ -63,14 +63,14 @@ public sealed class BandwidthTests : IDisposable
         var web = _host.AddSandbox("web");
         var limits = new Bandwidth(new(100 * Mega, 10 * Mega), new(40_000 * Mega, 4000 * Mega));
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16") with { Bandwidth = limits };
-        _host.Do(new PlugSlave(slave));
-        Assert.True(limits.IsEnforcedBy(Seen(web)), $"{Seen(web)}");
+        _host.ApplyChecked(new PlugSlave(slave));
+        Assert.True(limits.IsEnforcedBy(ObserveLimits(web)), $"{ObserveLimits(web)}");
         Assert.Contains("rate 40Gbit", Tc("qdisc show dev eth0 root", web), StringComparison.Ordinal);
         Assert.Contains("rate 100Mbit", Tc("filter show dev eth0 ingress", web), StringComparison.Ordinal);
 
         Tc("filter add dev eth0 ingress pref 9 matchall action pass", web);
         foreach (
-            var harm in (string[])
+            var command in (string[])
                 [
                     "qdisc del dev eth0 root",
                     "qdisc replace dev eth0 root pfifo limit 7",
@@ -79,22 +79,22 @@ public sealed class BandwidthTests : IDisposable
                 ]
         )
         {
-            Tc(harm, web);
-            Assert.False(limits.IsEnforcedBy(Seen(web)), harm);
-            _host.Do(new RepairSlave(slave));
-            Assert.True(limits.IsEnforcedBy(Seen(web)), harm);
+            Tc(command, web);
+            Assert.False(limits.IsEnforcedBy(ObserveLimits(web)), command);
+            _host.ApplyChecked(new RepairSlave(slave));
+            Assert.True(limits.IsEnforcedBy(ObserveLimits(web)), command);
         }
 
         Assert.Contains("pref 9 ", Tc("filter show dev eth0 ingress", web), StringComparison.Ordinal);
         var before = Tc("qdisc show", web) + Tc("filter show dev eth0 ingress", web);
-        _host.Do(new RepairSlave(slave));
+        _host.ApplyChecked(new RepairSlave(slave));
         Assert.Equal(before, Tc("qdisc show", web) + Tc("filter show dev eth0 ingress", web));
 
         Tc("qdisc del dev eth0 ingress", web);
-        _host.Do(new RepairSlave(slave));
-        Assert.True(limits.IsEnforcedBy(Seen(web)));
+        _host.ApplyChecked(new RepairSlave(slave));
+        Assert.True(limits.IsEnforcedBy(ObserveLimits(web)));
 
-        _host.Do(new UnplugSlave(slave.Network, slave.Endpoint, web));
+        _host.ApplyChecked(new UnplugSlave(slave.Network, slave.Endpoint, web));
         Assert.Equal("", Tc("qdisc show", web).Replace("qdisc noqueue 0: dev lo root refcnt 2", "").Trim());
         Assert.DoesNotContain("police", Tc("actions list action police", web), StringComparison.Ordinal);
     }
@@ -104,14 +104,14 @@ public sealed class BandwidthTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16");
-        _host.Do(new PlugSlave(slave));
+        _host.ApplyChecked(new PlugSlave(slave));
         Tc("qdisc add dev eth0 root tbf rate 7mbit burst 1mbit latency 50ms", web);
         Tc("qdisc add dev eth0 ingress", web);
         Tc("filter add dev eth0 ingress pref 7 matchall action police rate 7mbit burst 1mbit", web);
         var before = Tc("qdisc show", web) + Tc("filter show dev eth0 ingress", web);
         _host.Ip("link set eth0 down", web);
-        _host.Do(new RepairSlave(slave));
-        Assert.Null(Seen(web));
+        _host.ApplyChecked(new RepairSlave(slave));
+        Assert.Null(ObserveLimits(web));
         Assert.Equal(before, Tc("qdisc show", web) + Tc("filter show dev eth0 ingress", web));
     }
 
@@ -119,47 +119,47 @@ public sealed class BandwidthTests : IDisposable
     {
         var sandbox = _host.AddSandbox(endpoint.ToString());
         var slave = KernelHost.Slave(endpoint, sandbox, address) with { Mode = mode, Bandwidth = limits };
-        _host.Do(new PlugSlave(mode == IpvlanMode.L2 ? slave with { Routes = [] } : slave));
+        _host.ApplyChecked(new PlugSlave(mode == IpvlanMode.L2 ? slave with { Routes = [] } : slave));
         return sandbox;
     }
 
-    private Bandwidth? Seen(Sandbox sandbox) =>
+    private Bandwidth? ObserveLimits(Sandbox sandbox) =>
         Assert.Single(_host.Kernel.Observe([sandbox]).Sandboxes.Single().Slaves).Bandwidth;
 
-    private static void AssertSlow(long limited, long unlimited) =>
+    private static void AssertThrottled(long limited, long unlimited) =>
         Assert.True(limited > 0 && limited * 10 < unlimited, $"Got {limited} bytes with a limit, {unlimited} without");
 
-    /// <summary>Returns the number of bytes a TCP connection transfers in <see cref="Time"/>.</summary>
-    private static long Bytes(Sandbox from, Sandbox to, string address)
+    /// <summary>Returns the number of bytes a TCP connection transfers in <see cref="MeasurementDuration"/>.</summary>
+    private static long MeasureBytes(Sandbox from, Sandbox to, string address)
     {
-        var end = new IPEndPoint(IPAddress.Parse(address), Port);
-        using var listener = KernelHost.In(to.Path, () =>
+        var endpoint = new IPEndPoint(IPAddress.Parse(address), Port);
+        using var listener = KernelHost.RunInNamespace(to.Path, () =>
         {
             var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            socket.Bind(end);
+            socket.Bind(endpoint);
             socket.Listen();
             return socket;
         });
-        using var sender = KernelHost.In(from.Path, () =>
+        using var sender = KernelHost.RunInNamespace(from.Path, () =>
         {
             var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            socket.Connect(end);
+            socket.Connect(endpoint);
             return socket;
         });
         using var receiver = listener.Accept();
-        receiver.ReceiveTimeout = (int)Time.TotalMilliseconds;
-        var sending = new Thread(() => SendOn(sender));
-        sending.Start();
+        receiver.ReceiveTimeout = (int)MeasurementDuration.TotalMilliseconds;
+        var sendThread = new Thread(() => SendUntilClosed(sender));
+        sendThread.Start();
         var (buffer, count, clock) = (new byte[1 << 20], 0L, Stopwatch.StartNew());
-        while (clock.Elapsed < Time)
+        while (clock.Elapsed < MeasurementDuration)
             count += receiver.Receive(buffer);
         receiver.Close(0); // Resets the connection, which stops the sender.
         sender.Close(0);
-        sending.Join();
+        sendThread.Join();
         return count;
     }
 
-    private static void SendOn(Socket socket)
+    private static void SendUntilClosed(Socket socket)
     {
         var buffer = new byte[64 * 1024];
         try

@@ -14,7 +14,7 @@ public sealed class FakeKernelTests : IDisposable
 {
     private static readonly string Alias = Ownership.DummyAlias(KernelHost.Network);
     private static readonly LinkName Dummy = Ownership.DummyName(KernelHost.Network);
-    private static readonly LinkName Sub = LinkName.Parse("eth0.10");
+    private static readonly LinkName VlanLink = LinkName.Parse("eth0.10");
     private static readonly Prefix Block = Prefix.Parse("10.2.0.0/26");
     private readonly KernelHost _host = new();
     private readonly FakeKernel _fake = new();
@@ -33,7 +33,7 @@ public sealed class FakeKernelTests : IDisposable
         Sandbox[] real = [_host.AddSandbox("web"), _host.AddSandbox("two")];
         Sandbox[] fake = [.. real.Select(s => _fake.AddSandbox(s.Path))];
 
-        Compare(real, fake, Ops);
+        Compare(real, fake, CreateOperations);
     }
 
     [KernelFact(Needs.Ipvlan | Needs.Vlan | Needs.Dummy)]
@@ -41,50 +41,53 @@ public sealed class FakeKernelTests : IDisposable
     {
         _fake.AddLink("eth0", "10.0.0.1/24", "2001:db8::1/64");
         _fake.AddLink("peer0");
-        _host.Do(new AddRoute(Peer("10.2.0.0/26", "10.0.0.2")), new AddRoute(Peer("2001:db8:2::/64", "2001:db8::2")));
+        _host.ApplyChecked(
+            new AddRoute(PeerRoute("10.2.0.0/26", "10.0.0.2")),
+            new AddRoute(PeerRoute("2001:db8:2::/64", "2001:db8::2"))
+        );
         _fake.Apply([
-            new AddRoute(Peer("10.2.0.0/26", "10.0.0.2")),
-            new AddRoute(Peer("2001:db8:2::/64", "2001:db8::2")),
+            new AddRoute(PeerRoute("10.2.0.0/26", "10.0.0.2")),
+            new AddRoute(PeerRoute("2001:db8:2::/64", "2001:db8::2")),
         ]);
         _host.Ip("link set eth0 down");
         _fake.SetLink("eth0", false);
         Compare([], [], (_, _) =>
             [
-                new AddRoute(Peer("10.2.0.0/26", "10.0.0.2")),
-                new AddRoute(Peer("10.2.0.0/26", "fe80::2")),
-                new AddRoute(Peer("10.2.0.0/26", "10.0.0.2") with { NextHop = null }),
-                new AddRoute(Peer("2001:db8:2::/64", "2001:db8::2")),
-                new AddRoute(Peer("2001:db8:2::/64", "fe80::2")),
-                new AddRoute(Peer("2001:db8:2::/64", "fe80::2") with { NextHop = null }),
-                new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Alias),
+                new AddRoute(PeerRoute("10.2.0.0/26", "10.0.0.2")),
+                new AddRoute(PeerRoute("10.2.0.0/26", "fe80::2")),
+                new AddRoute(PeerRoute("10.2.0.0/26", "10.0.0.2") with { NextHop = null }),
+                new AddRoute(PeerRoute("2001:db8:2::/64", "2001:db8::2")),
+                new AddRoute(PeerRoute("2001:db8:2::/64", "fe80::2")),
+                new AddRoute(PeerRoute("2001:db8:2::/64", "fe80::2") with { NextHop = null }),
+                new CreateVlan(VlanLink, KernelHost.Eth0, KernelHost.Vlan(10), Alias),
                 new SetLinkUp(KernelHost.Eth0),
-                new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Alias),
-                new AddRoute(Peer("10.2.0.0/26", "10.0.0.2")),
+                new CreateVlan(VlanLink, KernelHost.Eth0, KernelHost.Vlan(10), Alias),
+                new AddRoute(PeerRoute("10.2.0.0/26", "10.0.0.2")),
             ]
         );
     }
 
-    private static Route Peer(string prefix, string hop) =>
+    private static Route PeerRoute(string prefix, string hop) =>
         Route.ToPeer(Prefix.Parse(prefix, CultureInfo.InvariantCulture), Ip.Parse(hop), KernelHost.Eth0);
 
     private void Compare(Sandbox[] real, Sandbox[] fake, Func<Sandbox, Sandbox, IEnumerable<KernelOp>> ops)
     {
-        KernelOp[] For(Sandbox[] s) => [.. s.Length == 2 ? ops(s[0], s[1]) : ops(null!, null!)];
-        var (realOps, fakeOps) = (For(real), For(fake));
+        KernelOp[] BuildOps(Sandbox[] s) => [.. s.Length == 2 ? ops(s[0], s[1]) : ops(null!, null!)];
+        var (realOps, fakeOps) = (BuildOps(real), BuildOps(fake));
         for (var i = 0; i < realOps.Length; i++)
         {
-            var (truth, claim) = (_host.Apply(realOps[i]), _fake.Apply([fakeOps[i]])[0]);
+            var (realFault, fakeFault) = (_host.Apply(realOps[i]), _fake.Apply([fakeOps[i]])[0]);
             Assert.True(
-                (truth?.Errno, truth?.Class) == (claim?.Errno, claim?.Class),
-                $"operation {i}, {KernelText.Format(realOps[i])}: the kernel returned '{truth?.Text}', the fake "
-                    + $"'{claim?.Text}'"
+                (realFault?.Errno, realFault?.Class) == (fakeFault?.Errno, fakeFault?.Class),
+                $"operation {i}, {KernelText.Format(realOps[i])}: the kernel returned '{realFault?.Text}', the fake "
+                    + $"'{fakeFault?.Text}'"
             );
-            Assert.Equal(Comparable(truth), Comparable(claim));
-            Assert.Equal(State(_host.Kernel, real), State(_fake, fake));
+            Assert.Equal(NormalizeFault(realFault), NormalizeFault(fakeFault));
+            Assert.Equal(DescribeState(_host.Kernel, real), DescribeState(_fake, fake));
         }
     }
 
-    private static IEnumerable<KernelOp> Ops(Sandbox web, Sandbox two)
+    private static IEnumerable<KernelOp> CreateOperations(Sandbox web, Sandbox other)
     {
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64");
         var peer = Route.ToPeer(Block, Ip.Parse("10.0.0.2"), KernelHost.Eth0);
@@ -92,27 +95,27 @@ public sealed class FakeKernelTests : IDisposable
         [
             new CreateDummy(Dummy, Alias),
             new CreateDummy(Dummy, Alias),
-            new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Alias),
-            new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(11), Alias),
+            new CreateVlan(VlanLink, KernelHost.Eth0, KernelHost.Vlan(10), Alias),
+            new CreateVlan(VlanLink, KernelHost.Eth0, KernelHost.Vlan(11), Alias),
             new CreateVlan(LinkName.Parse("other"), KernelHost.Eth0, KernelHost.Vlan(10), Alias),
             new CreateVlan(LinkName.Parse("lo.1"), LinkName.Parse("lo"), KernelHost.Vlan(1), Alias),
             new CreateVlan(LinkName.Parse("nope.1"), LinkName.Parse("nope"), KernelHost.Vlan(1), Alias),
-            new SetLinkUp(Sub),
+            new SetLinkUp(VlanLink),
             new SetLinkUp(LinkName.Parse("nope")),
             new PlugSlave(slave),
             new PlugSlave(slave),
-            new PlugSlave(KernelHost.Slave('c', two, "10.1.0.2/16")),
-            new PlugSlave(KernelHost.Slave('c', two, "10.1.0.3/16") with { Parent = LinkName.Parse("lo") }),
-            new PlugSlave(KernelHost.Slave('c', two, "10.1.0.3/16") with { Parent = LinkName.Parse("nope") }),
+            new PlugSlave(KernelHost.Slave('c', other, "10.1.0.2/16")),
+            new PlugSlave(KernelHost.Slave('c', other, "10.1.0.3/16") with { Parent = LinkName.Parse("lo") }),
+            new PlugSlave(KernelHost.Slave('c', other, "10.1.0.3/16") with { Parent = LinkName.Parse("nope") }),
             new PlugSlave(
-                KernelHost.Slave('c', two, "10.1.0.3/16") with
+                KernelHost.Slave('c', other, "10.1.0.3/16") with
                 {
                     Routes = [Route.Default(IpFamily.V4, Ip.Parse("192.0.2.1"), KernelHost.Eth0)],
                 }
             ),
-            new PlugSlave(KernelHost.Slave('c', two, "10.1.0.3/16") with { Mtu = 1400 }),
+            new PlugSlave(KernelHost.Slave('c', other, "10.1.0.3/16") with { Mtu = 1400 }),
             new RepairSlave(slave),
-            new RepairSlave(KernelHost.Slave('d', two, "10.1.0.4/16")),
+            new RepairSlave(KernelHost.Slave('d', other, "10.1.0.4/16")),
             new AddRoute(peer),
             new AddRoute(peer with { NextHop = Ip.Parse("10.0.0.3") }),
             new AddRoute(Route.ToPeer(Block, Ip.Parse("192.0.2.1"), KernelHost.Eth0) with { Metric = 1 }),
@@ -127,9 +130,9 @@ public sealed class FakeKernelTests : IDisposable
             new UnplugSlave(slave.Network, slave.Endpoint, web),
             new UnplugSlave(slave.Network, slave.Endpoint, web),
             new UnplugSlave(slave.Network, slave.Endpoint, web with { Inode = 1 }),
-            new DeleteLink(Sub, "another"),
-            new DeleteLink(Sub, Alias),
-            new DeleteLink(Sub, Alias),
+            new DeleteLink(VlanLink, "another"),
+            new DeleteLink(VlanLink, Alias),
+            new DeleteLink(VlanLink, Alias),
             new DeleteLink(Dummy, Alias),
         ];
     }
@@ -137,29 +140,31 @@ public sealed class FakeKernelTests : IDisposable
     /// <summary>
     /// Returns a fault's operation and errno, without the kernel's extended message, which may differ.
     /// </summary>
-    private static string Comparable(KernelFault? fault) =>
+    private static string NormalizeFault(KernelFault? fault) =>
         fault is null ? "" : string.Join(": ", fault.Text.Split(": ")[..2]);
 
-    private static string State(IKernel kernel, Sandbox[] sandboxes)
+    private static string DescribeState(IKernel kernel, Sandbox[] sandboxes)
     {
-        var seen = kernel.Observe(sandboxes);
-        var names = seen.Links.ToDictionary(l => l.Index, l => l.Name.Value);
-        string Text(ObservedLink l) =>
+        var observed = kernel.Observe(sandboxes);
+        var names = observed.Links.ToDictionary(l => l.Index, l => l.Name.Value);
+        string FormatLink(ObservedLink l) =>
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{l.Name} {l.Kind} '{l.Alias}' on {Parent(l)} mtu {l.Mtu} up {l.Up} {l.Vlan} {l.Mode} {l.Flag}"
+                $"{l.Name} {l.Kind} '{l.Alias}' on {FormatParent(l)} mtu {l.Mtu} up {l.Up} {l.Vlan} {l.Mode} {l.Flag}"
             );
-        string Parent(ObservedLink l) =>
+        string FormatParent(ObservedLink l) =>
             l.Kind is "vlan" or "ipvlan" ? names.GetValueOrDefault(l.ParentIndex, "?") : "";
-        string Slave(ObservedSlave s) =>
-            $"{Text(s.Link)} {Sorted(s.Addresses.Select(a => a.ToString()))} "
-            + $"{Sorted(s.Routes.Select(r => r.ToString()))} ipv6 {s.Ipv6}";
-        var links = seen
+        string FormatSlave(ObservedSlave s) =>
+            $"{FormatLink(s.Link)} {JoinSorted(s.Addresses.Select(a => a.ToString()))} "
+            + $"{JoinSorted(s.Routes.Select(r => r.ToString()))} ipv6 {s.Ipv6}";
+        var links = observed
             .Links.Where(l => !l.IsLoopback && l.Kind != "veth" && l.Name != KernelHost.Eth0 && l.Name.Value != "peer0")
-            .Select(Text);
-        var boxes = seen.Sandboxes.Select(s => $"{s.Exists} {Sorted(s.Slaves.Select(Slave))}");
-        return $"{Sorted(links)}\n{Sorted(seen.Routes.Select(r => r.ToString()))}\n{string.Join("\n", boxes)}";
+            .Select(FormatLink);
+        var sandboxLines = observed.Sandboxes.Select(s => $"{s.Exists} {JoinSorted(s.Slaves.Select(FormatSlave))}");
+        return $"{JoinSorted(links)}\n{JoinSorted(observed.Routes.Select(r => r.ToString()))}\n"
+            + $"{string.Join("\n", sandboxLines)}";
     }
 
-    private static string Sorted(IEnumerable<string> lines) => string.Join("; ", lines.Order(StringComparer.Ordinal));
+    private static string JoinSorted(IEnumerable<string> lines) =>
+        string.Join("; ", lines.Order(StringComparer.Ordinal));
 }

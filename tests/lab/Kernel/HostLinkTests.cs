@@ -9,7 +9,7 @@ public sealed class HostLinkTests : IDisposable
 {
     private static readonly LinkName Dummy = Ownership.DummyName(KernelHost.Network);
     private static readonly string Alias = Ownership.DummyAlias(KernelHost.Network);
-    private static readonly LinkName Sub = LinkName.Parse("eth0.10");
+    private static readonly LinkName VlanLink = LinkName.Parse("eth0.10");
     private readonly KernelHost _host = new();
 
     public void Dispose() => _host.Dispose();
@@ -17,7 +17,7 @@ public sealed class HostLinkTests : IDisposable
     [KernelFact(Needs.Dummy)]
     public void Dummy_is_created_with_its_alias_and_brought_up()
     {
-        _host.Do(new CreateDummy(Dummy, Alias));
+        _host.ApplyChecked(new CreateDummy(Dummy, Alias));
         var link = _host.Link(Dummy.Value);
         Assert.Equal(Alias, link.GetProperty("ifalias").GetString());
         Assert.Contains("UP", link.GetProperty("flags").EnumerateArray().Select(f => f.GetString()));
@@ -39,13 +39,13 @@ public sealed class HostLinkTests : IDisposable
     [KernelFact(Needs.Vlan)]
     public void VLAN_is_created_with_its_alias_and_brought_up()
     {
-        _host.Do(new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Alias));
+        _host.ApplyChecked(new CreateVlan(VlanLink, KernelHost.Eth0, KernelHost.Vlan(10), Alias));
         var link = _host.Link("eth0.10");
         Assert.Equal(10, link.GetProperty("linkinfo").GetProperty("info_data").GetProperty("id").GetInt32());
         Assert.Equal("eth0", link.GetProperty("link").GetString());
         Assert.Equal(Alias, link.GetProperty("ifalias").GetString());
         var all = _host.Kernel.Observe([]);
-        var observed = all.Link(Sub)!;
+        var observed = all.Link(VlanLink)!;
         Assert.Equal(
             ("vlan", true, true, (VlanId?)KernelHost.Vlan(10)),
             (observed.Kind, observed.Up, observed.Running, observed.Vlan)
@@ -57,14 +57,14 @@ public sealed class HostLinkTests : IDisposable
     public void Duplicate_VLAN_ID_fails_with_the_kernel_error_message()
     {
         _host.Ip("link add link eth0 name foo type vlan id 10");
-        var fault = _host.Apply(new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Alias));
+        var fault = _host.Apply(new CreateVlan(VlanLink, KernelHost.Eth0, KernelHost.Vlan(10), Alias));
         Assert.Equal(FaultClass.Exists, fault!.Class);
         Assert.Equal(
             "ip link add link eth0 name eth0.10 type vlan id 10: EEXIST File exists: 8021q: VLAN device "
                 + "already exists.",
             fault.Text
         );
-        Assert.Equal(["eth0", "foo", "peer0"], _host.LinksOf());
+        Assert.Equal(["eth0", "foo", "peer0"], _host.GetLinkNames());
     }
 
     [KernelFact(Needs.Vlan)]
@@ -74,7 +74,7 @@ public sealed class HostLinkTests : IDisposable
         var before = _host.Ip("-d link show eth0.10");
         Assert.Equal(
             Errno.EEXIST,
-            _host.Apply(new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Alias))!.Errno
+            _host.Apply(new CreateVlan(VlanLink, KernelHost.Eth0, KernelHost.Vlan(10), Alias))!.Errno
         );
         Assert.Equal(before, _host.Ip("-d link show eth0.10"));
     }
@@ -83,15 +83,15 @@ public sealed class HostLinkTests : IDisposable
     public void Creating_a_VLAN_on_a_down_link_fails_and_leaks_no_link()
     {
         _host.Ip("link set eth0 down");
-        var fault = _host.Apply(new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Alias));
+        var fault = _host.Apply(new CreateVlan(VlanLink, KernelHost.Eth0, KernelHost.Vlan(10), Alias));
         Assert.Equal((Errno.ENETDOWN, FaultClass.Unreachable), (fault!.Errno, fault.Class));
-        Assert.Equal(["eth0", "peer0"], _host.LinksOf());
+        Assert.Equal(["eth0", "peer0"], _host.GetLinkNames());
     }
 
     [KernelFact(Needs.Vlan)]
     public void Creating_a_VLAN_on_a_missing_or_unsupported_link_fails()
     {
-        var missing = _host.Apply(new CreateVlan(Sub, LinkName.Parse("nope"), KernelHost.Vlan(10), Alias));
+        var missing = _host.Apply(new CreateVlan(VlanLink, LinkName.Parse("nope"), KernelHost.Vlan(10), Alias));
         Assert.Equal(FaultClass.NotFound, missing!.Class);
         Assert.Contains("link nope not found", missing.Text, StringComparison.Ordinal);
         var lo = _host.Apply(new CreateVlan(LinkName.Parse("lo.10"), LinkName.Parse("lo"), KernelHost.Vlan(10), Alias));
@@ -102,7 +102,7 @@ public sealed class HostLinkTests : IDisposable
     public void SetLinkUp_brings_a_link_up_and_fails_for_an_unknown_name()
     {
         _host.Ip("link set eth0 down");
-        _host.Do(new SetLinkUp(KernelHost.Eth0));
+        _host.ApplyChecked(new SetLinkUp(KernelHost.Eth0));
         Assert.True(_host.Kernel.Observe([]).Link(KernelHost.Eth0)!.Up);
         Assert.Equal(
             "ip link set nope up: ENODEV No such device",
@@ -114,13 +114,13 @@ public sealed class HostLinkTests : IDisposable
     public void Only_a_link_with_the_right_alias_is_deleted()
     {
         _host.Ip("link set eth0 alias precious");
-        var other = _host.Apply(new DeleteLink(KernelHost.Eth0, Alias));
-        Assert.Equal(FaultClass.Exists, other!.Class);
-        Assert.Contains("has another owner: its alias is 'precious'", other.Text, StringComparison.Ordinal);
+        var fault = _host.Apply(new DeleteLink(KernelHost.Eth0, Alias));
+        Assert.Equal(FaultClass.Exists, fault!.Class);
+        Assert.Contains("has another owner: its alias is 'precious'", fault.Text, StringComparison.Ordinal);
         _host.Ip($"link set eth0 alias {Alias}");
-        _host.Do(new DeleteLink(KernelHost.Eth0, Alias));
+        _host.ApplyChecked(new DeleteLink(KernelHost.Eth0, Alias));
         Assert.Equal(FaultClass.NotFound, _host.Apply(new DeleteLink(KernelHost.Eth0, Alias))!.Class);
-        Assert.Empty(_host.LinksOf());
+        Assert.Empty(_host.GetLinkNames());
     }
 
     [KernelFact]
@@ -135,7 +135,7 @@ public sealed class HostLinkTests : IDisposable
         var ops = Enumerable.Range(0, 8).Select(i => new DeleteLink(LinkName.Parse($"v{i}"), i == 3 ? "wrong" : Alias));
         var faults = _host.Kernel.Apply([.. ops]);
         Assert.Equal([3], Enumerable.Range(0, 8).Where(i => faults[i] is not null));
-        Assert.Equal(["eth0", "peer0", "v3", "w3"], _host.LinksOf());
+        Assert.Equal(["eth0", "peer0", "v3", "w3"], _host.GetLinkNames());
         Assert.Equal("default", _host.Link("eth0").GetProperty("group").GetString());
     }
 }

@@ -18,9 +18,9 @@ public sealed class NamespaceTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         Assert.Equal(File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim(), web.BootId);
-        Assert.Equal(Inode(web.Path), web.Inode);
+        Assert.Equal(GetInode(web.Path), web.Inode);
         Assert.NotEqual(_host.Kernel.HostNamespace.Inode, web.Inode);
-        Assert.Equal(Inode(_host.Path), _host.Kernel.HostNamespace.Inode);
+        Assert.Equal(GetInode(_host.Path), _host.Kernel.HostNamespace.Inode);
     }
 
     [KernelFact]
@@ -35,9 +35,9 @@ public sealed class NamespaceTests : IDisposable
     public void Observing_a_sandbox_does_not_change_the_current_namespace()
     {
         var web = _host.AddSandbox("web");
-        var before = Inode("/proc/thread-self/ns/net");
+        var before = GetInode("/proc/thread-self/ns/net");
         Assert.True(_host.Kernel.Observe([web]).Sandboxes[0].Exists);
-        Assert.Equal(before, Inode("/proc/thread-self/ns/net"));
+        Assert.Equal(before, GetInode("/proc/thread-self/ns/net"));
         Assert.NotNull(_host.Kernel.Observe([]).Link(KernelHost.Eth0));
     }
 
@@ -45,31 +45,31 @@ public sealed class NamespaceTests : IDisposable
     public void Namespace_thread_survives_an_exception()
     {
         var web = _host.AddSandbox("web");
-        using var home = NetworkNamespace.Open(_host.Path);
-        using var there = NetworkNamespace.Open(web.Path);
-        using var thread = new NamespaceThread(home);
+        using var hostNetns = NetworkNamespace.Open(_host.Path);
+        using var sandboxNetns = NetworkNamespace.Open(web.Path);
+        using var thread = new NamespaceThread(hostNetns);
         Assert.Throws<InvalidOperationException>(() =>
-            thread.Run<int>(there, () => throw new InvalidOperationException("injected failure"))
+            thread.Run<int>(sandboxNetns, () => throw new InvalidOperationException("injected failure"))
         );
-        Assert.Equal(web.Inode, thread.Run(there, () => Inode("/proc/thread-self/ns/net")));
-        Assert.Equal(home.Inode, thread.Run(home, () => Inode("/proc/thread-self/ns/net")));
+        Assert.Equal(web.Inode, thread.Run(sandboxNetns, () => GetInode("/proc/thread-self/ns/net")));
+        Assert.Equal(hostNetns.Inode, thread.Run(hostNetns, () => GetInode("/proc/thread-self/ns/net")));
     }
 
     [KernelFact]
     public void Namespace_thread_rejects_work_after_failing_to_restore_its_namespace()
     {
         var web = _host.AddSandbox("web");
-        using var there = NetworkNamespace.Open(web.Path);
-        var home = NetworkNamespace.Open(_host.Path);
-        using var thread = new NamespaceThread(home);
-        thread.Run(there, () =>
+        using var sandboxNetns = NetworkNamespace.Open(web.Path);
+        var hostNetns = NetworkNamespace.Open(_host.Path);
+        using var thread = new NamespaceThread(hostNetns);
+        thread.Run(sandboxNetns, () =>
         {
-            home.Dispose();
+            hostNetns.Dispose();
             return 0;
         });
-        var worked = false;
-        Assert.ThrowsAny<IOException>(() => thread.Run(there, () => worked = true));
-        Assert.False(worked);
+        var executed = false;
+        Assert.ThrowsAny<IOException>(() => thread.Run(sandboxNetns, () => executed = true));
+        Assert.False(executed);
     }
 
     [KernelFact]
@@ -79,17 +79,17 @@ public sealed class NamespaceTests : IDisposable
         // Keep the namespace open so that the kernel cannot reuse its inode.
         using var held = NetworkNamespace.Open(old.Path);
         _host.RemoveSandbox(old);
-        var now = _host.AddSandbox("web");
-        Assert.NotEqual(old.Inode, now.Inode);
-        AssertGone(old);
-        Assert.Empty(_host.LinksOf(now));
+        var recreated = _host.AddSandbox("web");
+        Assert.NotEqual(old.Inode, recreated.Inode);
+        AssertSandboxNotFound(old);
+        Assert.Empty(_host.GetLinkNames(recreated));
     }
 
     [KernelFact]
     public void Sandbox_from_a_previous_boot_is_treated_as_missing()
     {
         var web = _host.AddSandbox("web");
-        AssertGone(web with { BootId = "00000000-0000-0000-0000-000000000000" });
+        AssertSandboxNotFound(web with { BootId = "00000000-0000-0000-0000-000000000000" });
     }
 
     [KernelFact(Needs.Ipvlan)]
@@ -100,11 +100,11 @@ public sealed class NamespaceTests : IDisposable
         try
         {
             var path = string.Create(CultureInfo.InvariantCulture, $"/proc/{process.Id}/ns/net");
-            Assert.True(SpinWait.SpinUntil(() => Inode(path) == web.Inode, TimeSpan.FromSeconds(10)));
-            var slave = KernelHost.Slave('b', _host.Identify(path), "10.1.0.2/16");
-            _host.Do(new PlugSlave(slave));
-            Assert.Equal(["eth0"], _host.LinksOf(web));
-            _host.Do(new UnplugSlave(slave.Network, slave.Endpoint, slave.Sandbox));
+            Assert.True(SpinWait.SpinUntil(() => GetInode(path) == web.Inode, TimeSpan.FromSeconds(10)));
+            var slave = KernelHost.Slave('b', _host.ResolveSandbox(path), "10.1.0.2/16");
+            _host.ApplyChecked(new PlugSlave(slave));
+            Assert.Equal(["eth0"], _host.GetLinkNames(web));
+            _host.ApplyChecked(new UnplugSlave(slave.Network, slave.Endpoint, slave.Sandbox));
         }
         finally
         {
@@ -112,10 +112,10 @@ public sealed class NamespaceTests : IDisposable
             process.WaitForExit();
         }
 
-        Assert.Empty(_host.LinksOf(web));
+        Assert.Empty(_host.GetLinkNames(web));
     }
 
-    private void AssertGone(Sandbox sandbox)
+    private void AssertSandboxNotFound(Sandbox sandbox)
     {
         var slave = KernelHost.Slave('b', sandbox, "10.1.0.2/16");
         KernelOp[] ops =
@@ -133,7 +133,7 @@ public sealed class NamespaceTests : IDisposable
         Assert.False(_host.Kernel.Observe([sandbox]).Sandboxes[0].Exists);
     }
 
-    private static ulong Inode(string path)
+    private static ulong GetInode(string path)
     {
         using var opened = NetworkNamespace.Open(path);
         return opened.Inode;

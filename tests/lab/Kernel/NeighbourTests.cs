@@ -18,12 +18,14 @@ public sealed class NeighbourTests : IDisposable
         foreach (var address in new[] { "10.0.0.2", "fe80::2" })
         {
             _host.Ip($"neigh add {address} lladdr {Mac} dev eth0 nud reachable");
-            Assert.Equal(NeighbourState.Reachable, Look(address));
-            var shown = _host.Ip($"neigh show {address}");
-            Assert.Matches("PROBE|FAILED", shown);
+            Assert.Equal(NeighbourState.Reachable, QueryState(address));
+            var output = _host.Ip($"neigh show {address}");
+            Assert.Matches("PROBE|FAILED", output);
             // No host has this address, so the probe fails.
-            Assert.Contains(Look(address), new[] { NeighbourState.Probing, NeighbourState.Failed });
-            Assert.True(SpinWait.SpinUntil(() => Look(address) == NeighbourState.Failed, TimeSpan.FromSeconds(60)));
+            Assert.Contains(QueryState(address), new[] { NeighbourState.Probing, NeighbourState.Failed });
+            Assert.True(
+                SpinWait.SpinUntil(() => QueryState(address) == NeighbourState.Failed, TimeSpan.FromSeconds(60))
+            );
         }
     }
 
@@ -31,8 +33,8 @@ public sealed class NeighbourTests : IDisposable
     public void Querying_a_permanent_or_unknown_neighbour_changes_nothing()
     {
         _host.Ip($"neigh add 10.0.0.2 lladdr {Mac} dev eth0 nud permanent");
-        Assert.Equal(NeighbourState.Permanent, Look("10.0.0.2"));
-        Assert.Equal(NeighbourState.Unconfirmed, Look("10.0.0.3"));
+        Assert.Equal(NeighbourState.Permanent, QueryState("10.0.0.2"));
+        Assert.Equal(NeighbourState.Unconfirmed, QueryState("10.0.0.3"));
         Assert.Equal(
             NeighbourState.Unconfirmed,
             Assert.Single(_host.Kernel.CheckNeighbours([new(Ip.Parse("10.0.0.2"), LinkName.Parse("nope"))]))
@@ -41,6 +43,6 @@ public sealed class NeighbourTests : IDisposable
         Assert.Empty(_host.Ip("neigh show 10.0.0.3"));
     }
 
-    private NeighbourState Look(string address) =>
+    private NeighbourState QueryState(string address) =>
         Assert.Single(_host.Kernel.CheckNeighbours([new(Ip.Parse(address), KernelHost.Eth0)]));
 }

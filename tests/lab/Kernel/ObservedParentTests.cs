@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Lab.Kernel;
 [Collection("kernel")]
 public sealed class ObservedParentTests : IDisposable
 {
-    private static readonly LinkName Sub = LinkName.Parse("eth0.10");
+    private static readonly LinkName VlanLink = LinkName.Parse("eth0.10");
     private readonly KernelHost _host = new();
 
     private ObservedKernel Observed => _host.Kernel.Observe([]);
@@ -45,13 +45,13 @@ public sealed class ObservedParentTests : IDisposable
     [KernelFact(Needs.Vlan)]
     public void SetLinkMtu_restores_a_VLAN_MTU_up_to_that_of_its_parent()
     {
-        _host.Do(new CreateVlan(Sub, KernelHost.Eth0, KernelHost.Vlan(10), Ownership.VlanAlias));
-        var mtu = Observed.Link(Sub)!.Mtu;
+        _host.ApplyChecked(new CreateVlan(VlanLink, KernelHost.Eth0, KernelHost.Vlan(10), Ownership.VlanAlias));
+        var mtu = Observed.Link(VlanLink)!.Mtu;
         _host.Ip("link set eth0 mtu 1280");
         _host.Ip($"link set eth0 mtu {mtu}");
-        Assert.Equal(1280, Observed.Link(Sub)!.Mtu);
-        _host.Do(new SetLinkMtu(Sub, mtu));
-        Assert.Equal(mtu, Observed.Link(Sub)!.Mtu);
-        Assert.Equal(FaultClass.Invalid, _host.Apply(new SetLinkMtu(Sub, mtu + 1))!.Class);
+        Assert.Equal(1280, Observed.Link(VlanLink)!.Mtu);
+        _host.ApplyChecked(new SetLinkMtu(VlanLink, mtu));
+        Assert.Equal(mtu, Observed.Link(VlanLink)!.Mtu);
+        Assert.Equal(FaultClass.Invalid, _host.Apply(new SetLinkMtu(VlanLink, mtu + 1))!.Class);
     }
 }

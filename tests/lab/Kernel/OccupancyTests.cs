@@ -12,38 +12,38 @@ namespace IpvlanActors.Tests.Lab.Kernel;
 public sealed class OccupancyTests
 {
     [KernelFact(Needs.Ipvlan)]
-    public Task L2_probe_finds_containers_by_ARP_and_NDP() => Answer(IpvlanMode.L2);
+    public Task L2_probe_finds_containers_by_ARP_and_NDP() => AssertProbeFindsContainer(IpvlanMode.L2);
 
     [KernelFact(Needs.Ipvlan)]
-    public Task L3_probe_finds_containers_by_ICMP_echo() => Answer(IpvlanMode.L3);
+    public Task L3_probe_finds_containers_by_ICMP_echo() => AssertProbeFindsContainer(IpvlanMode.L3);
 
     [KernelFact(Needs.Ipvlan)]
     public Task L3_probe_finds_containers_when_the_parents_have_only_link_local_addresses() =>
-        Answer(IpvlanMode.L3, isUnnumbered: true);
+        AssertProbeFindsContainer(IpvlanMode.L3, isUnnumbered: true);
 
     [KernelFact(Needs.Ipvlan)]
     public async Task Probe_fails_when_the_parent_is_down()
     {
-        await using var underlay = await Underlay.Make(("h1", ["10.0.0.1/24"]));
-        using var kernel = KernelHost.In(underlay.Hosts[0].Path, () => new LinuxKernel());
-        (await underlay.Hosts[0].Run("ip", "link", "set", "eth0", "down")).Must();
+        await using var underlay = await Underlay.Create(("h1", ["10.0.0.1/24"]));
+        using var kernel = KernelHost.RunInNamespace(underlay.Hosts[0].Path, () => new LinuxKernel());
+        (await underlay.Hosts[0].Run("ip", "link", "set", "eth0", "down")).EnsureSuccess();
         Assert.Throws<IOException>(() => kernel.ProbeAddresses(KernelHost.Eth0, IpvlanMode.L2, [Ip.Parse("10.1.0.2")]));
     }
 
-    private static async Task Answer(IpvlanMode mode, bool isUnnumbered = false)
+    private static async Task AssertProbeFindsContainer(IpvlanMode mode, bool isUnnumbered = false)
     {
-        await using var underlay = await Underlay.Make(
+        await using var underlay = await Underlay.Create(
             ("h1", isUnnumbered ? ["fe80::1/64"] : ["10.0.0.1/24", "fd00::1/64"]),
             ("h2", isUnnumbered ? ["fe80::2/64"] : ["10.0.0.2/24", "fd00::2/64"])
         );
-        await using var container = (await Netns.Make("c1"))[0];
-        using var one = KernelHost.In(underlay.Hosts[0].Path, () => new LinuxKernel());
-        using var two = KernelHost.In(underlay.Hosts[1].Path, () => new LinuxKernel());
-        var sandbox = two.ResolveSandbox(container.Path).Sandbox!;
+        await using var container = (await Netns.Create("c1"))[0];
+        using var localKernel = KernelHost.RunInNamespace(underlay.Hosts[0].Path, () => new LinuxKernel());
+        using var remoteKernel = KernelHost.RunInNamespace(underlay.Hosts[1].Path, () => new LinuxKernel());
+        var sandbox = remoteKernel.ResolveSandbox(container.Path).Sandbox!;
         var slave = KernelHost.Slave('b', sandbox, "10.1.0.2/16", "2001:db8::2/64") with { Mode = mode };
         if (mode == IpvlanMode.L2)
             slave = slave with { Routes = [] };
-        Assert.Null(two.Apply([new PlugSlave(slave)])[0]?.Text);
+        Assert.Null(remoteKernel.Apply([new PlugSlave(slave)])[0]?.Text);
 
         foreach (var subnet in new[] { "10.1.0.0", "2001:db8::" })
         {
@@ -52,9 +52,9 @@ public sealed class OccupancyTests
             await Eventually.Holds(
                 () =>
                 {
-                    var answered = Assert.Single(one.ProbeAddresses(KernelHost.Eth0, mode, [.. addresses]));
-                    var mac = two.Observe([]).Link(KernelHost.Eth0)!.Mac;
-                    Assert.Equal((addresses[1], mac), (answered.Key, answered.Value));
+                    var responder = Assert.Single(localKernel.ProbeAddresses(KernelHost.Eth0, mode, [.. addresses]));
+                    var mac = remoteKernel.Observe([]).Link(KernelHost.Eth0)!.Mac;
+                    Assert.Equal((addresses[1], mac), (responder.Key, responder.Value));
                     return Task.CompletedTask;
                 },
                 seconds: 5

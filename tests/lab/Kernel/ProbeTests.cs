@@ -12,10 +12,10 @@ public sealed class ProbeTests : IDisposable
     [KernelFact]
     public void Probe_suggests_modprobe_for_each_missing_module()
     {
-        var abilities = _host.Kernel.Probe();
-        bool[] each = [abilities.Ipvlan, abilities.Vlan, abilities.Dummy];
-        Assert.Equal(each.Count(can => !can), abilities.Problems.Length);
-        Assert.All(abilities.Problems, p => Assert.Contains("modprobe", p, StringComparison.Ordinal));
+        var features = _host.Kernel.Probe();
+        bool[] supported = [features.Ipvlan, features.Vlan, features.Dummy];
+        Assert.Equal(supported.Count(isSupported => !isSupported), features.Problems.Length);
+        Assert.All(features.Problems, p => Assert.Contains("modprobe", p, StringComparison.Ordinal));
     }
 
     [KernelFact(Needs.Ipvlan | Needs.Vlan | Needs.Dummy)]
@@ -25,6 +25,6 @@ public sealed class ProbeTests : IDisposable
     public void Kernel_feature_probe_leaks_no_links()
     {
         _host.Kernel.Probe();
-        Assert.Equal(["eth0", "peer0"], _host.LinksOf());
+        Assert.Equal(["eth0", "peer0"], _host.GetLinkNames());
     }
 }

@@ -24,8 +24,8 @@ public sealed class RepairTests : IDisposable
         Assert.True(
             Ownership.IsTemporaryName(Assert.Single(_host.Kernel.Observe([web]).Sandboxes[0].Slaves).Link.Name.Value)
         );
-        _host.Do(new RepairSlave(slave));
-        AssertWhole(slave);
+        _host.ApplyChecked(new RepairSlave(slave));
+        AssertFullyConfigured(slave);
         Assert.Equal(1400, _host.Link("eth0", web).GetProperty("mtu").GetInt32());
     }
 
@@ -38,10 +38,10 @@ public sealed class RepairTests : IDisposable
             $"link add link eth0 name {slave.TemporaryName} netns {KernelText.GetNamespaceName(web)} "
                 + "type ipvlan mode l2"
         );
-        _host.Do(new RepairSlave(slave));
-        Assert.Equal("1", Setting("ipv4/conf/eth0/arp_notify"));
-        Assert.Equal("1", Setting("ipv6/conf/eth0/ndisc_notify"));
-        string Setting(string name) =>
+        _host.ApplyChecked(new RepairSlave(slave));
+        Assert.Equal("1", ReadSysctl("ipv4/conf/eth0/arp_notify"));
+        Assert.Equal("1", ReadSysctl("ipv6/conf/eth0/ndisc_notify"));
+        string ReadSysctl(string name) =>
             _host.Ip($"netns exec {KernelText.GetNamespaceName(web)} cat /proc/sys/net/{name}").Trim();
     }
 
@@ -50,11 +50,11 @@ public sealed class RepairTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16");
-        _host.Do(new PlugSlave(slave));
+        _host.ApplyChecked(new PlugSlave(slave));
         _host.Ip("addr add 10.1.0.77/16 dev eth0", web);
         _host.Ip("route add 192.0.2.0/24 dev eth0", web);
         var before = (_host.Ip("addr show", web), _host.Ip("route show", web));
-        _host.Do(new RepairSlave(slave));
+        _host.ApplyChecked(new RepairSlave(slave));
         Assert.Equal(before, (_host.Ip("addr show", web), _host.Ip("route show", web)));
     }
 
@@ -63,13 +63,13 @@ public sealed class RepairTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64");
-        _host.Do(new PlugSlave(slave));
+        _host.ApplyChecked(new PlugSlave(slave));
         _host.Ip("addr flush dev eth0", web);
-        _host.Do(new RepairSlave(slave));
-        AssertWhole(slave);
+        _host.ApplyChecked(new RepairSlave(slave));
+        AssertFullyConfigured(slave);
         _host.Ip("link set eth0 down", web);
-        _host.Do(new RepairSlave(slave));
-        AssertWhole(slave);
+        _host.ApplyChecked(new RepairSlave(slave));
+        AssertFullyConfigured(slave);
     }
 
     [KernelFact(Needs.Ipvlan)]
@@ -77,12 +77,12 @@ public sealed class RepairTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64");
-        _host.Do(new PlugSlave(slave));
+        _host.ApplyChecked(new PlugSlave(slave));
         _host.Ip("link set eth0 down", web);
         _host.Ip("link set eth0 name mine", web);
         _host.Ip("link set mine up", web);
-        _host.Do(new RepairSlave(slave));
-        AssertWhole(slave);
+        _host.ApplyChecked(new RepairSlave(slave));
+        AssertFullyConfigured(slave);
     }
 
     [KernelFact(Needs.Ipvlan)]
@@ -90,10 +90,10 @@ public sealed class RepairTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16");
-        _host.Do(new PlugSlave(slave));
+        _host.ApplyChecked(new PlugSlave(slave));
         var fault = _host.Apply(new RepairSlave(slave with { Name = LinkName.Parse("lo") }));
         Assert.Equal(FaultClass.Exists, fault!.Class);
-        AssertWhole(slave);
+        AssertFullyConfigured(slave);
     }
 
     [KernelFact(Needs.Ipvlan)]
@@ -106,17 +106,17 @@ public sealed class RepairTests : IDisposable
         Assert.Equal(FaultClass.NotFound, _host.Apply(new RepairSlave(slave))!.Class);
     }
 
-    private void AssertWhole(Slave slave)
+    private void AssertFullyConfigured(Slave slave)
     {
-        var seen = Assert.Single(_host.Kernel.Observe([slave.Sandbox]).Sandboxes[0].Slaves);
+        var observed = Assert.Single(_host.Kernel.Observe([slave.Sandbox]).Sandboxes[0].Slaves);
         Assert.Equal(
             (slave.Name, slave.Alias, true, slave.HasIpv6),
-            (seen.Link.Name, seen.Link.Alias, seen.Link.Up, seen.Ipv6)
+            (observed.Link.Name, observed.Link.Alias, observed.Link.Up, observed.Ipv6)
         );
         Assert.Equal(
             slave.Addresses.Select(a => a.ToString()).Order(),
-            seen.Addresses.Select(a => a.ToString()).Order()
+            observed.Addresses.Select(a => a.ToString()).Order()
         );
-        Assert.Equal(slave.Routes.Select(r => r.ToString()).Order(), seen.Routes.Select(r => r.ToString()).Order());
+        Assert.Equal(slave.Routes.Select(r => r.ToString()).Order(), observed.Routes.Select(r => r.ToString()).Order());
     }
 }

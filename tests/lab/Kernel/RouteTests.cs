@@ -17,10 +17,10 @@ public sealed class RouteTests : IDisposable
     {
         Route[] routes =
         [
-            Peer("10.2.0.0/26", "10.0.0.2"),
-            Peer("2001:db8:2::/64", "2001:db8::2"),
-            Peer("10.2.1.0/26", "fe80::2"),
-            Peer("2001:db8:3::/64", "fe80::2"),
+            PeerRoute("10.2.0.0/26", "10.0.0.2"),
+            PeerRoute("2001:db8:2::/64", "2001:db8::2"),
+            PeerRoute("10.2.1.0/26", "fe80::2"),
+            PeerRoute("2001:db8:3::/64", "fe80::2"),
             new(Prefix.Parse("10.3.0.0/24"), RouteKind.Unicast, null, KernelHost.Eth0, 7, Ownership.RouteProtocol),
             new(Prefix.Parse("2001:db8:4::/64"), RouteKind.Unicast, null, KernelHost.Eth0, 7, Ownership.RouteProtocol),
             Route.Unreachable(Prefix.Parse("10.1.0.0/26"), Ownership.BlockUnreachableMetric),
@@ -28,7 +28,7 @@ public sealed class RouteTests : IDisposable
             new(Prefix.Parse("10.4.0.0/26"), RouteKind.Blackhole, null, null, 5, Ownership.RouteProtocol),
             new(Prefix.Parse("2001:db8:5::/64"), RouteKind.Blackhole, null, null, 5, Ownership.RouteProtocol),
         ];
-        _host.Do([.. routes.Select(r => new AddRoute(r))]);
+        _host.ApplyChecked([.. routes.Select(r => new AddRoute(r))]);
         Assert.Equal(
             routes.Select(r => r.ToString()).Order(),
             _host.Kernel.Observe([]).Routes.Select(r => r.ToString()).Order()
@@ -44,7 +44,7 @@ public sealed class RouteTests : IDisposable
             StringComparison.Ordinal
         );
 
-        _host.Do([.. routes.Select(r => new DeleteRoute(r))]);
+        _host.ApplyChecked([.. routes.Select(r => new DeleteRoute(r))]);
         Assert.Empty(_host.Kernel.Observe([]).Routes);
     }
 
@@ -54,10 +54,10 @@ public sealed class RouteTests : IDisposable
         _host.Ip("route add 10.2.0.0/26 via 10.0.0.9 proto 77 metric 4213");
         _host.Ip("-6 route add 2001:db8:2::/64 via 2001:db8::9 proto 77 metric 4213");
         var before = (_host.Ip("route show"), _host.Ip("-6 route show"));
-        Route[] same = [Peer("10.2.0.0/26", "10.0.0.2"), Peer("2001:db8:2::/64", "2001:db8::2")];
+        Route[] conflicting = [PeerRoute("10.2.0.0/26", "10.0.0.2"), PeerRoute("2001:db8:2::/64", "2001:db8::2")];
         Assert.Empty(_host.Kernel.Observe([]).Routes);
-        Assert.All(same, r => Assert.Equal(FaultClass.Exists, _host.Apply(new AddRoute(r))!.Class));
-        Assert.All(same, r => Assert.Equal(Errno.ESRCH, _host.Apply(new DeleteRoute(r))!.Errno));
+        Assert.All(conflicting, r => Assert.Equal(FaultClass.Exists, _host.Apply(new AddRoute(r))!.Class));
+        Assert.All(conflicting, r => Assert.Equal(Errno.ESRCH, _host.Apply(new DeleteRoute(r))!.Errno));
         Assert.Equal(before, (_host.Ip("route show"), _host.Ip("-6 route show")));
     }
 
@@ -67,27 +67,27 @@ public sealed class RouteTests : IDisposable
     [KernelFact]
     public void Foreign_routes_that_shadow_ours_are_reported()
     {
-        Route[] ours =
+        Route[] ownRoutes =
         [
-            Peer("10.2.0.0/26", "10.0.0.2"),
-            Peer("2001:db8:2::/64", "2001:db8::2"),
+            PeerRoute("10.2.0.0/26", "10.0.0.2"),
+            PeerRoute("2001:db8:2::/64", "2001:db8::2"),
             Route.Unreachable(Prefix.Parse("10.1.0.0/26"), Ownership.BlockUnreachableMetric),
             Route.Unreachable(Prefix.Parse("2001:db8:1::/64"), Ownership.BlockUnreachableMetric),
         ];
-        _host.Do([.. ours.Select(r => new AddRoute(r))]);
+        _host.ApplyChecked([.. ownRoutes.Select(r => new AddRoute(r))]);
         _host.Ip("route add 10.2.0.0/26 via 10.0.0.9 proto bird metric 9999");
-        Assert.Empty(_host.Kernel.FindShadowedRoutes([.. ours]));
+        Assert.Empty(_host.Kernel.FindShadowedRoutes([.. ownRoutes]));
 
         _host.Ip("route add 10.2.0.0/26 via 10.0.0.9 proto bird metric 32");
         _host.Ip("-6 route add 2001:db8:2::/64 via 2001:db8::9 proto bird metric 32");
         _host.Ip("route add 10.1.0.0/26 via 10.0.0.9 proto 186 metric 20");
         _host.Ip("-6 route add 2001:db8:1::/64 via 2001:db8::9 proto 186 metric 20");
-        var overruled = _host.Kernel.FindShadowedRoutes([.. ours]);
-        Assert.Equal(ours, overruled.Select(o => o.OwnRoute));
-        Assert.Equal(["BIRD", "BIRD", "FRR", "FRR"], overruled.Select(o => o.SourceName));
+        var shadowed = _host.Kernel.FindShadowedRoutes([.. ownRoutes]);
+        Assert.Equal(ownRoutes, shadowed.Select(o => o.OwnRoute));
+        Assert.Equal(["BIRD", "BIRD", "FRR", "FRR"], shadowed.Select(o => o.SourceName));
         Assert.Equal(
             "a route added by BIRD takes precedence: 10.2.0.0/26 via 10.0.0.9 dev eth0 proto 12 metric 32",
-            overruled[0].ToString()
+            shadowed[0].ToString()
         );
     }
 
@@ -95,10 +95,10 @@ public sealed class RouteTests : IDisposable
     public void Route_is_deleted_only_if_its_metric_and_kind_match()
     {
         var guard = Route.Unreachable(Prefix.Parse("10.1.0.0/26"), Ownership.BlockUnreachableMetric);
-        _host.Do(new AddRoute(guard));
+        _host.ApplyChecked(new AddRoute(guard));
         Assert.Equal(Errno.ESRCH, _host.Apply(new DeleteRoute(guard with { Metric = 1 }))!.Errno);
         Assert.Equal(Errno.ESRCH, _host.Apply(new DeleteRoute(guard with { Kind = RouteKind.Blackhole }))!.Errno);
-        _host.Do(new DeleteRoute(guard));
+        _host.ApplyChecked(new DeleteRoute(guard));
     }
 
     [KernelFact]
@@ -107,9 +107,12 @@ public sealed class RouteTests : IDisposable
         Assert.Equal(
             "ip route add 10.2.0.0/26 via 192.0.2.1 dev eth0 proto 213 metric 4213: ENETUNREACH Network is "
                 + "unreachable: Nexthop has invalid gateway.",
-            _host.Apply(new AddRoute(Peer("10.2.0.0/26", "192.0.2.1")))!.Text
+            _host.Apply(new AddRoute(PeerRoute("10.2.0.0/26", "192.0.2.1")))!.Text
         );
-        Assert.Equal(Errno.EHOSTUNREACH, _host.Apply(new AddRoute(Peer("2001:db8:2::/64", "2001:db8:ffff::1")))!.Errno);
+        Assert.Equal(
+            Errno.EHOSTUNREACH,
+            _host.Apply(new AddRoute(PeerRoute("2001:db8:2::/64", "2001:db8:ffff::1")))!.Errno
+        );
         var missing = _host.Apply(
             new AddRoute(Route.ToPeer(Prefix.Parse("10.2.0.0/26"), Ip.Parse("10.0.0.2"), LinkName.Parse("nope")))
         );
@@ -119,10 +122,10 @@ public sealed class RouteTests : IDisposable
         );
         _host.Ip("link set eth0 down");
         // Without the connected route the gateway is not on-link, so only routes with no gateway fail with ENETDOWN.
-        Assert.Equal(Errno.ENETUNREACH, _host.Apply(new AddRoute(Peer("10.2.0.0/26", "10.0.0.2")))!.Errno);
+        Assert.Equal(Errno.ENETUNREACH, _host.Apply(new AddRoute(PeerRoute("10.2.0.0/26", "10.0.0.2")))!.Errno);
         Assert.Equal(
             Errno.ENETDOWN,
-            _host.Apply(new AddRoute(Peer("10.2.0.0/26", "10.0.0.2") with { NextHop = null }))!.Errno
+            _host.Apply(new AddRoute(PeerRoute("10.2.0.0/26", "10.0.0.2") with { NextHop = null }))!.Errno
         );
     }
 
@@ -131,40 +134,40 @@ public sealed class RouteTests : IDisposable
     {
         var routes = Enumerable
             .Range(0, 1000)
-            .Select(i => Peer($"10.{16 + (i / 256)}.{i % 256}.0/26", "10.0.0.2"))
+            .Select(i => PeerRoute($"10.{16 + (i / 256)}.{i % 256}.0/26", "10.0.0.2"))
             .ToArray();
-        int[] there = [0, 255, 511, 512, 777, 999];
-        foreach (var i in there)
+        int[] existing = [0, 255, 511, 512, 777, 999];
+        foreach (var i in existing)
             _host.Ip($"route add {routes[i].Destination} via 10.0.0.3 proto 213 metric 4213");
 
         var faults = _host.Kernel.Apply([.. routes.Select(r => new AddRoute(r))]);
 
-        Assert.Equal(there, Enumerable.Range(0, 1000).Where(i => faults[i] is not null));
-        Assert.All(there, i =>
+        Assert.Equal(existing, Enumerable.Range(0, 1000).Where(i => faults[i] is not null));
+        Assert.All(existing, i =>
             Assert.StartsWith($"ip route add {routes[i]}: EEXIST", faults[i]!.Text, StringComparison.Ordinal)
         );
         Assert.Equal(1000, _host.Kernel.Observe([]).Routes.Length);
-        _host.Do([.. routes.Select(r => new DeleteRoute(r))]);
+        _host.ApplyChecked([.. routes.Select(r => new DeleteRoute(r))]);
         Assert.Empty(_host.Kernel.Observe([]).Routes);
     }
 
     [KernelFact]
     public void IPv6_metric_0_is_installed_as_1024()
     {
-        var route = Peer("2001:db8:2::/64", "2001:db8::2") with { Metric = 0 };
-        _host.Do(new AddRoute(route));
+        var route = PeerRoute("2001:db8:2::/64", "2001:db8::2") with { Metric = 0 };
+        _host.ApplyChecked(new AddRoute(route));
         Assert.Equal(1024u, Assert.Single(_host.Kernel.Observe([]).Routes).Metric);
-        _host.Do(new DeleteRoute(route));
+        _host.ApplyChecked(new DeleteRoute(route));
     }
 
     [KernelFact]
     public void Observe_returns_the_links_and_addresses_of_the_host()
     {
-        var seen = _host.Kernel.Observe([]);
-        var eth0 = seen.Link(KernelHost.Eth0)!;
+        var observed = _host.Kernel.Observe([]);
+        var eth0 = observed.Link(KernelHost.Eth0)!;
         Assert.Equal(("veth", 1500, true, true, false), (eth0.Kind, eth0.Mtu, eth0.Up, eth0.Running, eth0.IsLoopback));
-        Assert.True(seen.Link(LinkName.Parse("lo"))!.IsLoopback);
-        var addresses = seen
+        Assert.True(observed.Link(LinkName.Parse("lo"))!.IsLoopback);
+        var addresses = observed
             .Addresses.Where(a => a.LinkIndex == eth0.Index)
             .Select(a => a.Address.ToString())
             .ToArray();
@@ -172,6 +175,6 @@ public sealed class RouteTests : IDisposable
         Assert.Contains("2001:db8::1/64", addresses);
     }
 
-    private static Route Peer(string prefix, string hop) =>
+    private static Route PeerRoute(string prefix, string hop) =>
         Route.ToPeer(Prefix.Parse(prefix, CultureInfo.InvariantCulture), Ip.Parse(hop), KernelHost.Eth0);
 }

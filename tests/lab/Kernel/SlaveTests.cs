@@ -19,7 +19,7 @@ public sealed class SlaveTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, V4, V6) with { Mtu = 1400 };
-        _host.Do(new PlugSlave(slave));
+        _host.ApplyChecked(new PlugSlave(slave));
 
         var link = _host.Link("eth0", web);
         Assert.Equal(slave.Alias, link.GetProperty("ifalias").GetString());
@@ -39,7 +39,7 @@ public sealed class SlaveTests : IDisposable
             StringComparison.Ordinal
         );
         Assert.Contains("UP", _host.Ip("link show lo", web), StringComparison.Ordinal);
-        Assert.Equal(["eth0", "peer0"], _host.LinksOf());
+        Assert.Equal(["eth0", "peer0"], _host.GetLinkNames());
     }
 
     [KernelFact(Needs.Ipvlan)]
@@ -47,16 +47,16 @@ public sealed class SlaveTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, V4, V6) with { Mode = IpvlanMode.L3S, Flag = IpvlanFlag.Private };
-        _host.Do(new PlugSlave(slave));
-        var seen = Assert.Single(Assert.Single(_host.Kernel.Observe([web]).Sandboxes).Slaves);
+        _host.ApplyChecked(new PlugSlave(slave));
+        var observed = Assert.Single(Assert.Single(_host.Kernel.Observe([web]).Sandboxes).Slaves);
         Assert.Equal(
             (slave.Name, "ipvlan", slave.Alias, true),
-            (seen.Link.Name, seen.Link.Kind, seen.Link.Alias, seen.Link.Up)
+            (observed.Link.Name, observed.Link.Kind, observed.Link.Alias, observed.Link.Up)
         );
-        Assert.Equal((slave.Mode, slave.Flag, true), (seen.Link.Mode, seen.Link.Flag, seen.Ipv6));
-        Assert.Equal(_host.Kernel.Observe([]).Link(KernelHost.Eth0)!.Index, seen.Link.ParentIndex);
-        Assert.Equal(slave.Addresses.Order(ByText), seen.Addresses.Order(ByText));
-        Assert.Equal(slave.Routes.Select(r => r.ToString()).Order(), seen.Routes.Select(r => r.ToString()).Order());
+        Assert.Equal((slave.Mode, slave.Flag, true), (observed.Link.Mode, observed.Link.Flag, observed.Ipv6));
+        Assert.Equal(_host.Kernel.Observe([]).Link(KernelHost.Eth0)!.Index, observed.Link.ParentIndex);
+        Assert.Equal(slave.Addresses.Order(AddressComparer), observed.Addresses.Order(AddressComparer));
+        Assert.Equal(slave.Routes.Select(r => r.ToString()).Order(), observed.Routes.Select(r => r.ToString()).Order());
     }
 
     [KernelFact(Needs.Ipvlan | Needs.Dummy)]
@@ -66,20 +66,20 @@ public sealed class SlaveTests : IDisposable
         _host.Ip("link add vif type dummy", web);
         _host.Ip("link set vif up", web);
         _host.Ip("route add default dev vif", web);
-        var (host, before) = (_host.LinksOf(), _host.LinksOf(web));
+        var (host, before) = (_host.GetLinkNames(), _host.GetLinkNames(web));
         var slave = KernelHost.Slave('b', web, V4) with
         {
             Parent = LinkName.Parse("vif"),
             IsParentInSandbox = true,
             Routes = [],
         };
-        _host.Do(new PlugSlave(slave));
+        _host.ApplyChecked(new PlugSlave(slave));
 
         Assert.Equal("vif", _host.Link("eth0", web).GetProperty("link").GetString());
-        Assert.Equal(host, _host.LinksOf());
-        var seen = Assert.Single(_host.Kernel.Observe([web]).Sandboxes);
-        Assert.Equal(["vif"], seen.UnmanagedLinks.Select(l => l.Name.Value));
-        Assert.Equal((slave.Parent, slave.Alias), (seen.DefaultLink, Assert.Single(seen.Slaves).Link.Alias));
+        Assert.Equal(host, _host.GetLinkNames());
+        var observed = Assert.Single(_host.Kernel.Observe([web]).Sandboxes);
+        Assert.Equal(["vif"], observed.UnmanagedLinks.Select(l => l.Name.Value));
+        Assert.Equal((slave.Parent, slave.Alias), (observed.DefaultLink, Assert.Single(observed.Slaves).Link.Alias));
 
         // A host link with the same name must not be used as the parent.
         var fault = _host.Apply(
@@ -95,15 +95,15 @@ public sealed class SlaveTests : IDisposable
             (FaultClass.NotFound, true),
             (fault!.Class, fault.Text.EndsWith($"link peer0 not found in {web.Path}", StringComparison.Ordinal))
         );
-        _host.Do(new UnplugSlave(slave.Network, slave.Endpoint, web));
-        Assert.Equal(before, _host.LinksOf(web));
+        _host.ApplyChecked(new UnplugSlave(slave.Network, slave.Endpoint, web));
+        Assert.Equal(before, _host.GetLinkNames(web));
     }
 
     [KernelFact(Needs.Ipvlan)]
     public void IPv6_is_disabled_on_a_slave_without_an_IPv6_address()
     {
         var web = _host.AddSandbox("web");
-        _host.Do(new PlugSlave(KernelHost.Slave('b', web, V4)));
+        _host.ApplyChecked(new PlugSlave(KernelHost.Slave('b', web, V4)));
         Assert.False(Assert.Single(_host.Kernel.Observe([web]).Sandboxes[0].Slaves).Ipv6);
         Assert.DoesNotContain("inet6", _host.Ip("addr show dev eth0", web), StringComparison.Ordinal);
     }
@@ -111,18 +111,18 @@ public sealed class SlaveTests : IDisposable
     [KernelFact(Needs.Ipvlan)]
     public void L2_slave_routes_via_its_gateway_and_a_31_prefix_has_no_broadcast()
     {
-        var (web, one) = (_host.AddSandbox("web"), _host.AddSandbox("one"));
+        var (web, other) = (_host.AddSandbox("web"), _host.AddSandbox("one"));
         var slave = KernelHost.Slave('b', web, V4) with
         {
             Mode = IpvlanMode.L2,
             Routes = [Route.Default(IpFamily.V4, Ip.Parse("10.1.0.1"), KernelHost.Eth0)],
         };
-        _host.Do(
+        _host.ApplyChecked(
             new PlugSlave(slave),
-            new PlugSlave(KernelHost.Slave('c', one, "10.1.0.8/31") with { Mode = IpvlanMode.L2, Routes = [] })
+            new PlugSlave(KernelHost.Slave('c', other, "10.1.0.8/31") with { Mode = IpvlanMode.L2, Routes = [] })
         );
         Assert.Contains("default via 10.1.0.1 dev eth0", _host.Ip("route show", web), StringComparison.Ordinal);
-        Assert.DoesNotContain("brd 10.", _host.Ip("-4 addr show dev eth0", one), StringComparison.Ordinal);
+        Assert.DoesNotContain("brd 10.", _host.Ip("-4 addr show dev eth0", other), StringComparison.Ordinal);
     }
 
     [KernelFact(Needs.Ipvlan)]
@@ -156,7 +156,7 @@ public sealed class SlaveTests : IDisposable
                 },
             ],
         };
-        _host.Do(new PlugSlave(slave));
+        _host.ApplyChecked(new PlugSlave(slave));
         Assert.Equal(
             slave.Routes.Select(r => r.ToString()).Order(),
             _host.Kernel.Observe([web]).Sandboxes[0].Slaves.Single().Routes.Select(r => r.ToString()).Order()
@@ -168,7 +168,7 @@ public sealed class SlaveTests : IDisposable
     [KernelFact(Needs.Ipvlan)]
     public void L2_slave_announces_its_addresses_when_it_comes_up()
     {
-        const string Old = "02:00:00:00:00:99";
+        const string StaleMac = "02:00:00:00:00:99";
         var (web, lan) = (_host.AddSandbox("web"), _host.AddSandbox("lan"));
         _host.Ip($"link set peer0 netns {KernelText.GetNamespaceName(lan)}");
         _host.Ip("link set peer0 up", lan);
@@ -176,9 +176,11 @@ public sealed class SlaveTests : IDisposable
         _host.Ip("addr add 2001:db8:1::9/64 dev peer0 nodad", lan);
         string[] addresses = ["10.1.0.2", "2001:db8:1::2"];
         foreach (var address in addresses)
-            _host.Ip($"neigh replace {address} lladdr {Old} dev peer0 nud stale", lan);
+            _host.Ip($"neigh replace {address} lladdr {StaleMac} dev peer0 nud stale", lan);
 
-        _host.Do(new PlugSlave(KernelHost.Slave('b', web, V4, V6) with { Mode = IpvlanMode.L2, Routes = [] }));
+        _host.ApplyChecked(
+            new PlugSlave(KernelHost.Slave('b', web, V4, V6) with { Mode = IpvlanMode.L2, Routes = [] })
+        );
         var mac = _host.Link("eth0").GetProperty("address").GetString();
         foreach (var address in addresses)
         {
@@ -201,22 +203,22 @@ public sealed class SlaveTests : IDisposable
         var fault = _host.Apply(new PlugSlave(KernelHost.Slave('b', web, V4)));
         Assert.Equal(FaultClass.Exists, fault!.Class);
         Assert.EndsWith($"link eth0 already exists in {web.Path}", fault.Text, StringComparison.Ordinal);
-        Assert.Equal(["eth0", "other"], _host.LinksOf(web));
+        Assert.Equal(["eth0", "other"], _host.GetLinkNames(web));
         Assert.Equal(LinesWithoutLo(before), LinesWithoutLo(_host.Ip("-d link show", web)));
-        Assert.Equal(["eth0", "peer0"], _host.LinksOf());
+        Assert.Equal(["eth0", "peer0"], _host.GetLinkNames());
     }
 
     [KernelFact(Needs.Ipvlan)]
     public void Plug_fails_and_rolls_back_when_another_slave_has_the_address()
     {
-        var (web, two) = (_host.AddSandbox("web"), _host.AddSandbox("two"));
-        _host.Do(new PlugSlave(KernelHost.Slave('b', web, V4, V6)));
+        var (web, other) = (_host.AddSandbox("web"), _host.AddSandbox("two"));
+        _host.ApplyChecked(new PlugSlave(KernelHost.Slave('b', web, V4, V6)));
         foreach (var taken in (string[])["10.1.0.2/24", V6])
         {
-            var fault = _host.Apply(new PlugSlave(KernelHost.Slave('c', two, taken)));
+            var fault = _host.Apply(new PlugSlave(KernelHost.Slave('c', other, taken)));
             Assert.Equal((Errno.EADDRINUSE, FaultClass.Exists), (fault!.Errno, fault.Class));
             Assert.EndsWith("Address already assigned to an ipvlan device.", fault.Text, StringComparison.Ordinal);
-            Assert.Empty(_host.LinksOf(two));
+            Assert.Empty(_host.GetLinkNames(other));
         }
     }
 
@@ -224,26 +226,26 @@ public sealed class SlaveTests : IDisposable
     public void Plug_rolls_back_when_any_step_fails()
     {
         var web = _host.AddSandbox("web");
-        var whole = KernelHost.Slave('b', web, V4);
+        var valid = KernelHost.Slave('b', web, V4);
         var gateway = _host.Apply(
-            new PlugSlave(whole with { Routes = [Route.Default(IpFamily.V4, Ip.Parse("192.0.2.1"), KernelHost.Eth0)] })
+            new PlugSlave(valid with { Routes = [Route.Default(IpFamily.V4, Ip.Parse("192.0.2.1"), KernelHost.Eth0)] })
         );
-        var mtu = _host.Apply(new PlugSlave(whole with { Mtu = 60 }));
-        var parent = _host.Apply(new PlugSlave(whole with { Parent = LinkName.Parse("nope") }));
-        var lo = _host.Apply(new PlugSlave(whole with { Parent = LinkName.Parse("lo") }));
+        var mtu = _host.Apply(new PlugSlave(valid with { Mtu = 60 }));
+        var parent = _host.Apply(new PlugSlave(valid with { Parent = LinkName.Parse("nope") }));
+        var lo = _host.Apply(new PlugSlave(valid with { Parent = LinkName.Parse("lo") }));
         _host.Ip("link set lo up", web);
         _host.Ip("route add default dev lo", web);
-        var route = _host.Apply(new PlugSlave(whole));
+        var route = _host.Apply(new PlugSlave(valid));
 
         Assert.Equal((Errno.ENETUNREACH, FaultClass.Unreachable), (gateway!.Errno, gateway.Class));
         Assert.EndsWith("EINVAL Invalid argument: mtu less than device minimum.", mtu!.Text, StringComparison.Ordinal);
         Assert.Equal(FaultClass.NotFound, parent!.Class);
         Assert.Equal(FaultClass.Invalid, lo!.Class);
         Assert.Equal((Errno.EEXIST, FaultClass.Exists), (route!.Errno, route.Class));
-        Assert.Empty(_host.LinksOf(web));
-        Assert.Equal(["eth0", "peer0"], _host.LinksOf());
+        Assert.Empty(_host.GetLinkNames(web));
+        Assert.Equal(["eth0", "peer0"], _host.GetLinkNames());
         _host.Ip("route del default dev lo", web);
-        _host.Do(new PlugSlave(whole));
+        _host.ApplyChecked(new PlugSlave(valid));
     }
 
     [KernelFact(Needs.Ipvlan)]
@@ -251,8 +253,11 @@ public sealed class SlaveTests : IDisposable
     {
         _host.Ip("link add link eth0 name mv0 type macvlan");
         var web = _host.AddSandbox("web");
-        Assert.Equal((Errno.EBUSY, FaultClass.Busy), Of(_host.Apply(new PlugSlave(KernelHost.Slave('b', web, V4)))));
-        Assert.Empty(_host.LinksOf(web));
+        Assert.Equal(
+            (Errno.EBUSY, FaultClass.Busy),
+            GetErrnoAndClass(_host.Apply(new PlugSlave(KernelHost.Slave('b', web, V4))))
+        );
+        Assert.Empty(_host.GetLinkNames(web));
     }
 
     [KernelFact(Needs.Ipvlan)]
@@ -268,7 +273,7 @@ public sealed class SlaveTests : IDisposable
         {
             Assert.Equal(FaultClass.Exists, fault.Class);
             Assert.Contains($"link {slave.TemporaryName} already exists", fault.Text, StringComparison.Ordinal);
-            Assert.Empty(_host.LinksOf(web));
+            Assert.Empty(_host.GetLinkNames(web));
         }
 
         Assert.Equal(before, _host.Ip($"-d link show {slave.TemporaryName}"));
@@ -285,22 +290,22 @@ public sealed class SlaveTests : IDisposable
         var faults = _host.Kernel.Apply([.. slaves.Select(s => new PlugSlave(s))]);
         Assert.Equal([2, 4], Enumerable.Range(0, 6).Where(i => faults[i] is not null));
         Assert.Equal((FaultClass.NotFound, FaultClass.Exists), (faults[2]!.Class, faults[4]!.Class));
-        var seen = _host.Kernel.Observe(sandboxes).Sandboxes;
-        Assert.Equal([1, 1, 0, 1, 0, 1], seen.Select(s => s.Slaves.Length));
-        Assert.False(seen[2].Exists);
+        var observed = _host.Kernel.Observe(sandboxes).Sandboxes;
+        Assert.Equal([1, 1, 0, 1, 0, 1], observed.Select(s => s.Slaves.Length));
+        Assert.False(observed[2].Exists);
     }
 
     [KernelFact(Needs.Ipvlan)]
     public void An_address_is_free_again_once_its_slave_is_unplugged()
     {
-        var (web, two) = (_host.AddSandbox("web"), _host.AddSandbox("two"));
+        var (web, other) = (_host.AddSandbox("web"), _host.AddSandbox("two"));
         var slave = KernelHost.Slave('b', web, V4, V6);
-        _host.Do(new PlugSlave(slave));
-        _host.Do(
+        _host.ApplyChecked(new PlugSlave(slave));
+        _host.ApplyChecked(
             new UnplugSlave(slave.Network, slave.Endpoint, web),
-            new PlugSlave(KernelHost.Slave('c', two, V4, V6))
+            new PlugSlave(KernelHost.Slave('c', other, V4, V6))
         );
-        Assert.Empty(_host.LinksOf(web));
+        Assert.Empty(_host.GetLinkNames(web));
         Assert.Equal(FaultClass.NotFound, _host.Apply(new UnplugSlave(slave.Network, slave.Endpoint, web))!.Class);
     }
 
@@ -318,16 +323,16 @@ public sealed class SlaveTests : IDisposable
                 }
             )
             .ToArray();
-        _host.Do([.. slaves.Select(s => new PlugSlave(s))]);
+        _host.ApplyChecked([.. slaves.Select(s => new PlugSlave(s))]);
         _host.Ip("link add mine type veth peer name other", web);
-        _host.Do([.. slaves.Select(s => new UnplugSlave(s.Network, s.Endpoint, s.Sandbox))]);
-        Assert.Equal(["mine", "other"], _host.LinksOf(web));
+        _host.ApplyChecked([.. slaves.Select(s => new UnplugSlave(s.Network, s.Endpoint, s.Sandbox))]);
+        Assert.Equal(["mine", "other"], _host.GetLinkNames(web));
     }
 
-    private static IComparer<InterfaceAddress> ByText { get; } =
+    private static IComparer<InterfaceAddress> AddressComparer { get; } =
         Comparer<InterfaceAddress>.Create((a, b) => string.CompareOrdinal(a.ToString(), b.ToString()));
 
-    private static (int Errno, FaultClass Class) Of(KernelFault? fault) => (fault!.Errno, fault.Class);
+    private static (int Errno, FaultClass Class) GetErrnoAndClass(KernelFault? fault) => (fault!.Errno, fault.Class);
 
     private static string[] LinesWithoutLo(string text) =>
         [.. text.Split('\n').SkipWhile(l => !l.Contains("other", StringComparison.Ordinal))];

@@ -13,24 +13,24 @@ namespace IpvlanActors.Tests.Lab.Kernel;
 public sealed class SurveyTests : IDisposable
 {
     private readonly KernelHost _host = new();
-    private readonly KernelHost _other = new();
+    private readonly KernelHost _otherHost = new();
 
     public void Dispose()
     {
         _host.Dispose();
-        _other.Dispose();
+        _otherHost.Dispose();
     }
 
     [KernelFact(Needs.Ipvlan)]
     public void Survey_finds_slaves_in_all_namespaces_and_excludes_those_of_other_hosts()
     {
-        var (web, db, others) = (_host.AddSandbox("web"), _host.AddSandbox("db"), _other.AddSandbox("web"));
+        var (web, db, foreign) = (_host.AddSandbox("web"), _host.AddSandbox("db"), _otherHost.AddSandbox("web"));
         _host.AddSandbox("empty");
-        _host.Do(
+        _host.ApplyChecked(
             new PlugSlave(KernelHost.Slave('b', web, "10.1.0.2/16")),
             new PlugSlave(KernelHost.Slave('c', db, "10.1.0.3/16"))
         );
-        _other.Do(new PlugSlave(KernelHost.Slave('d', others, "10.1.0.4/16")));
+        _otherHost.ApplyChecked(new PlugSlave(KernelHost.Slave('d', foreign, "10.1.0.4/16")));
 
         var found = _host.Kernel.ScanNamespaces(ImmutableHashSet<ulong>.Empty);
 
@@ -48,12 +48,14 @@ public sealed class SurveyTests : IDisposable
     public void Survey_finds_a_namespace_held_only_by_a_process()
     {
         var web = _host.AddSandbox("web");
-        _host.Do(new PlugSlave(KernelHost.Slave('b', web, "10.1.0.2/16")));
+        _host.ApplyChecked(new PlugSlave(KernelHost.Slave('b', web, "10.1.0.2/16")));
         using var process = Process.Start("ip", ["netns", "exec", KernelText.GetNamespaceName(web), "sleep", "60"]);
         try
         {
             var path = FormattableString.Invariant($"/proc/{process.Id}/ns/net");
-            Assert.True(SpinWait.SpinUntil(() => _host.Identify(path).Inode == web.Inode, TimeSpan.FromSeconds(10)));
+            Assert.True(
+                SpinWait.SpinUntil(() => _host.ResolveSandbox(path).Inode == web.Inode, TimeSpan.FromSeconds(10))
+            );
             _host.RemoveSandbox(web);
             Assert.Equal(
                 web with

@@ -17,31 +17,31 @@ public sealed class TunnelTests : IDisposable
     [KernelFact(Needs.Tunnels)]
     public void Tunnels_are_observed_as_configured_and_removed_completely()
     {
-        var before = Everything();
-        var two = Tunnels("10.2.0.3", "10.3.0.4");
-        _host.Do([new SetTunnels(two), .. Routes("10.2.0.3").Select(r => new AddRoute(r))]);
-        Assert.Equal(two, _host.Kernel.Observe([]).Tunnels);
+        var before = DumpState();
+        var initial = CreateTunnels("10.2.0.3", "10.3.0.4");
+        _host.ApplyChecked([new SetTunnels(initial), .. CreateRoutes("10.2.0.3").Select(r => new AddRoute(r))]);
+        Assert.Equal(initial, _host.Kernel.Observe([]).Tunnels);
         Assert.Equal(
-            Routes("10.2.0.3").Select(r => r.ToString()).Order(),
+            CreateRoutes("10.2.0.3").Select(r => r.ToString()).Order(),
             _host.Kernel.Observe([]).Routes.Select(r => r.ToString()).Order()
         );
         Assert.All(_host.Kernel.Observe([]).Routes, r => Assert.Equal(Ip.Parse("10.2.0.3"), r.Tunnel));
 
-        var others = Tunnels("10.3.0.4", "10.4.0.5");
-        _host.Do([.. Routes("10.2.0.3").Select(r => new DeleteRoute(r)), new SetTunnels(others)]);
-        Assert.Equal(others, _host.Kernel.Observe([]).Tunnels);
+        var updated = CreateTunnels("10.3.0.4", "10.4.0.5");
+        _host.ApplyChecked([.. CreateRoutes("10.2.0.3").Select(r => new DeleteRoute(r)), new SetTunnels(updated)]);
+        Assert.Equal(updated, _host.Kernel.Observe([]).Tunnels);
 
-        _host.Do(new SetTunnels(null));
+        _host.ApplyChecked(new SetTunnels(null));
         Assert.Null(_host.Kernel.Observe([]).Tunnels);
-        Assert.Equal(before, Everything());
+        Assert.Equal(before, DumpState());
     }
 
     [KernelFact(Needs.Tunnels)]
     public void Tunnels_support_an_IPv6_underlay()
     {
         var self = new TunnelEndpoint(Ip.Parse("2001:db8::1"), 4055);
-        var tunnels = HostTunnels.Create(self, Routes("2001:db8:7::1"), [(Subnet4, KernelHost.Eth0)])!;
-        _host.Do([new SetTunnels(tunnels), .. Routes("2001:db8:7::1").Select(r => new AddRoute(r))]);
+        var tunnels = HostTunnels.Create(self, CreateRoutes("2001:db8:7::1"), [(Subnet4, KernelHost.Eth0)])!;
+        _host.ApplyChecked([new SetTunnels(tunnels), .. CreateRoutes("2001:db8:7::1").Select(r => new AddRoute(r))]);
         Assert.Equal(tunnels, _host.Kernel.Observe([]).Tunnels);
         Assert.All(_host.Kernel.Observe([]).Routes, r => Assert.Equal(Ip.Parse("2001:db8:7::1"), r.Tunnel));
     }
@@ -50,14 +50,14 @@ public sealed class TunnelTests : IDisposable
     public void Removing_tunnels_keeps_foreign_qdiscs_and_filters_on_the_parent()
     {
         _host.Tc("qdisc add dev eth0 clsact");
-        var bare = Everything();
-        _host.Do(new SetTunnels(Tunnels("10.2.0.3")), new SetTunnels(null));
-        Assert.Equal(bare, Everything());
+        var baseline = DumpState();
+        _host.ApplyChecked(new SetTunnels(CreateTunnels("10.2.0.3")), new SetTunnels(null));
+        Assert.Equal(baseline, DumpState());
 
         _host.Tc("qdisc del dev eth0 clsact");
-        _host.Do(new SetTunnels(Tunnels("10.2.0.3")));
+        _host.ApplyChecked(new SetTunnels(CreateTunnels("10.2.0.3")));
         _host.Tc("filter add dev eth0 ingress matchall action pass");
-        _host.Do(new SetTunnels(null));
+        _host.ApplyChecked(new SetTunnels(null));
         Assert.Contains("matchall", _host.Tc("filter show dev eth0 ingress"), StringComparison.Ordinal);
         Assert.Equal("", _host.Tc("filter show dev eth0 egress"));
     }
@@ -74,18 +74,18 @@ public sealed class TunnelTests : IDisposable
     [InlineData("tc", "filter del dev ipvland-tunnel ingress pref 1")]
     [InlineData("tc", "filter del dev ipvland-tunnel ingress pref 1 chain 1")]
     [InlineData("tc", "filter del dev ipvland-tunnel ingress pref 9")]
-    public void Damaged_tunnel_state_is_detected_and_repaired(string program, string loss)
+    public void Damaged_tunnel_state_is_detected_and_repaired(string program, string command)
     {
-        var right = Tunnels("10.2.0.3");
-        _host.Do(new SetTunnels(right));
-        _ = program == "ip" ? _host.Ip(loss) : _host.Tc(loss);
-        var left = _host.Kernel.Observe([]).Tunnels;
-        Assert.NotNull(left);
-        Assert.NotEqual(right, left);
-        _host.Do(new SetTunnels(right));
-        Assert.Equal(right, _host.Kernel.Observe([]).Tunnels);
+        var desired = CreateTunnels("10.2.0.3");
+        _host.ApplyChecked(new SetTunnels(desired));
+        _ = program == "ip" ? _host.Ip(command) : _host.Tc(command);
+        var damaged = _host.Kernel.Observe([]).Tunnels;
+        Assert.NotNull(damaged);
+        Assert.NotEqual(desired, damaged);
+        _host.ApplyChecked(new SetTunnels(desired));
+        Assert.Equal(desired, _host.Kernel.Observe([]).Tunnels);
         Assert.Contains(_host.Kernel.Observe([]).Addresses, a => a.Address.Address == Self.InnerAddress);
-        _host.Do(new SetTunnels(null));
+        _host.ApplyChecked(new SetTunnels(null));
         Assert.Null(_host.Kernel.Observe([]).Tunnels);
     }
 
@@ -95,34 +95,34 @@ public sealed class TunnelTests : IDisposable
     public void Foreign_link_with_a_tunnel_link_name_is_not_modified(string name)
     {
         _host.Ip($"link add {name} type dummy");
-        var before = Everything();
-        var fault = Assert.Single(_host.Kernel.Apply([new SetTunnels(Tunnels("10.2.0.3"))]));
+        var before = DumpState();
+        var fault = Assert.Single(_host.Kernel.Apply([new SetTunnels(CreateTunnels("10.2.0.3"))]));
         Assert.Contains($"ip link add {name}", fault!.Text, StringComparison.Ordinal);
         Assert.Equal(FaultClass.Exists, fault.Class);
-        _host.Do(new SetTunnels(null));
-        Assert.Equal(before, Everything());
+        _host.ApplyChecked(new SetTunnels(null));
+        Assert.Equal(before, DumpState());
         Assert.Equal("", _host.Kernel.Find(LinkName.Parse(name))!.Alias);
     }
 
-    private static IEnumerable<Route> Routes(string host) =>
+    private static IEnumerable<Route> CreateRoutes(string host) =>
         [
             Route.ViaTunnel(Prefix.Parse("10.61.3.0/24"), Ip.Parse(host), KernelHost.Eth0),
             Route.ViaTunnel(Prefix.Parse("fd61:0:0:3::/64"), Ip.Parse(host), KernelHost.Eth0),
         ];
 
-    private static HostTunnels Tunnels(params string[] hosts) =>
+    private static HostTunnels CreateTunnels(params string[] hosts) =>
         HostTunnels.Create(
             Self,
-            hosts.SelectMany(Routes),
+            hosts.SelectMany(CreateRoutes),
             [(Subnet4, KernelHost.Eth0), (Subnet6, KernelHost.Eth0)],
             hasInnerAddresses: true
         )!;
 
     /// <summary>Links, next hops, queueing disciplines and filters, as iproute2 shows them.</summary>
-    private string Everything() =>
+    private string DumpState() =>
         string.Join(
             "\n",
-            string.Join(' ', _host.LinksOf()),
+            string.Join(' ', _host.GetLinkNames()),
             _host.Ip("neigh show nud permanent"),
             _host.Tc("qdisc show dev eth0"),
             _host.Tc("filter show dev eth0 egress")

@@ -10,24 +10,24 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 /// <summary>
 /// Verifies that <c>ipvlanctl events --follow</c> prints every event exactly once across node restarts.
 /// </summary>
-public class FollowTests(OneHost fixture) : OnOneHost(fixture)
+public class FollowTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
 {
     [LabFact]
     public async Task Follower_receives_each_event_once_across_a_kill_and_a_restart()
     {
         using var follower = Follow();
-        await Host.Create("--subnet=192.168.110.0/24 -o parent=eth0 -o ipvlan_mode=l3 ipnet110");
-        await Host.Run("ipnet110");
+        await Host.CreateNetwork("--subnet=192.168.110.0/24 -o parent=eth0 -o ipvlan_mode=l3 ipnet110");
+        await Host.RunContainer("ipnet110");
         await Host.Daemon.Kill();
         await Host.Daemon.Start();
-        await Host.Run("ipnet110");
+        await Host.RunContainer("ipnet110");
         await Host.Daemon.Stop();
         await Host.Daemon.Start();
 
         await Eventually.Holds(
             async () =>
                 Assert.Equal(
-                    Read(await Host.Ctl.Must("events --format json")),
+                    Read(await Host.Ctl.RunChecked("events --format json")),
                     Read(string.Join('\n', follower.Lines))
                 ),
             20,
@@ -46,7 +46,7 @@ public class FollowTests(OneHost fixture) : OnOneHost(fixture)
 
     private Follower Follow() =>
         new(
-            Path.Combine(Machine.Programs, "ipvlanctl"),
+            Path.Combine(Machine.BinDirectory, "ipvlanctl"),
             ["--socket", Host.Daemon.Socket, "events", "--follow", "--from", "0", "--format", "json"]
         );
 
@@ -54,9 +54,9 @@ public class FollowTests(OneHost fixture) : OnOneHost(fixture)
     {
         private readonly Process _process;
 
-        public Follower(string program, IEnumerable<string> words)
+        public Follower(string program, IEnumerable<string> arguments)
         {
-            _process = new() { StartInfo = new(program, words) { RedirectStandardOutput = true } };
+            _process = new() { StartInfo = new(program, arguments) { RedirectStandardOutput = true } };
             _process.OutputDataReceived += (_, line) =>
             {
                 if (line.Data is { } text)

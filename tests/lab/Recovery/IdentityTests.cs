@@ -9,7 +9,7 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 /// </summary>
 public sealed class IdentityTests : IAsyncLifetime
 {
-    private const string Words = "--subnet=10.77.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 wide";
+    private const string NetworkArguments = "--subnet=10.77.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 wide";
     private const string Fenced = "fenced";
     private readonly List<LabHost> _hosts = [];
     private Underlay? _underlay;
@@ -22,9 +22,9 @@ public sealed class IdentityTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (Machine.Missing is not null)
+        if (Machine.SkipReason is not null)
             return;
-        _underlay = await Underlay.Make(("h1", ["10.0.0.1/24"]), ("h2", ["10.0.0.2/24"]), ("h3", ["10.0.0.3/24"]));
+        _underlay = await Underlay.Create(("h1", ["10.0.0.1/24"]), ("h2", ["10.0.0.2/24"]), ("h3", ["10.0.0.3/24"]));
         foreach (var n in new[] { 1, 2, 3 })
         {
             _hosts.Add(
@@ -37,7 +37,7 @@ public sealed class IdentityTests : IAsyncLifetime
 
         await H1.Daemon.Start();
         await H2.Daemon.Start();
-        await H1.Create(Words);
+        await H1.CreateNetwork(NetworkArguments);
         await Eventually.Holds(() => H2.Ctl.ReadyNetwork("wide"), seconds: 20, H1, H2);
     }
 
@@ -52,7 +52,7 @@ public sealed class IdentityTests : IAsyncLifetime
     [LabFact]
     public async Task Host_restarted_without_the_registry_keeps_its_endpoints_and_can_allocate()
     {
-        var before = await H2.Run("wide");
+        var before = await H2.RunContainer("wide");
         await H1.Daemon.Kill();
         await H2.Daemon.Kill();
 
@@ -60,38 +60,39 @@ public sealed class IdentityTests : IAsyncLifetime
 
         Assert.NotEqual(Fenced, (await H2.Ctl.Status()).State);
         Assert.Equal("joined", (await H2.Ctl.Endpoint(before.Name)).State);
-        var next = await H2.Run("wide");
+        var next = await H2.RunContainer("wide");
         Assert.Empty((await Addresses(before)).Intersect(await Addresses(next)));
     }
 
     [LabFact]
     public async Task Restored_host_is_fenced_until_the_registry_confirms_it()
     {
-        await H2.Run("wide");
+        await H2.RunContainer("wide");
         await H2.Daemon.Stop();
         await Shell.Run("cp", ["-a", H2.Daemon.Data, H2.Daemon.Data + ".copy"]);
         await H2.Daemon.Start();
-        var lost = await H2.Run("wide");
+        var lost = await H2.RunContainer("wide");
         await H1.Daemon.Kill();
         await H2.Daemon.Stop();
         Directory.Move(H2.Daemon.Data, H2.Daemon.Data + ".newer");
         await Shell.Run("cp", ["-a", H2.Daemon.Data + ".copy", H2.Daemon.Data]);
         await H2.Daemon.Start();
 
-        await IsFenced(H2, "copied, moved or restored");
-        await H2.Forget(lost);
+        await AssertFenced(H2, "copied, moved or restored");
+        await H2.DeleteNamespace(lost);
         await H1.Daemon.Start();
 
         await Eventually.Holds(async () => Assert.NotEqual(Fenced, (await H2.Ctl.Status()).State), seconds: 30, H1, H2);
-        await H2.Run("wide");
+        await H2.RunContainer("wide");
         Assert.Contains("HostConfirmed", (await H2.Ctl.Journal("show host")).Out, StringComparison.Ordinal);
     }
 
     [LabFact]
     public async Task Cloned_host_is_fenced_and_the_original_keeps_working()
     {
-        await H2.Run("wide");
-        await H2.Daemon.Frozen(() => Shell.Run("cp", ["-a", H2.Daemon.Data, H3.Daemon.Data])); // consistent snapshot
+        await H2.RunContainer("wide");
+        // Consistent snapshot.
+        await H2.Daemon.WhileSuspended(() => Shell.Run("cp", ["-a", H2.Daemon.Data, H3.Daemon.Data]));
         await H3.Daemon.Start();
 
         await Eventually.Holds(
@@ -105,19 +106,19 @@ public sealed class IdentityTests : IAsyncLifetime
             H2,
             H3
         );
-        await IsFenced(H3, "copy");
+        await AssertFenced(H3, "copy");
         Assert.NotEqual(Fenced, (await H2.Ctl.Status()).State);
-        await H2.Run("wide");
+        await H2.RunContainer("wide");
     }
 
     [LabFact]
     public async Task Restored_registry_recovers_newer_networks_and_blocks_from_its_hosts()
     {
         var backup = H1.Daemon.Data + ".backup";
-        Assert.Equal(Support.Ctl.Done, (await H1.Ctl.Journal($"backup {backup}")).Code);
-        await H1.Create("--subnet=10.78.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 later");
+        Assert.Equal(Support.Ctl.Success, (await H1.Ctl.Journal($"backup {backup}")).ExitCode);
+        await H1.CreateNetwork("--subnet=10.78.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 later");
         await Eventually.Holds(() => H2.Ctl.ReadyNetwork("later"), seconds: 20, H1, H2);
-        var there = await H2.Run("later");
+        var onH2 = await H2.RunContainer("later");
         var block = (await H2.Ctl.Network("later")).Blocks.Single();
         await H1.Daemon.Stop();
         foreach (var file in Directory.EnumerateFiles(H1.Daemon.Data, "journal.db-*"))
@@ -137,33 +138,33 @@ public sealed class IdentityTests : IAsyncLifetime
             H1,
             H2
         );
-        var here = await H1.Run("later");
-        Assert.Empty((await Addresses(here)).Intersect(await Addresses(there)));
+        var onH1 = await H1.RunContainer("later");
+        Assert.Empty((await Addresses(onH1)).Intersect(await Addresses(onH2)));
         Assert.Contains("RegistryTrusted", (await H1.Ctl.Journal("show registry")).Out, StringComparison.Ordinal);
-        Assert.Equal(Support.Ctl.Done, (await H1.Ctl.Journal("verify")).Code);
+        Assert.Equal(Support.Ctl.Success, (await H1.Ctl.Journal("verify")).ExitCode);
     }
 
-    private static async Task IsFenced(LabHost host, string why)
+    private static async Task AssertFenced(LabHost host, string reason)
     {
         var container = await host.NewContainer();
         await Eventually.Holds(
             async () =>
             {
-                var said = await host.Ctl.Type($"endpoint join wide --netns {container.Space.Path} --name new");
-                Assert.Equal(Support.Ctl.Refused, said.Code);
-                Assert.Contains(Fenced, said.Err, StringComparison.Ordinal);
-                Assert.Contains(why, said.Err, StringComparison.Ordinal);
+                var result = await host.Ctl.Run($"endpoint join wide --netns {container.Namespace.Path} --name new");
+                Assert.Equal(Support.Ctl.Refused, result.ExitCode);
+                Assert.Contains(Fenced, result.Err, StringComparison.Ordinal);
+                Assert.Contains(reason, result.Err, StringComparison.Ordinal);
             },
             seconds: 20,
             host
         );
         var status = await host.Ctl.Status();
         Assert.Equal(Fenced, status.State);
-        Assert.Contains(status.Problems, p => p.Contains(why, StringComparison.Ordinal));
+        Assert.Contains(status.Problems, p => p.Contains(reason, StringComparison.Ordinal));
     }
 
     private static string AddressOf(string member) => member.Split('@')[^1];
 
     private static async Task<string[]> Addresses(Container container) =>
-        [.. (await container.Look()).Link("eth0").Global];
+        [.. (await container.Snapshot()).Link("eth0").GlobalAddresses];
 }

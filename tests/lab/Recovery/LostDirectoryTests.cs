@@ -7,28 +7,28 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 /// <summary>
 /// A host loses its data directory while its containers keep running, and an operator forgets its old host ID.
 /// </summary>
-public sealed class LostDirectoryTests : Pair
+public sealed class LostDirectoryTests : TwoHostFixture
 {
     /// <summary>
     /// A one-second block cooldown. With four-address blocks, the other host soon claims every available block.
     /// </summary>
-    protected override string More => "addresses { rest = 0s, block-rest = 1s }";
+    protected override string ExtraConfig => "addresses { rest = 0s, block-rest = 1s }";
 
     [LabFact]
     [Trait("run", "first")]
     public async Task Address_of_a_running_container_is_not_reallocated_to_another_host()
     {
-        await H1.Create("--subnet=10.77.0.0/27 -o parent=eth0 -o ipvlan_mode=l3 -o block_size=30 small");
+        await H1.CreateNetwork("--subnet=10.77.0.0/27 -o parent=eth0 -o ipvlan_mode=l3 -o block_size=30 small");
         await Eventually.Holds(() => H2.Ctl.ReadyNetwork("small"), seconds: 20, H1, H2);
-        var container = await H2.Run("small");
-        var address = Assert.Single((await container.Look()).Link("eth0").Global);
+        var container = await H2.RunContainer("small");
+        var address = Assert.Single((await container.Snapshot()).Link("eth0").GlobalAddresses);
         var old = (await H2.Ctl.Status()).HostId;
         await H2.Daemon.Kill();
         Directory.Delete(H2.Daemon.Data, recursive: true);
         await H2.Daemon.Start();
-        await Met(40);
+        await WaitForCluster(40);
 
-        await H1.Ctl.Type($"cluster forget {old}"); // The registry may already have done this automatically.
+        await H1.Ctl.Run($"cluster forget {old}"); // The registry may already have done this automatically.
 
         await Eventually.Holds(
             async () => Assert.Equal([address], (await H2.Ctl.Endpoint(container.Id)).Addresses),
@@ -38,9 +38,14 @@ public sealed class LostDirectoryTests : Pair
         );
         await Task.Delay(TimeSpan.FromSeconds(35)); // Wait out the cooldown of a forcibly reclaimed block.
         for (var n = 0; n < 16; n++)
-            Assert.NotEqual(address, Assert.Single((await (await H1.Run("small")).Look()).Link("eth0").Global));
-        await container.Pings((await H1.Containers[0].Look()).Link("eth0").Global[0].Split('/')[0]);
-        await H2.Ctl.Must($"endpoint rm {container.Id}");
+            Assert.NotEqual(
+                address,
+                Assert.Single((await (await H1.RunContainer("small")).Snapshot()).Link("eth0").GlobalAddresses)
+            );
+        await container.AssertCanPing(
+            (await H1.Containers[0].Snapshot()).Link("eth0").GlobalAddresses[0].Split('/')[0]
+        );
+        await H2.Ctl.RunChecked($"endpoint rm {container.Id}");
         await LabHost.Clear(H1, H2);
     }
 }

@@ -45,7 +45,7 @@ public sealed partial class ManualTests : IAsyncLifetime
     };
 
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-manual-").FullName;
-    private readonly List<string> _typed = [];
+    private readonly List<string> _executedBlocks = [];
     private readonly List<LabMachine> _machines = [];
     private PostgresServer? _postgres;
     private Rack? _rack;
@@ -54,7 +54,7 @@ public sealed partial class ManualTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (ManualFactAttribute.Missing is not null)
+        if (ManualFactAttribute.SkipReason is not null)
             return;
         Directory.CreateDirectory(ToolFolder);
         foreach (var (name, text) in Tools)
@@ -63,14 +63,14 @@ public sealed partial class ManualTests : IAsyncLifetime
             File.SetUnixFileMode(Path.Combine(ToolFolder, name), (UnixFileMode)0b111_101_101);
         }
 
-        _rack = await Rack.Make();
+        _rack = await Rack.Create();
         for (var number = 0; number < 4; number++)
         {
             var machine = new LabMachine(_rack, number, new($"h{number + 1}"));
             _machines.Add(machine);
             await machine.Boot();
-            await File.WriteAllTextAsync(Path.Combine(ToolFolder, machine.Name), $"{machine.Root}");
-            await Type(
+            await File.WriteAllTextAsync(Path.Combine(ToolFolder, machine.Name), $"{machine.InitPid}");
+            await RunScript(
                 machine,
                 """
                 for d in etc var/lib run; do mkdir -p /$d/ipvland; mount -t tmpfs ipvland /$d/ipvland; done
@@ -86,8 +86,8 @@ public sealed partial class ManualTests : IAsyncLifetime
     {
         foreach (var machine in _machines)
         {
-            if (Machine.Results is { } results)
-                await Type(machine, $"cp /run/ipvland/log '{results}/manual-{machine.Name}.log' || true");
+            if (Machine.ResultsDirectory is { } results)
+                await RunScript(machine, $"cp /run/ipvland/log '{results}/manual-{machine.Name}.log' || true");
             await machine.DisposeAsync();
         }
 
@@ -105,121 +105,131 @@ public sealed partial class ManualTests : IAsyncLifetime
         var (h1, h2, h3, h4) = (_machines[0], _machines[1], _machines[2], _machines[3]);
 
         // Set up a multi-host cluster.
-        var several = Blocks(Cluster, "Several hosts");
-        await Follow(several[0], all);
+        var several = ReadCodeBlocks(Cluster, "Several hosts");
+        await RunBlock(several[0], all);
         foreach (var host in all)
             await Configure(host, h1);
-        await Follow(several[1], all);
-        await AreUp(all);
-        await Type(h1, "ipvlanctl network create --subnet=10.77.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 net");
+        await RunBlock(several[1], all);
+        await WaitForMembers(all);
+        await RunScript(h1, "ipvlanctl network create --subnet=10.77.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 net");
         await h2.AddContainer("web");
-        await Soon(h2, "ipvlanctl endpoint join net --netns web --name web --ip 10.77.0.10");
+        await RunWithRetry(h2, "ipvlanctl endpoint join net --netns web --name web --ip 10.77.0.10");
         await h3.AddContainer("api");
-        await Soon(h3, "ipvlanctl endpoint join net --netns api --name api");
-        await Soon(h3, "ip netns exec api ping -c 1 -W 1 10.77.0.10");
-        await Type(
+        await RunWithRetry(h3, "ipvlanctl endpoint join net --netns api --name api");
+        await RunWithRetry(h3, "ip netns exec api ping -c 1 -W 1 10.77.0.10");
+        await RunScript(
             h3,
             "setsid ip netns exec api ping -i 0.2 10.77.0.10 > /run/ipvland/pings 2>&1 & echo $! > /run/ipvland/ping"
         );
 
         await Configure(h4, h1);
-        await Follow(Blocks(Cluster, "Add a host")[0], all);
-        await AreUp(_machines);
-        await Follow(Blocks(Cluster, "Renew a certificate")[0], all);
-        await AreUp(_machines);
-        await Follow(Blocks(Cluster, "Upgrade")[0], all);
+        await RunBlock(ReadCodeBlocks(Cluster, "Add a host")[0], all);
+        await WaitForMembers(_machines);
+        await RunBlock(ReadCodeBlocks(Cluster, "Renew a certificate")[0], all);
+        await WaitForMembers(_machines);
+        await RunBlock(ReadCodeBlocks(Cluster, "Upgrade")[0], all);
 
         // Restore a backup, then replace a machine.
-        await Follow(Blocks(Recovery, "Backup and restore")[0], all);
-        await Follow(Blocks(Recovery, "Backup and restore")[1], all);
-        await Type(h4, "systemctl stop ipvland; rm -r /var/lib/ipvland/*");
-        await AreUp(all);
-        await Follow(Blocks(Recovery, "A machine is replaced")[0], all);
-        await Follow(Blocks(Cluster, "Add a host")[0], all);
-        await AreUp(_machines);
-        await Soon(h4, "ipvlanctl cluster leave");
-        await Type(h4, "systemctl stop ipvland");
+        await RunBlock(ReadCodeBlocks(Recovery, "Backup and restore")[0], all);
+        await RunBlock(ReadCodeBlocks(Recovery, "Backup and restore")[1], all);
+        await RunScript(h4, "systemctl stop ipvland; rm -r /var/lib/ipvland/*");
+        await WaitForMembers(all);
+        await RunBlock(ReadCodeBlocks(Recovery, "A machine is replaced")[0], all);
+        await RunBlock(ReadCodeBlocks(Cluster, "Add a host")[0], all);
+        await WaitForMembers(_machines);
+        await RunWithRetry(h4, "ipvlanctl cluster leave");
+        await RunScript(h4, "systemctl stop ipvland");
 
         // Restarting a peer must not cause its routes to be rejected.
-        await HaveNotLogged("route rejected");
+        await AssertNotLogged("route rejected");
 
         // Migrate the registry to PostgreSQL and back.
-        var moves = Blocks(Cluster, "Changing the profile");
-        await Follow(moves[0], all);
-        _postgres = new(_rack!.DatabaseSpace, Rack.DatabaseAddress);
-        await _postgres.Make();
+        var moves = ReadCodeBlocks(Cluster, "Changing the profile");
+        await RunBlock(moves[0], all);
+        _postgres = new(_rack!.DatabaseNamespace, Rack.DatabaseAddress);
+        await _postgres.Initialize();
         var database = await _postgres.Create("ipvland");
         foreach (var host in all)
             await Configure(host, h1, $$"""registry { journal = postgresql, connection-string = "{{database}}" }""");
-        await Follow(moves[1], all);
-        await MayCreate(h2, "in_postgres");
-        await Follow(moves[2], all);
+        await RunBlock(moves[1], all);
+        await CreateNetwork(h2, "in_postgres");
+        await RunBlock(moves[2], all);
         foreach (var host in all)
             await Configure(host, h1);
-        await Follow(moves[3], all);
-        await MayCreate(h2, "in_sqlite");
-        await Type(h2, "ipvlanctl network inspect in_postgres");
+        await RunBlock(moves[3], all);
+        await CreateNetwork(h2, "in_sqlite");
+        await RunScript(h2, "ipvlanctl network inspect in_postgres");
 
         // Recover from the loss of the registry host.
-        await Type(h1, "systemctl stop ipvland");
-        await Follow(Blocks(Recovery, "The registry's host is lost for good")[0], all);
-        await MayCreate(h3, "afterwards");
-        await Type(h1, "systemctl start ipvland");
-        await AreUp(all);
-        await Follow(Blocks(Cluster, "Move the registry")[0], all);
-        await MayCreate(h1, "moved");
+        await RunScript(h1, "systemctl stop ipvland");
+        await RunBlock(ReadCodeBlocks(Recovery, "The registry's host is lost for good")[0], all);
+        await CreateNetwork(h3, "afterwards");
+        await RunScript(h1, "systemctl start ipvland");
+        await WaitForMembers(all);
+        await RunBlock(ReadCodeBlocks(Cluster, "Move the registry")[0], all);
+        await CreateNetwork(h1, "moved");
 
-        var pings = (await Type(h3, "kill -INT $(cat /run/ipvland/ping); sleep 1; tail -n 3 /run/ipvland/pings")).Out;
+        var pings = (
+            await RunScript(h3, "kill -INT $(cat /run/ipvland/ping); sleep 1; tail -n 3 /run/ipvland/pings")
+        ).Out;
         Assert.Contains(" 0% packet loss", pings, StringComparison.Ordinal);
-        await HaveNotLogged("malicious");
-        await HaveNotLogged("[Thread "); // Akka's stdout logger can print this when a connection closes.
-        Assert.Equal(Blocks(Cluster).Concat(Blocks(Recovery)).Order(), _typed.Distinct().Order());
+        await AssertNotLogged("malicious");
+        await AssertNotLogged("[Thread "); // Akka's stdout logger can print this when a connection closes.
+        Assert.Equal(
+            ReadCodeBlocks(Cluster).Concat(ReadCodeBlocks(Recovery)).Order(),
+            _executedBlocks.Distinct().Order()
+        );
     }
 
     /// <summary>
     /// Runs a code block from the manual, each part on the machines named in its "# on" comment. Parts marked
     /// "expected" may fail, and parts marked "later" are retried until they succeed.
     /// </summary>
-    private async Task Follow(string block, IReadOnlyList<LabMachine> all)
+    private async Task RunBlock(string block, IReadOnlyList<LabMachine> all)
     {
-        _typed.Add(block);
-        if (Machine.Results is { } results)
+        _executedBlocks.Add(block);
+        if (Machine.ResultsDirectory is { } results)
             await File.AppendAllTextAsync(Path.Combine(results, "manual.txt"), $"{DateTime.UtcNow:T}\n{block}\n\n");
-        foreach (var part in Place().Split("\n" + block).Where(p => p.Trim().Length > 0))
+        foreach (var part in HostMarker().Split("\n" + block).Where(p => p.Trim().Length > 0))
         {
-            var (place, commands) = part.StartsWith("# on ", StringComparison.Ordinal)
+            var (marker, commands) = part.StartsWith("# on ", StringComparison.Ordinal)
                 ? (part.Split('\n')[0], part[part.IndexOf('\n', StringComparison.Ordinal)..])
                 : ("", part);
-            var named = _machines.Where(m => place.StartsWith($"# on {m.Name}", StringComparison.Ordinal)).ToList();
+            var named = _machines.Where(m => marker.StartsWith($"# on {m.Name}", StringComparison.Ordinal)).ToList();
             foreach (
                 var machine in named is [var one] ? [one]
-                : place.Length > 0 ? all
+                : marker.Length > 0 ? all
                 : [all[0]]
             )
             {
-                if (place.Contains("later", StringComparison.Ordinal))
-                    await Soon(machine, commands);
+                if (marker.Contains("later", StringComparison.Ordinal))
+                    await RunWithRetry(machine, commands);
                 else
-                    await Type(machine, commands, mayFail: place.Contains("expected", StringComparison.Ordinal));
+                    await RunScript(machine, commands, mayFail: marker.Contains("expected", StringComparison.Ordinal));
             }
         }
     }
 
-    private async Task<Said> Type(LabMachine machine, string commands, bool mayFail = false, double seconds = 60)
+    private async Task<ShellResult> RunScript(
+        LabMachine machine,
+        string commands,
+        bool mayFail = false,
+        double seconds = 60
+    )
     {
-        var said = await machine.Type(
-            $"export PATH={ToolFolder}:{Machine.Programs}:$PATH; cd {_folder}\n{commands}\n",
+        var result = await machine.RunScript(
+            $"export PATH={ToolFolder}:{Machine.BinDirectory}:$PATH; cd {_folder}\n{commands}\n",
             seconds
         );
-        return said.Code == 0 || mayFail
-            ? said
-            : throw new LabException($"on {machine.Name}:\n{commands}\n{said}\n{await Log(machine)}");
+        return result.ExitCode == 0 || mayFail
+            ? result
+            : throw new LabException($"on {machine.Name}:\n{commands}\n{result}\n{await Log(machine)}");
     }
 
-    private Task Soon(LabMachine machine, string commands) =>
-        Eventually.Holds(() => Type(machine, commands), seconds: 90);
+    private Task RunWithRetry(LabMachine machine, string commands) =>
+        Eventually.Holds(() => RunScript(machine, commands), seconds: 90);
 
-    private async Task HaveNotLogged(string text)
+    private async Task AssertNotLogged(string text)
     {
         foreach (var machine in _machines)
         {
@@ -234,12 +244,12 @@ public sealed partial class ManualTests : IAsyncLifetime
     /// <summary>
     /// Waits until each host lists exactly these hosts as up. A host that just stopped may still be listed for a while.
     /// </summary>
-    private async Task AreUp(IReadOnlyCollection<LabMachine> hosts)
+    private async Task WaitForMembers(IReadOnlyCollection<LabMachine> hosts)
     {
         var names = string.Join(' ', hosts.Select(h => h.Name).Order(StringComparer.Ordinal));
         foreach (var host in hosts)
         {
-            await Type(
+            await RunScript(
                 host,
                 $"""
                 for try in $(seq 100); do
@@ -255,21 +265,22 @@ public sealed partial class ManualTests : IAsyncLifetime
         }
     }
 
-    private Task MayCreate(LabMachine host, string network) =>
-        Soon(
+    private Task CreateNetwork(LabMachine host, string network) =>
+        RunWithRetry(
             host,
-            $"ipvlanctl network create --subnet=10.{80 + _typed.Count}.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 "
+            $"ipvlanctl network create --subnet=10.{80 + _executedBlocks.Count}.0.0/16 -o parent=eth0 -o "
+                + "ipvlan_mode=l3 "
                 + network
         );
 
     /// <param name="registry">The registry host, which is listed as the first seed.</param>
-    private Task Configure(LabMachine machine, LabMachine registry, string more = "")
+    private Task Configure(LabMachine machine, LabMachine registry, string extraSettings = "")
     {
         var seeds = string.Join(
             ", ",
             _machines.Take(3).OrderBy(m => m != registry).Select(m => $"\"{m.Address}:4053\"")
         );
-        return Type(
+        return RunScript(
             machine,
             $$"""
             cat > /etc/ipvland/ipvland.conf << 'END'
@@ -279,9 +290,9 @@ public sealed partial class ManualTests : IAsyncLifetime
               cluster {
                 bind = "{{machine.Address}}"
                 seeds = [{{seeds}}]
-                registry = {{(machine == registry || more.Length > 0 ? "true" : "false")}}
+                registry = {{(machine == registry || extraSettings.Length > 0 ? "true" : "false")}}
               }
-              {{more}}
+              {{extraSettings}}
               security.tls {
                 ca = /etc/ipvland/ca.pem
                 certificate = /etc/ipvland/{{machine.Name}}.pem
@@ -294,7 +305,7 @@ public sealed partial class ManualTests : IAsyncLifetime
     }
 
     /// <param name="heading">The section to read, or null for the whole page.</param>
-    private static List<string> Blocks(string page, string? heading = null)
+    private static List<string> ReadCodeBlocks(string page, string? heading = null)
     {
         var text = File.ReadAllText(Path.Combine(Machine.Repository, "host", "manual", page));
         var section = heading is null
@@ -315,15 +326,15 @@ public sealed partial class ManualTests : IAsyncLifetime
     private static partial Regex Block();
 
     [GeneratedRegex("\n(?=# on )")]
-    private static partial Regex Place();
+    private static partial Regex HostMarker();
 
     private sealed class ManualFactAttribute : FactAttribute
     {
-        public ManualFactAttribute() => Skip = Missing;
+        public ManualFactAttribute() => Skip = SkipReason;
 
-        public static string? Missing =>
+        public static string? SkipReason =>
             Environment.GetEnvironmentVariable("UMLAB") is null
                 ? "needs the lab kernel (User-Mode Linux), which discards file changes on exit"
-                : Machine.Missing ?? PostgresServer.Missing;
+                : Machine.SkipReason ?? PostgresServer.SkipReason;
     }
 }

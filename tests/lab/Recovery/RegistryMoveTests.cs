@@ -18,22 +18,24 @@ public sealed class RegistryMoveTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (PostgresKernelFactAttribute.Missing is not null)
+        if (PostgresKernelFactAttribute.SkipReason is not null)
             return;
-        await _postgres.Make();
+        await _postgres.Initialize();
         string[] databases = [await _postgres.Create("ipvland"), await _postgres.Create("another")];
         string[] seeds = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
-        _underlay = await Underlay.Make([.. Enumerable.Range(1, 4).Select(n => ($"h{n}", new[] { $"10.0.0.{n}/24" }))]);
+        _underlay = await Underlay.Create([
+            .. Enumerable.Range(1, 4).Select(n => ($"h{n}", new[] { $"10.0.0.{n}/24" })),
+        ]);
         foreach (var n in Enumerable.Range(1, 4))
         {
             var config = DaemonConfig.InCluster($"h{n}", $"10.0.0.{n}", seeds).WithRegistry();
             var journal = $$"""registry { journal = "postgresql", connection-string = "{{databases[n / 4]}}" }""";
-            _hosts.Add(LabHost.On(_underlay.Hosts[n - 1], config with { More = journal }));
+            _hosts.Add(LabHost.On(_underlay.Hosts[n - 1], config with { ExtraSettings = journal }));
         }
 
         foreach (var host in _hosts.Take(3))
             await host.Daemon.Start();
-        await Eventually.Holds(() => IsUp(_hosts[1], 3), seconds: 40, [.. _hosts.Take(3)]);
+        await Eventually.Holds(() => AssertMembersUp(_hosts[1], 3), seconds: 40, [.. _hosts.Take(3)]);
     }
 
     public async Task DisposeAsync()
@@ -49,15 +51,23 @@ public sealed class RegistryMoveTests : IAsyncLifetime
     public async Task Registry_fails_over_and_a_host_with_a_different_database_is_rejected()
     {
         Assert.Equal("10.0.0.1", (await _hosts[1].Ctl.Cluster()).Registry.Split('@')[^1].Split(':')[0]);
-        await Eventually.Holds(async () => await _hosts[1].Ctl.Must(Words(1)), seconds: 40, [.. _hosts.Take(3)]);
+        await Eventually.Holds(
+            async () => await _hosts[1].Ctl.RunChecked(CreateCommand(1)),
+            seconds: 40,
+            [.. _hosts.Take(3)]
+        );
 
-        var waiting = Stopwatch.StartNew();
+        var stopwatch = Stopwatch.StartNew();
         await _hosts[0].Daemon.Kill();
-        await Eventually.Holds(async () => await _hosts[1].Ctl.Must(Words(2)), seconds: 120, [.. _hosts.Take(3)]);
-        Note(
+        await Eventually.Holds(
+            async () => await _hosts[1].Ctl.RunChecked(CreateCommand(2)),
+            seconds: 120,
+            [.. _hosts.Take(3)]
+        );
+        SaveResult(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"registry available {waiting.Elapsed.TotalSeconds:0.0} s after its process was killed with SIGKILL"
+                $"registry available {stopwatch.Elapsed.TotalSeconds:0.0} s after its process was killed with SIGKILL"
             )
         );
 
@@ -67,35 +77,39 @@ public sealed class RegistryMoveTests : IAsyncLifetime
             _hosts[2]
         );
         await _hosts[0].Daemon.Start();
-        await Eventually.Holds(async () => await _hosts[0].Ctl.Must(Words(3)), seconds: 40, [.. _hosts.Take(3)]);
+        await Eventually.Holds(
+            async () => await _hosts[0].Ctl.RunChecked(CreateCommand(3)),
+            seconds: 40,
+            [.. _hosts.Take(3)]
+        );
 
-        var stranger = _hosts[3];
-        await stranger.Daemon.Start();
+        var mismatched = _hosts[3];
+        await mismatched.Daemon.Start();
         await Eventually.Holds(
             async () =>
-                Assert.Contains((await stranger.Ctl.Status()).Problems, p =>
+                Assert.Contains((await mismatched.Ctl.Status()).Problems, p =>
                     p.Contains("ipvland.registry.connection-string", StringComparison.Ordinal)
                 ),
             seconds: 40,
-            stranger
+            mismatched
         );
-        Assert.Equal(Support.Ctl.Refused, (await stranger.Ctl.Type(Words(4))).Code);
-        await Eventually.Holds(() => IsUp(_hosts[1], 3), seconds: 40, [.. _hosts]);
-        Assert.Empty(await stranger.Ctl.Networks());
+        Assert.Equal(Support.Ctl.Refused, (await mismatched.Ctl.Run(CreateCommand(4))).ExitCode);
+        await Eventually.Holds(() => AssertMembersUp(_hosts[1], 3), seconds: 40, [.. _hosts]);
+        Assert.Empty(await mismatched.Ctl.Networks());
         // The rejected host must not be registered either.
         Assert.DoesNotContain((await _hosts[1].Ctl.Cluster()).Members, m => m.Host == "h4");
     }
 
-    private static string Words(int n) =>
+    private static string CreateCommand(int n) =>
         $"network create --subnet=10.{80 + n}.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 n{n}";
 
-    private static async Task IsUp(LabHost host, int members) =>
+    private static async Task AssertMembersUp(LabHost host, int members) =>
         Assert.Equal(members, (await host.Ctl.Cluster()).Members.Count(m => m is { Status: "Up", Reachable: true }));
 
-    private static void Note(string what)
+    private static void SaveResult(string text)
     {
-        if (Machine.Results is { } folder)
-            File.WriteAllText(Path.Combine(folder, "registry failover.txt"), what + "\n");
+        if (Machine.ResultsDirectory is { } folder)
+            File.WriteAllText(Path.Combine(folder, "registry failover.txt"), text + "\n");
     }
 }
 
@@ -103,7 +117,7 @@ public sealed class RegistryMoveTests : IAsyncLifetime
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PostgresKernelFactAttribute : FactAttribute
 {
-    public PostgresKernelFactAttribute() => Skip = Missing;
+    public PostgresKernelFactAttribute() => Skip = SkipReason;
 
-    public static string? Missing => Requires.Missing(Needs.Root) ?? PostgresServer.Missing;
+    public static string? SkipReason => Requires.GetSkipReason(Needs.Root) ?? PostgresServer.SkipReason;
 }

@@ -8,20 +8,20 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 /// </summary>
 public sealed class RestoredBackupTests : IAsyncLifetime
 {
-    private const string Words =
+    private const string NetworkArguments =
         "--subnet=192.168.110.0/24 --subnet=2001:db8:abc6::/64 -o parent=eth0.50 -o ipvlan_mode=l3 net";
     private Underlay? _underlay;
     private LabHost? _host;
 
     public async Task InitializeAsync()
     {
-        if (Machine.Missing is not null)
+        if (Machine.SkipReason is not null)
             return;
-        _underlay = await Underlay.Make(("h1", ["10.0.0.1/24"]));
+        _underlay = await Underlay.Create(("h1", ["10.0.0.1/24"]));
         _host = LabHost.On(_underlay.Hosts[0], new("h1"));
-        await _host.Remember();
+        await _host.CaptureBaseline();
         await _host.Daemon.Start();
-        await _host.Create(Words);
+        await _host.CreateNetwork(NetworkArguments);
     }
 
     public async Task DisposeAsync()
@@ -36,11 +36,11 @@ public sealed class RestoredBackupTests : IAsyncLifetime
     public async Task Containers_newer_than_the_backup_are_adopted_and_keep_their_addresses()
     {
         var host = _host!;
-        await host.Run("net");
+        await host.RunContainer("net");
         var backup = host.Daemon.Data + ".backup";
-        Assert.Equal(Support.Ctl.Done, (await host.Ctl.Journal($"backup {backup}")).Code);
-        var later = await host.Run("net");
-        var before = (await later.Look()).Everything;
+        Assert.Equal(Support.Ctl.Success, (await host.Ctl.Journal($"backup {backup}")).ExitCode);
+        var later = await host.RunContainer("net");
+        var before = (await later.Snapshot()).AllState;
         await host.Daemon.Stop();
         foreach (var file in Directory.EnumerateFiles(host.Daemon.Data, "journal.db-*"))
             File.Delete(file);
@@ -49,18 +49,22 @@ public sealed class RestoredBackupTests : IAsyncLifetime
         await host.Daemon.Start();
 
         await Eventually.Holds(
-            async () => Assert.Equal(("joined", later.Id), Told(await host.Ctl.Endpoint(later.Id))),
+            async () => Assert.Equal(("joined", later.Id), GetStateAndId(await host.Ctl.Endpoint(later.Id))),
             seconds: 30,
             host
         );
-        Lines.Same(before, (await later.Look()).Everything);
-        var next = await host.Run("net");
-        Assert.Empty((await next.Look()).Link("eth0").Global.Intersect((await later.Look()).Link("eth0").Global));
-        await Agreement.MustHold(host);
-        await host.Ctl.Must($"endpoint rm {later.Id}");
+        Lines.AssertEquivalent(before, (await later.Snapshot()).AllState);
+        var next = await host.RunContainer("net");
+        Assert.Empty(
+            (await next.Snapshot())
+                .Link("eth0")
+                .GlobalAddresses.Intersect((await later.Snapshot()).Link("eth0").GlobalAddresses)
+        );
+        await KernelConsistency.AssertEventually(host);
+        await host.Ctl.RunChecked($"endpoint rm {later.Id}");
         await LabHost.Clear(host);
     }
 
-    private static (string State, string Id) Told(Daemon.Http.Contract.EndpointDetail endpoint) =>
+    private static (string State, string Id) GetStateAndId(Daemon.Http.Contract.EndpointDetail endpoint) =>
         (endpoint.State, endpoint.Id);
 }

@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 /// <summary>
 /// The node drains in-flight requests before it exits. This can take seconds, for example when dockerd hangs.
 /// </summary>
-public class SlowStopTests(OneHost fixture) : OnOneHost(fixture)
+public class SlowStopTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
 {
     [LabFact]
     public async Task Shutdown_waits_for_an_in_flight_request_and_exits_with_code_0()
@@ -16,7 +16,7 @@ public class SlowStopTests(OneHost fixture) : OnOneHost(fixture)
         using var caller = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await caller.ConnectAsync(new UnixDomainSocketEndPoint(Host.Daemon.Socket));
         await caller.SendAsync("POST /v1/networks HTTP/1.1\r\nHost: node\r\nContent-Length: 9\r\n\r\n{"u8.ToArray());
-        await Task.Delay(Machine.Patience(0.5));
+        await Task.Delay(Machine.ScaleTimeout(0.5));
 
         var stopping = Stopwatch.StartNew();
         var code = await Host.Daemon.Stop();

@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 /// <summary>Runs the daemon under systemd to verify that the unit's sandboxing permits everything it needs.</summary>
 public sealed class SystemdTests : IDisposable
 {
-    private const string Trial = """
+    private const string TestScript = """
         #!/bin/bash
         set -eux
         fails() { if "$@"; then exit 1; fi; }
@@ -84,14 +84,14 @@ public sealed class SystemdTests : IDisposable
     public async Task Daemon_works_under_its_hardened_systemd_unit()
     {
         var script = Path.Combine(_folder, "trial");
-        await File.WriteAllTextAsync(script, Trial);
+        await File.WriteAllTextAsync(script, TestScript);
         File.SetUnixFileMode(script, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        var said = await Shell.Run(
+        var result = await Shell.Run(
             Path.Combine(Machine.Repository, "tests/lab/uml/systemd.sh"),
-            [script, Machine.Programs, Path.Combine(Machine.Repository, "host/systemd/ipvland.service")],
+            [script, Machine.BinDirectory, Path.Combine(Machine.Repository, "host/systemd/ipvland.service")],
             seconds: 90
         );
-        Assert.True(said.Code == 0, said.ToString());
+        Assert.True(result.ExitCode == 0, result.ToString());
     }
 
     private sealed class SystemdFactAttribute : FactAttribute
@@ -100,6 +100,6 @@ public sealed class SystemdTests : IDisposable
             Skip =
                 Environment.GetEnvironmentVariable("UMLAB") is null ? "needs the lab kernel (User-Mode Linux)"
                 : !File.Exists("/lib/systemd/systemd") ? "needs systemd"
-                : Requires.Missing(Needs.Ipvlan | Needs.Vlan);
+                : Requires.GetSkipReason(Needs.Ipvlan | Needs.Vlan);
     }
 }

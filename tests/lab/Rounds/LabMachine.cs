@@ -14,7 +14,7 @@ namespace IpvlanActors.Tests.Lab.Rounds;
 internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : IAsyncDisposable
 {
     /// <summary>The init script. It shuts the machine down when stdin closes, even if the tests were killed.</summary>
-    private const string Init = """
+    private const string InitScript = """
         umount -l /run/netns 2> /dev/null # a lazy unmount detaches hundreds of submounts in one call
         mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns
         cat /proc/sys/kernel/random/uuid > "$1" && mount --bind "$1" /proc/sys/kernel/random/boot_id
@@ -25,7 +25,7 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
         kill -9 $(echo "$all" | grep -vx $$) 2> /dev/null
         """;
 
-    private const string Addresses = """
+    private const string AddressesScript = """
         cd /run/netns
         for c in *; do [ ! -e "$c" ] || ip -n "$c" -o -4 addr show scope global | awk -v c="$c" '{ print c, $4 }'; done
         """;
@@ -38,14 +38,14 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
     public int Number => number;
 
     /// <summary>The address that other machines connect to.</summary>
-    public string Address => Rack.AddressOf(number);
+    public string Address => Rack.GetAddress(number);
 
     public DaemonProcess Daemon { get; } = new(rack.Switch, config);
 
     public Support.Ctl Ctl => field ??= new(Daemon);
 
     /// <summary>The PID of the machine's init process.</summary>
-    public int Root => _init!.Id;
+    public int InitPid => _init!.Id;
 
     public bool IsOn => _init is not null;
 
@@ -53,7 +53,7 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
 
     public async Task Boot()
     {
-        string[] command = ["--mount", "--net", "--", "sh", "-c", Init, "sh", _bootId];
+        string[] command = ["--mount", "--net", "--", "sh", "-c", InitScript, "sh", _bootId];
         var start = new ProcessStartInfo("unshare", command)
         {
             RedirectStandardInput = true,
@@ -62,7 +62,7 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
         _init = Process.Start(start)!;
         if (await _init.StandardOutput.ReadLineAsync() != "up")
             throw new LabException($"Machine {Name} failed to boot.");
-        Daemon.Place = () => Inside;
+        Daemon.NsenterArguments = () => NsenterArguments;
         await rack.Connect(number, ++Boots, _init.Id);
         await Run("ip", "link", "set", "lo", "up");
         await Run("ip", "link", "set", "eth0", "up");
@@ -81,20 +81,22 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
         await rack.Disconnect(number);
     }
 
-    public async Task AddContainer(string name) => (await Run("ip", "netns", "add", name)).Must();
+    public async Task AddContainer(string name) => (await Run("ip", "netns", "add", name)).EnsureSuccess();
 
     /// <summary>Removes a container, unless a power loss has already done so.</summary>
     public Task RemoveContainer(string name) => IsOn ? Run("ip", "netns", "del", name) : Task.CompletedTask;
 
     /// <summary>Reads each container's addresses from the kernel.</summary>
-    public async Task<ILookup<string, string>> Kernel()
+    public async Task<ILookup<string, string>> ReadContainerAddresses()
     {
-        var lines = (await Run("sh", "-c", Addresses)).Must().Out.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var lines = (await Run("sh", "-c", AddressesScript))
+            .EnsureSuccess()
+            .Out.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         return lines.Select(l => l.Split(' ')).ToLookup(l => l[0], l => l[1].Split('/')[0]);
     }
 
     /// <summary>Sends a request on a new connection, because the daemon may have restarted.</summary>
-    public async Task<NodeCallResult> Ask(HttpMethod method, string path, object? body = null, double seconds = 8)
+    public async Task<NodeCallResult> Send(HttpMethod method, string path, object? body = null, double seconds = 8)
     {
         using var client = new NodeClient(Daemon.Socket, TimeSpan.FromSeconds(seconds));
         return await client.Send(method, path, body is null ? null : Json(body), CancellationToken.None);
@@ -107,7 +109,7 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
         File.Delete(_bootId);
     }
 
-    private IEnumerable<string> Inside =>
+    private IEnumerable<string> NsenterArguments =>
         _init is { } init
             ? ["-t", init.Id.ToString(CultureInfo.InvariantCulture), "--mount", "--net", "--"]
             : throw new LabException($"Machine {Name} is powered off.");
@@ -116,9 +118,9 @@ internal sealed class LabMachine(Rack rack, int number, DaemonConfig config) : I
         JsonSerializer.SerializeToUtf8Bytes(body, body.GetType(), ContractJson.Default);
 
     /// <summary>Runs a program on the machine.</summary>
-    public Task<Said> Run(params string[] command) => Shell.Run("nsenter", [.. Inside, .. command]);
+    public Task<ShellResult> Run(params string[] command) => Shell.Run("nsenter", [.. NsenterArguments, .. command]);
 
     /// <summary>Runs shell commands on the machine, stopping at the first failure.</summary>
-    public Task<Said> Type(string commands, double seconds) =>
-        Shell.Run("nsenter", [.. Inside, "bash", "-eu", "-o", "pipefail"], commands, seconds);
+    public Task<ShellResult> RunScript(string commands, double seconds) =>
+        Shell.Run("nsenter", [.. NsenterArguments, "bash", "-eu", "-o", "pipefail"], commands, seconds);
 }

@@ -16,13 +16,13 @@ internal sealed class Rack : IAsyncDisposable
     public Netns Switch { get; }
 
     /// <summary>The database server's network namespace.</summary>
-    public string DatabaseSpace => _database.Path;
+    public string DatabaseNamespace => _database.Path;
 
-    public static string AddressOf(int machine) => $"10.0.0.{machine + 1}";
+    public static string GetAddress(int machine) => $"10.0.0.{machine + 1}";
 
-    public static async Task<Rack> Make()
+    public static async Task<Rack> Create()
     {
-        var spaces = await Netns.Make("sw", "db");
+        var spaces = await Netns.Create("sw", "db");
         var rack = new Rack(spaces[0], spaces[1]);
         await Netns.Batch(
             $"link add here netns {rack.Switch.Name} type bridge",
@@ -38,7 +38,7 @@ internal sealed class Rack : IAsyncDisposable
     /// Deletes a powered-off machine's link. The kernel can take half a minute to clean up the namespace, and would
     /// keep responding at its address until then.
     /// </summary>
-    public Task Disconnect(int machine) => Change($"link del {_ports[machine]}");
+    public Task Disconnect(int machine) => RunOnSwitch($"link del {_ports[machine]}");
 
     public async Task Connect(int machine, int boot, int process)
     {
@@ -47,16 +47,17 @@ internal sealed class Rack : IAsyncDisposable
     }
 
     /// <summary>Pulls a machine's cable, or plugs it in again.</summary>
-    public Task Plug(int machine, bool inOrOut) => Change($"link set {_ports[machine]} {(inOrOut ? "up" : "down")}");
+    public Task SetConnected(int machine, bool connected) =>
+        RunOnSwitch($"link set {_ports[machine]} {(connected ? "up" : "down")}");
 
     /// <summary>Partitions the database and the given machines from all others.</summary>
-    public async Task Part(IReadOnlyCollection<int> withDatabase)
+    public async Task Partition(IReadOnlyCollection<int> withDatabase)
     {
         foreach (var (machine, port) in _ports)
-            await Change($"link set {port} master {(withDatabase.Contains(machine) ? "here" : "there")}");
+            await RunOnSwitch($"link set {port} master {(withDatabase.Contains(machine) ? "here" : "there")}");
     }
 
-    public Task Mend() => Part(_ports.Keys);
+    public Task HealPartition() => Partition(_ports.Keys);
 
     public async ValueTask DisposeAsync()
     {
@@ -67,10 +68,10 @@ internal sealed class Rack : IAsyncDisposable
     /// <summary>
     /// Runs an ip command on the switch. Ignores missing ports, since powered-off machines have none.
     /// </summary>
-    private async Task Change(string line)
+    private async Task RunOnSwitch(string line)
     {
-        var said = await Shell.Run("ip", ["-n", Switch.Name, .. line.Split(' ')]);
-        if (said.Code != 0 && !said.Err.Contains("Cannot find device", StringComparison.Ordinal))
-            said.Must();
+        var result = await Shell.Run("ip", ["-n", Switch.Name, .. line.Split(' ')]);
+        if (result.ExitCode != 0 && !result.Err.Contains("Cannot find device", StringComparison.Ordinal))
+            result.EnsureSuccess();
     }
 }

@@ -20,16 +20,16 @@ internal sealed partial class RoundsLab
 
     private static string SavedBackup(LabMachine machine) => machine.Daemon.Data + ".saved";
 
-    private static async Task Journal(LabMachine machine, string verb, string file)
+    private static async Task RunJournalCommand(LabMachine machine, string verb, string file)
     {
-        var program = Path.Combine(Machine.Programs, "ipvland");
-        (await Shell.Run(program, ["journal", verb, file, "--data", machine.Daemon.Data], seconds: 30)).Must();
+        var program = Path.Combine(Machine.BinDirectory, "ipvland");
+        (await Shell.Run(program, ["journal", verb, file, "--data", machine.Daemon.Data], seconds: 30)).EnsureSuccess();
     }
 
     private static Task Backup(LabMachine machine, string file)
     {
         File.Delete(file);
-        return Journal(machine, "backup", file);
+        return RunJournalCommand(machine, "backup", file);
     }
 
     private static async Task Restore(LabMachine machine, TimeSpan age)
@@ -43,7 +43,7 @@ internal sealed partial class RoundsLab
     private static async Task Restore(LabMachine machine, string file)
     {
         await machine.Daemon.Stop();
-        await Journal(machine, "restore", file);
+        await RunJournalCommand(machine, "restore", file);
         await machine.Daemon.Start();
     }
 
@@ -74,7 +74,7 @@ internal sealed partial class RoundsLab
     private async Task Merge(LabMachine machine)
     {
         _clients[machine.Number].Pause();
-        await _clients[machine.Number].Idle();
+        await _clients[machine.Number].WaitForIdle();
         var old = await Reinstall(machine);
         await Forget(_machines[(machine.Number + 1) % Hosts], old);
         await JoinAfterStandaloneUse(machine);
@@ -82,7 +82,7 @@ internal sealed partial class RoundsLab
 
     private async Task Promote(LabMachine machine)
     {
-        await Eventually.Holds(() => machine.Ctl.Must("cluster promote"), CommandSeconds);
+        await Eventually.Holds(() => machine.Ctl.RunChecked("cluster promote"), CommandSeconds);
         if (_database is null)
             (_registry, _promoted) = (machine, true);
     }
@@ -93,11 +93,11 @@ internal sealed partial class RoundsLab
         await Eventually.Holds(
             async () =>
             {
-                await Task.WhenAll(Running.Select(m => _clients[m.Number].Vacate(Flat)));
-                if (await Lists(machine, Flat))
-                    await machine.Ctl.Must($"network rm {Flat}");
+                await Task.WhenAll(Running.Select(m => _clients[m.Number].RemoveEndpoints(Flat)));
+                if (await HasNetwork(machine, Flat))
+                    await machine.Ctl.RunChecked($"network rm {Flat}");
                 foreach (var host in Running)
-                    Assert.False(await Lists(host, Flat), $"{host.Name} still lists the removed network.");
+                    Assert.False(await HasNetwork(host, Flat), $"{host.Name} still lists the removed network.");
             },
             CommandSeconds
         );
@@ -129,8 +129,8 @@ internal sealed partial class RoundsLab
         await StopClients();
         foreach (var clients in _clients)
         {
-            foreach (var tenant in clients.Tenants)
-                await clients.Leave(tenant);
+            foreach (var container in clients.Containers)
+                await clients.Leave(container);
         }
 
         foreach (var network in _networks.Keys)
@@ -141,7 +141,7 @@ internal sealed partial class RoundsLab
     {
         foreach (var clients in _clients)
             clients.Pause();
-        return Task.WhenAll(_clients.Select(c => c.Idle()));
+        return Task.WhenAll(_clients.Select(c => c.WaitForIdle()));
     }
 
     /// <summary>Creates the network unless it exists, retrying while the registry is unavailable.</summary>
@@ -150,12 +150,12 @@ internal sealed partial class RoundsLab
             async () =>
             {
                 var options = $"--subnet={_networks[network]} -o parent=eth0 -o ipvlan_mode=l3";
-                if (!await Lists(machine, network))
-                    await machine.Ctl.Must($"network create {options} {network}");
+                if (!await HasNetwork(machine, network))
+                    await machine.Ctl.RunChecked($"network create {options} {network}");
             },
             seconds: 40
         );
 
-    private static async Task<bool> Lists(LabMachine machine, string network) =>
+    private static async Task<bool> HasNetwork(LabMachine machine, string network) =>
         (await machine.Ctl.Networks()).Any(n => n.Name == network);
 }

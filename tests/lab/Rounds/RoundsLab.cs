@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Lab.Rounds;
 
 /// <summary>
 /// Runs rounds of faults against three machines with real daemons while containers join and leave. After each round,
-/// power and connectivity are restored and <see cref="Inspection"/> checks the invariants.
+/// power and connectivity are restored and <see cref="RoundChecker"/> checks the invariants.
 /// </summary>
 internal sealed partial class RoundsLab : IAsyncDisposable
 {
@@ -16,43 +16,47 @@ internal sealed partial class RoundsLab : IAsyncDisposable
     private readonly Rack _rack;
     private readonly PostgresServer? _database;
     private readonly ImmutableArray<LabMachine> _machines;
-    private readonly ImmutableArray<Clients> _clients;
-    private readonly Lookout _lookout;
-    private int _done;
+    private readonly ImmutableArray<ContainerWorkload> _clients;
+    private readonly SplitBrainMonitor _splitMonitor;
+    private int _roundCount;
 
     private RoundsLab(Rack rack, PostgresServer? database, ImmutableArray<LabMachine> machines)
     {
         (_rack, _database, _machines) = (rack, database, machines);
-        _clients = [.. machines.Select(m => new Clients(m, [.. _networks.Select(n => (n.Key, n.Value))]))];
-        _lookout = new(machines);
+        _clients = [.. machines.Select(m => new ContainerWorkload(m, [.. _networks.Select(n => (n.Key, n.Value))]))];
+        _splitMonitor = new(machines);
         _registry = database is null ? machines[0] : null;
     }
 
     /// <param name="withDatabase">Uses a PostgreSQL registry on any host instead of SQLite on the first.</param>
-    public static async Task<RoundsLab> Make(bool withDatabase)
+    public static async Task<RoundsLab> CreateAsync(bool withDatabase)
     {
-        var rack = await Rack.Make();
-        var database = withDatabase ? new PostgresServer(rack.DatabaseSpace, Rack.DatabaseAddress) : null;
+        var rack = await Rack.Create();
+        var database = withDatabase ? new PostgresServer(rack.DatabaseNamespace, Rack.DatabaseAddress) : null;
         var connection = "";
         if (database is not null)
         {
-            await database.Make();
+            await database.Initialize();
             connection = await database.Create("ipvland");
         }
 
-        string[] seeds = [.. Enumerable.Range(0, Hosts).Select(Rack.AddressOf)];
+        string[] seeds = [.. Enumerable.Range(0, Hosts).Select(Rack.GetAddress)];
         var machines = Enumerable
             .Range(0, Hosts)
             .Select(n =>
             {
-                var config = DaemonConfig.InCluster($"h{n + 1}", Rack.AddressOf(n), seeds);
+                var config = DaemonConfig.InCluster($"h{n + 1}", Rack.GetAddress(n), seeds);
                 var registry = $$"""registry { journal = "postgresql", connection-string = "{{connection}}" }""";
-                return new LabMachine(rack, n, withDatabase ? config.WithRegistry() with { More = registry } : config);
+                return new LabMachine(
+                    rack,
+                    n,
+                    withDatabase ? config.WithRegistry() with { ExtraSettings = registry } : config
+                );
             });
         var lab = new RoundsLab(rack, database, [.. machines]);
         try
         {
-            await lab.Begin();
+            await lab.Initialize();
             return lab;
         }
         catch
@@ -65,11 +69,11 @@ internal sealed partial class RoundsLab : IAsyncDisposable
     /// <summary>Runs a round and returns the faults found.</summary>
     public async Task<Outcome> Run(Round round)
     {
-        var removesFlat = round.Deeds.Any(d => d.Act == Act.Recreate);
+        var removesFlat = round.Actions.Any(d => d.Act == Act.Recreate);
         var kept = _networks.Keys.Where(n => n != Flat || !removesFlat).ToList();
         var survivors = Running.Where(m => round.KeepsNetworks(m.Number)).ToList();
         var execution = Execute(round);
-        var lost = await Task.WhenAll(survivors.Select(m => NetworkWatch.Run(m, kept, execution)));
+        var lost = await Task.WhenAll(survivors.Select(m => NetworkLossMonitor.Run(m, kept, execution)));
         var outcome = await execution;
         return outcome with { Faults = [.. lost.OfType<string>(), .. outcome.Faults] };
     }
@@ -77,43 +81,43 @@ internal sealed partial class RoundsLab : IAsyncDisposable
     private async Task<Outcome> Execute(Round round)
     {
         foreach (var client in _clients)
-            client.Begin();
-        await SomethingToLose();
-        var begun = DateTimeOffset.UtcNow;
-        var deeds = new List<Task>();
-        foreach (var deed in round.Deeds)
+            client.Start();
+        await WaitForContainers();
+        var startedAt = DateTimeOffset.UtcNow;
+        var actions = new List<Task>();
+        foreach (var action in round.Actions)
         {
-            deeds.Add(Do(deed));
+            actions.Add(Apply(action));
             await Task.Delay(TimeSpan.FromSeconds(1));
         }
 
         try
         {
-            await Task.WhenAll(deeds);
+            await Task.WhenAll(actions);
             await Repair(round);
         }
         catch (LabException failure)
         {
-            return new(round, DateTimeOffset.UtcNow - begun, null, [failure.Message.Split("\n--- last lines")[0]]);
+            return new(round, DateTimeOffset.UtcNow - startedAt, null, [failure.Message.Split("\n--- last lines")[0]]);
         }
 
         var healed = DateTimeOffset.UtcNow;
         foreach (var client in _clients)
             client.Pause();
-        var inspection = new Inspection(
+        var checker = new RoundChecker(
             [.. _machines.Zip(_clients).Where(m => m.First.IsOn)],
             [.. _networks.Keys],
-            ++_done
+            ++_roundCount
         );
-        var (whole, faults) = await inspection.Run();
-        return new(round, healed - begun, whole, [.. _lookout.Take(), .. faults]);
+        var (recovery, faults) = await checker.Run();
+        return new(round, healed - startedAt, recovery, [.. _splitMonitor.TakeSplits(), .. faults]);
     }
 
     public string Logs() => string.Join("\n", _machines.Select(m => m.Daemon.LogTail()));
 
     public async ValueTask DisposeAsync()
     {
-        await _lookout.DisposeAsync();
+        await _splitMonitor.DisposeAsync();
         foreach (var client in _clients)
             await client.DisposeAsync();
         foreach (var machine in _machines)
@@ -124,14 +128,14 @@ internal sealed partial class RoundsLab : IAsyncDisposable
     }
 
     /// <summary>Waits for a few containers per host, but only briefly, since a host may be out of addresses.</summary>
-    private async Task SomethingToLose()
+    private async Task WaitForContainers()
     {
-        const int Few = 3;
-        for (var tries = 0; tries < 50 && _clients.Any(c => c.IsOn && c.Tenants.Count < Few); tries++)
+        const int MinContainers = 3;
+        for (var tries = 0; tries < 50 && _clients.Any(c => c.IsOn && c.Containers.Count < MinContainers); tries++)
             await Task.Delay(100);
     }
 
-    private async Task Begin()
+    private async Task Initialize()
     {
         foreach (var machine in _machines)
             await machine.Boot();
@@ -158,18 +162,23 @@ internal sealed partial class RoundsLab : IAsyncDisposable
             },
             seconds: 40
         );
-        _lookout.Begin();
+        _splitMonitor.Start();
     }
 }
 
-/// <param name="Lasted">The time until power and connectivity were restored.</param>
-/// <param name="Whole">The time the cluster then took to recover, or null if it never did.</param>
-internal sealed record Outcome(Round Round, TimeSpan Lasted, TimeSpan? Whole, ImmutableArray<string> Faults)
+/// <param name="FaultDuration">The time until power and connectivity were restored.</param>
+/// <param name="RecoveryTime">The time the cluster then took to recover, or null if it never did.</param>
+internal sealed record Outcome(
+    Round Round,
+    TimeSpan FaultDuration,
+    TimeSpan? RecoveryTime,
+    ImmutableArray<string> Faults
+)
 {
     public override string ToString()
     {
-        var whole = Whole is { } after ? $"recovered after {Seconds(after)}" : "did not recover";
-        var line = $"{Round} ({Seconds(Lasted)}): {whole}";
+        var recovery = RecoveryTime is { } after ? $"recovered after {Seconds(after)}" : "did not recover";
+        var line = $"{Round} ({Seconds(FaultDuration)}): {recovery}";
         return string.Join("\n", Faults.Select(f => $"    {f}").Prepend(line));
     }
 

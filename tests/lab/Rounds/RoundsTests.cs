@@ -16,53 +16,54 @@ public class RoundsTests
     private const int Seed = 20261219;
 
     [KernelFact]
-    public Task Cluster_recovers_from_faults_with_the_registry_in_SQLite() => MustHold("sqlite", withDatabase: false);
+    public Task Cluster_recovers_from_faults_with_the_registry_in_SQLite() =>
+        AssertRecovers("sqlite", withDatabase: false);
 
     [PostgresKernelFact]
     public Task Cluster_recovers_from_faults_with_the_registry_in_PostgreSQL() =>
-        MustHold("postgresql", withDatabase: true);
+        AssertRecovers("postgresql", withDatabase: true);
 
-    private static async Task MustHold(string profile, bool withDatabase)
+    private static async Task AssertRecovers(string profile, bool withDatabase)
     {
-        var diary = new Diary(profile);
-        var minutes = Number("IPVLAND_ROUNDS_MINUTES", 1);
-        var seed = Number("IPVLAND_SEED", Seed);
-        var running = Stopwatch.StartNew();
+        var log = new RoundLog(profile);
+        var minutes = ReadSetting("IPVLAND_ROUNDS_MINUTES", 1);
+        var seed = ReadSetting("IPVLAND_SEED", Seed);
+        var stopwatch = Stopwatch.StartNew();
         while (true)
         {
             var rounds = Rounds(seed, withDatabase);
-            await using var lab = await RoundsLab.Make(withDatabase);
-            diary.Begin($"{profile}, seed {seed}");
-            foreach (var round in rounds.TakeWhile(_ => running.Elapsed.TotalMinutes < minutes))
+            await using var lab = await RoundsLab.CreateAsync(withDatabase);
+            log.Begin($"{profile}, seed {seed}");
+            foreach (var round in rounds.TakeWhile(_ => stopwatch.Elapsed.TotalMinutes < minutes))
             {
-                if (!diary.Note(await lab.Run(round), lab))
+                if (!log.Record(await lab.Run(round), lab))
                     break;
             }
 
-            if (running.Elapsed.TotalMinutes >= minutes || Words.Length > 0)
+            if (stopwatch.Elapsed.TotalMinutes >= minutes || ScheduleText.Length > 0)
                 break;
             seed++;
         }
 
-        Assert.True(diary.Failed == 0, diary.Summary);
-        Console.Out.WriteLine(diary.Summary);
+        Assert.True(log.Failed == 0, log.Summary);
+        Console.Out.WriteLine(log.Summary);
     }
 
-    private static string Words => Environment.GetEnvironmentVariable("IPVLAND_SCHEDULE") ?? "";
+    private static string ScheduleText => Environment.GetEnvironmentVariable("IPVLAND_SCHEDULE") ?? "";
 
     private static IEnumerable<Round> Rounds(int seed, bool withDatabase)
     {
-        if (Words.Length > 0)
-            return Round.Parse(Words, RoundsLab.Hosts);
-        var without = (Environment.GetEnvironmentVariable("IPVLAND_WITHOUT") ?? "")
+        if (ScheduleText.Length > 0)
+            return Round.Parse(ScheduleText, RoundsLab.Hosts);
+        var excluded = (Environment.GetEnvironmentVariable("IPVLAND_WITHOUT") ?? "")
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)
             .Select(w => Enum.Parse<Act>(w, ignoreCase: true));
-        var dice = new Dice(seed, RoundsLab.Hosts, withDatabase, [.. without]);
-        return Enumerable.Range(0, int.MaxValue).Select(_ => dice.Next());
+        var generator = new RoundGenerator(seed, RoundsLab.Hosts, withDatabase, [.. excluded]);
+        return Enumerable.Range(0, int.MaxValue).Select(_ => generator.Next());
     }
 
-    private static int Number(string variable, int otherwise) =>
+    private static int ReadSetting(string variable, int fallback) =>
         Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
             ? int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture)
-            : otherwise;
+            : fallback;
 }

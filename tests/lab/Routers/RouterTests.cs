@@ -8,74 +8,75 @@ namespace IpvlanActors.Tests.Lab.Routers;
 /// Verifies that a client behind a BGP router can reach containers, using the configurations printed by <c>ipvlanctl
 /// bgp config</c>.
 /// </summary>
-public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
+public class RouterTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAsyncLifetime
 {
     private const string Client = "198.51.100.2";
     private const string Client6 = "2001:db8:51::2";
-    private const string Words = "--subnet=10.61.0.0/16 --subnet=2001:db8:61::/64 -o parent=eth0 -o ipvlan_mode=l3 web";
+    private const string NetworkArguments =
+        "--subnet=10.61.0.0/16 --subnet=2001:db8:61::/64 -o parent=eth0 -o ipvlan_mode=l3 web";
 
-    private readonly List<IAsyncDisposable> _made = [];
+    private readonly List<IAsyncDisposable> _resources = [];
     private Netns? _router;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
-        if (Machine.Missing is not null)
+        if (Machine.SkipReason is not null)
             return;
         if (_router is { } router)
             await router.Ip("link del eth0"); // Lingering connections can keep the namespace and address alive.
-        foreach (var made in Enumerable.Reverse(_made))
-            await made.DisposeAsync();
+        foreach (var resource in Enumerable.Reverse(_resources))
+            await resource.DisposeAsync();
         foreach (var host in new[] { pair.H1, pair.H2 })
-            await host.Space.Ip("route del default via 10.0.0.254", "route del default via fd00::fe");
+            await host.Namespace.Ip("route del default via 10.0.0.254", "route del default via fd00::fe");
         await LabHost.Clear(pair.H1, pair.H2);
     }
 
     [RouterFact]
     public async Task FRR_router_learns_routes_from_BIRD_and_tracks_withdrawals()
     {
-        var (router, client) = await Outside();
-        await pair.H1.Create(Words);
-        var (one, two) = (await pair.H1.Run("web"), await JoinOnH2());
-        await Speak(router, "frr", forRouter: true);
-        var bird = await Speak(pair.H1, "bird");
-        await Speak(pair.H2, "bird");
+        var (router, client) = await CreateRouterAndClient();
+        await pair.H1.CreateNetwork(NetworkArguments);
+        var (c1, c2) = (await pair.H1.RunContainer("web"), await JoinOnH2());
+        await StartBgp(router, "frr", forRouter: true);
+        var bird = await StartBgp(pair.H1, "bird");
+        await StartBgp(pair.H2, "bird");
 
-        await Reach(client, one, two);
-        await one.Pings(Client, Client6);
-        var status = await InSpace(pair.H1, $"bgp status --control {bird.Control}");
+        await AssertReachable(client, c1, c2);
+        await c1.AssertCanPing(Client, Client6);
+        var status = await RunCtlInNamespace(pair.H1, $"bgp status --control {bird.Control}");
         Assert.Matches(@"10\.0\.0\.254\s+BIRD\s+Established\s+1 of 1", status);
         Assert.Matches(@"fd00::fe\s+BIRD\s+Established\s+1 of 1", status);
 
         await pair.H1.Daemon.Kill(); // Containers and their routes must outlive the daemon.
-        await Reach(client, one);
+        await AssertReachable(client, c1);
         await pair.H1.Daemon.Start();
-        await Reach(client, one);
+        await AssertReachable(client, c1);
 
-        await pair.Plug(2, inOrOut: false);
-        await Eventually.Holds(async () => Assert.Equal(1, await Learnt(router)), seconds: 5, pair.H1);
-        await pair.Plug(2, inOrOut: true);
-        await Reach(client, two);
+        await pair.SetConnected(2, connected: false);
+        await Eventually.Holds(async () => Assert.Equal(1, await CountLearnedRoutes(router)), seconds: 5, pair.H1);
+        await pair.SetConnected(2, connected: true);
+        await AssertReachable(client, c2);
 
-        await pair.Met(); // A network cannot be removed while one of its hosts is unreachable.
-        await pair.H1.Stop(one);
-        await pair.H2.Stop(two);
-        await pair.H1.Remove("web");
-        await Eventually.Holds(async () => Assert.Equal(0, await Learnt(router)), seconds: 10, pair.H1);
+        await pair.WaitForCluster(); // A network cannot be removed while one of its hosts is unreachable.
+        await pair.H1.RemoveContainer(c1);
+        await pair.H2.RemoveContainer(c2);
+        await pair.H1.RemoveNetwork("web");
+        await Eventually.Holds(async () => Assert.Equal(0, await CountLearnedRoutes(router)), seconds: 10, pair.H1);
     }
 
     [RouterFact]
     public async Task BIRD_router_learns_routes_from_FRR()
     {
-        var (router, client) = await Outside();
-        await pair.H1.Create(Words);
-        var one = await pair.H1.Run("web");
-        await Speak(router, "bird", forRouter: true);
-        var frr = await Speak(pair.H1, "frr");
+        var (router, client) = await CreateRouterAndClient();
+        await pair.H1.CreateNetwork(NetworkArguments);
+        var c1 = await pair.H1.RunContainer("web");
+        await StartBgp(router, "bird", forRouter: true);
+        var frr = await StartBgp(pair.H1, "frr");
 
-        await Reach(client, one);
-        var status = await InSpace(pair.H1, $"bgp status --control {frr.Control}");
+        await AssertReachable(client, c1);
+        var status = await RunCtlInNamespace(pair.H1, $"bgp status --control {frr.Control}");
         Assert.Matches(@"10\.0\.0\.254\s+FRR\s+Established\s+1 of 1", status);
         Assert.Matches(@"fd00::fe\s+FRR\s+Established\s+1 of 1", status);
     }
@@ -86,74 +87,79 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     [RouterFact]
     public async Task Advertised_next_hop_is_the_address_of_the_parent_link()
     {
-        var (router, client) = await Outside();
-        await pair.H1.Create("--subnet=10.62.0.0/16 -o parent=eth0.20 -o ipvlan_mode=l3 tagged");
-        await pair.H1.Space.Ip("addr add 10.20.0.1/24 dev eth0.20", "route add default via 10.20.0.254 metric 5");
+        var (router, client) = await CreateRouterAndClient();
+        await pair.H1.CreateNetwork("--subnet=10.62.0.0/16 -o parent=eth0.20 -o ipvlan_mode=l3 tagged");
+        await pair.H1.Namespace.Ip("addr add 10.20.0.1/24 dev eth0.20", "route add default via 10.20.0.254 metric 5");
         await router.Ip(
             "link add link eth0 name eth0.20 type vlan id 20",
             "link set eth0.20 up",
             "addr add 10.20.0.254/24 dev eth0.20"
         );
-        var one = await pair.H1.Run("tagged");
+        var c1 = await pair.H1.RunContainer("tagged");
         await Eventually.Holds( // The node detects a new address within a second.
-            async () => Assert.Contains("10.20.0.1 ", await InSpace(pair.H1, "bgp status"), StringComparison.Ordinal),
+            async () =>
+                Assert.Contains("10.20.0.1 ", await RunCtlInNamespace(pair.H1, "bgp status"), StringComparison.Ordinal),
             seconds: 10,
             pair.H1
         );
-        await Speak(router, "frr", forRouter: true);
-        await Speak(pair.H1, "bird");
+        await StartBgp(router, "frr", forRouter: true);
+        await StartBgp(pair.H1, "bird");
 
-        await Reach(client, one);
+        await AssertReachable(client, c1);
     }
 
     private async Task<Container> JoinOnH2()
     {
         await Eventually.Holds(async () => await pair.H2.Ctl.ReadyNetwork("web"), seconds: 20, pair.H2);
-        return await pair.H2.Run("web");
+        return await pair.H2.RunContainer("web");
     }
 
-    private async Task Reach(Netns client, params Container[] containers)
+    private async Task AssertReachable(Netns client, params Container[] containers)
     {
         foreach (var container in containers)
         {
-            foreach (var address in (await container.Look()).Links.Where(l => l.Name != "lo").SelectMany(l => l.Global))
+            foreach (
+                var address in (await container.Snapshot())
+                    .Links.Where(l => l.Name != "lo")
+                    .SelectMany(l => l.GlobalAddresses)
+            )
             {
-                if (!await client.Reaches(address.Split('/')[0], 20))
-                    Assert.Fail($"The client cannot reach {container.Name} at {address}\n{await Situation()}");
+                if (!await client.CanReach(address.Split('/')[0], 20))
+                    Assert.Fail($"The client cannot reach {container.Name} at {address}\n{await DumpState()}");
             }
         }
     }
 
-    private async Task<string> Situation()
+    private async Task<string> DumpState()
     {
-        var said = new List<string>();
-        foreach (var made in _made)
+        var sections = new List<string>();
+        foreach (var resource in _resources)
         {
-            said.Add(
-                made is RoutingDaemons daemons ? await daemons.Neighbours()
-                : made is Netns space ? (await space.Run("ip", "route")).ToString()
+            sections.Add(
+                resource is RoutingDaemons daemons ? await daemons.GetNeighbourStatus()
+                : resource is Netns netns ? (await netns.Run("ip", "route")).ToString()
                 : ""
             );
         }
 
-        return string.Join('\n', said);
+        return string.Join('\n', sections);
     }
 
     /// <summary>Counts the IPv4 blocks that the router has learned through BGP.</summary>
-    private static async Task<int> Learnt(Netns router) =>
+    private static async Task<int> CountLearnedRoutes(Netns router) =>
         (await router.Run("ip", "route", "show", "proto", "bgp"))
-            .Must()
+            .EnsureSuccess()
             .Out.Split('\n')
             .Count(l => l.StartsWith("10.61."));
 
     /// <summary>Creates a router on the hosts' segment and a client behind it.</summary>
-    private async Task<(Netns Router, Netns Client)> Outside()
+    private async Task<(Netns Router, Netns Client)> CreateRouterAndClient()
     {
         var router = await pair.AddRouter("10.0.0.254/24", "fd00::fe/64");
-        _made.Add(router);
+        _resources.Add(router);
         _router = router;
-        var client = (await Netns.Make("client"))[0];
-        _made.Add(client);
+        var client = (await Netns.Create("client"))[0];
+        _resources.Add(client);
         await Netns.Batch($"link add eth0 netns {client.Name} type veth peer name eth1 netns {router.Name}");
         await router.Ip(
             "link set eth1 up",
@@ -172,7 +178,7 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         );
         foreach (var host in new[] { pair.H1, pair.H2 })
         {
-            await host.Space.Ip(
+            await host.Namespace.Ip(
                 "neigh flush dev eth0", // An earlier test's router used the same address.
                 "route add default via 10.0.0.254",
                 "route add default via fd00::fe"
@@ -182,33 +188,36 @@ public class RouterTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
         return (router, client);
     }
 
-    private Task<RoutingDaemons> Speak(LabHost host, string daemon) => Speak(host.Space, daemon, host);
+    private Task<RoutingDaemons> StartBgp(LabHost host, string daemon) => StartBgp(host.Namespace, daemon, host);
 
     /// <summary>Starts a routing daemon on the router. Its configuration is also generated by a cluster host.</summary>
-    private Task<RoutingDaemons> Speak(Netns router, string daemon, bool forRouter) =>
-        Speak(router, $"{daemon}{(forRouter ? " --for router" : "")}", pair.H1);
+    private Task<RoutingDaemons> StartBgp(Netns router, string daemon, bool forRouter) =>
+        StartBgp(router, $"{daemon}{(forRouter ? " --for router" : "")}", pair.H1);
 
-    private async Task<RoutingDaemons> Speak(Netns space, string words, LabHost by)
+    private async Task<RoutingDaemons> StartBgp(Netns netns, string arguments, LabHost configHost)
     {
-        var text = await InSpace(by, $"bgp config {words} --as 65001 --router 10.0.0.254,fd00::fe --router-as 65000");
-        var daemons = await RoutingDaemons.Start(
-            space,
-            text,
-            isBird: words.StartsWith("bird", StringComparison.Ordinal)
+        var text = await RunCtlInNamespace(
+            configHost,
+            $"bgp config {arguments} --as 65001 --router 10.0.0.254,fd00::fe --router-as 65000"
         );
-        _made.Add(daemons);
+        var daemons = await RoutingDaemons.Start(
+            netns,
+            text,
+            isBird: arguments.StartsWith("bird", StringComparison.Ordinal)
+        );
+        _resources.Add(daemons);
         return daemons;
     }
 
-    private static async Task<string> InSpace(LabHost host, string line) =>
+    private static async Task<string> RunCtlInNamespace(LabHost host, string line) =>
         (
-            await host.Space.Run([
-                Path.Combine(Machine.Programs, "ipvlanctl"),
+            await host.Namespace.Run([
+                Path.Combine(Machine.BinDirectory, "ipvlanctl"),
                 "--socket",
                 host.Daemon.Socket,
                 .. line.Split(' '),
             ])
         )
-            .Must()
+            .EnsureSuccess()
             .Out;
 }

@@ -9,7 +9,7 @@ namespace IpvlanActors.Tests.Lab.Routers;
 public sealed class RouterFactAttribute : FactAttribute
 {
     public RouterFactAttribute() =>
-        Skip = Machine.Missing
+        Skip = Machine.SkipReason
             ?? (
                 new[] { RoutingDaemons.Bird, RoutingDaemons.Frr + "bgpd" }.FirstOrDefault(p => !File.Exists(p)) is { } p
                     ? $"{p} not found. Run 'apt-get install bird2 frr', or run 'tests/run' as root."
@@ -24,7 +24,7 @@ internal sealed class RoutingDaemons : IAsyncDisposable
     public const string Frr = "/usr/lib/frr/";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-bgp-").FullName;
-    private readonly List<Process> _running = [];
+    private readonly List<Process> _processes = [];
 
     private RoutingDaemons(bool isBird) => Control = isBird ? Path.Combine(_folder, "bird.ctl") : _folder;
 
@@ -32,38 +32,38 @@ internal sealed class RoutingDaemons : IAsyncDisposable
     public string Control { get; }
 
     /// <param name="configuration">The output of <c>ipvlanctl bgp config</c>.</param>
-    public static async Task<RoutingDaemons> Start(Netns space, string configuration, bool isBird)
+    public static async Task<RoutingDaemons> Start(Netns netns, string configuration, bool isBird)
     {
         var daemons = new RoutingDaemons(isBird);
         var file = Path.Combine(daemons._folder, "conf");
         await File.WriteAllTextAsync(file, configuration);
         if (isBird)
         {
-            (await Shell.Run(Bird, ["-p", "-c", file])).Must();
-            daemons.Run(space, [Bird, "-f", "-c", file, "-s", daemons.Control, "-P", file + ".pid"]);
+            (await Shell.Run(Bird, ["-p", "-c", file])).EnsureSuccess();
+            daemons.Run(netns, [Bird, "-f", "-c", file, "-s", daemons.Control, "-P", file + ".pid"]);
             return daemons;
         }
 
         // Each FRR daemon needs its own file, because it rejects the settings of the others.
         foreach (var name in new[] { "zebra", "bfdd", "bgpd" })
         {
-            var own = $"{file}.{name}";
-            await File.WriteAllTextAsync(own, name == "bgpd" ? configuration : "");
-            (await Shell.Run("chown", ["-R", "frr:frr", daemons._folder])).Must();
-            string[] more = name == "bfdd" ? ["--bfdctl", file + ".bfd"] : [];
+            var daemonConfig = $"{file}.{name}";
+            await File.WriteAllTextAsync(daemonConfig, name == "bgpd" ? configuration : "");
+            (await Shell.Run("chown", ["-R", "frr:frr", daemons._folder])).EnsureSuccess();
+            string[] extraArguments = name == "bfdd" ? ["--bfdctl", file + ".bfd"] : [];
             daemons.Run(
-                space,
+                netns,
                 [
                     Frr + name,
                     "-f",
-                    own,
+                    daemonConfig,
                     "-i",
-                    own + ".pid",
+                    daemonConfig + ".pid",
                     "-z",
                     file + ".zserv",
                     "--vty_socket",
                     daemons._folder,
-                    .. more,
+                    .. extraArguments,
                 ]
             );
             await Eventually.Holds(() => Task.FromResult(File.Exists($"{daemons._folder}/{name}.vty")), 10);
@@ -73,21 +73,21 @@ internal sealed class RoutingDaemons : IAsyncDisposable
     }
 
     /// <summary>Returns the daemon's neighbour status, for diagnosing missing routes.</summary>
-    public async Task<string> Neighbours()
+    public async Task<string> GetNeighbourStatus()
     {
-        var said =
+        var result =
             Control == _folder
                 ? await Shell.Run(
                     "vtysh",
                     ["--vty_socket", _folder, "-c", "show bgp summary", "-c", "show bfd peers brief"]
                 )
                 : await Shell.Run("birdc", ["-s", Control, "show", "protocols"]);
-        return said.ToString();
+        return result.ToString();
     }
 
     public ValueTask DisposeAsync()
     {
-        foreach (var process in _running)
+        foreach (var process in _processes)
         {
             process.Kill();
             process.WaitForExit();
@@ -99,6 +99,6 @@ internal sealed class RoutingDaemons : IAsyncDisposable
     }
 
     /// <summary>Starts a program in the namespace. nsenter execs it, so the tracked PID is the program's.</summary>
-    private void Run(Netns space, IReadOnlyList<string> command) =>
-        _running.Add(Process.Start(new ProcessStartInfo("nsenter", [$"--net={space.Path}", .. command]))!);
+    private void Run(Netns netns, IReadOnlyList<string> command) =>
+        _processes.Add(Process.Start(new ProcessStartInfo("nsenter", [$"--net={netns.Path}", .. command]))!);
 }

@@ -3,9 +3,9 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>A network namespace that represents a container, and its endpoint.</summary>
-public sealed class Container(Netns space, string name)
+public sealed class Container(Netns netns, string name)
 {
-    public Netns Space => space;
+    public Netns Namespace => netns;
 
     /// <summary>The endpoint name, which is the same in every network the container joins.</summary>
     public string Name => name;
@@ -13,36 +13,37 @@ public sealed class Container(Netns space, string name)
     /// <summary>The endpoint ID printed by <c>endpoint join</c>.</summary>
     public string Id { get; init; } = "";
 
-    public Task<View> Look() => space.Look();
+    public Task<NetnsSnapshot> Snapshot() => netns.Snapshot();
 
     /// <summary>Asserts the container's link settings and its exact addresses and routes, in iproute2 syntax.</summary>
-    public async Task Shows(string[] addresses, string[] routes, string mode = "l2", int mtu = 1500)
+    public async Task AssertConfiguration(string[] addresses, string[] routes, string mode = "l2", int mtu = 1500)
     {
-        var view = await Look();
+        var view = await Snapshot();
         var eth0 = view.Link("eth0");
         Assert.Equal(("ipvlan", mode, "bridge", mtu), (eth0.Kind, eth0.Mode, eth0.Isolation, eth0.Mtu));
         Assert.True(eth0.IsUp, $"{eth0} is not up");
         Assert.Equal(mode == "l3", eth0.Flags.Contains("NOARP"));
-        Assert.Equal(addresses, eth0.Global);
+        Assert.Equal(addresses, eth0.GlobalAddresses);
         Assert.All(
             eth0.Addresses.Where(a => a.Scope == "global" && a.Text.Contains(':', StringComparison.Ordinal)),
             a => Assert.True(a.NoDad)
         );
-        Lines.Same(routes, view.RouteTexts);
+        Lines.AssertEquivalent(routes, view.RouteTexts);
         Assert.Equal(["eth0", "lo"], view.Links.Select(l => l.Name).Order());
     }
 
-    public async Task Addresses(params string[] expected) => Assert.Equal(expected, (await Look()).Link("eth0").Global);
+    public async Task AssertAddresses(params string[] expected) =>
+        Assert.Equal(expected, (await Snapshot()).Link("eth0").GlobalAddresses);
 
-    public async Task Pings(params string[] addresses)
+    public async Task AssertCanPing(params string[] addresses)
     {
         foreach (var address in addresses)
-            Assert.True(await space.Reaches(address), $"{name} cannot ping {address}");
+            Assert.True(await netns.CanReach(address), $"{name} cannot ping {address}");
     }
 
-    public async Task CannotPing(params string[] addresses)
+    public async Task AssertCannotPing(params string[] addresses)
     {
         foreach (var address in addresses)
-            Assert.False(await space.Answers(address), $"{name} can ping {address}");
+            Assert.False(await netns.PingOnce(address), $"{name} can ping {address}");
     }
 }

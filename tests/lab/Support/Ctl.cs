@@ -12,20 +12,21 @@ namespace IpvlanActors.Tests.Lab.Support;
 /// </summary>
 public sealed class Ctl(DaemonProcess daemon)
 {
-    public const int Done = 0;
+    public const int Success = 0;
     public const int Refused = 1;
     public const int Unreachable = 3;
 
-    private static readonly string Program = Path.Combine(Machine.Programs, "ipvlanctl");
+    private static readonly string Program = Path.Combine(Machine.BinDirectory, "ipvlanctl");
 
     /// <summary>Runs a command line, splitting it at spaces.</summary>
-    public Task<Said> Type(string line) => Shell.Run(Program, ["--socket", daemon.Socket, .. Words(line)], seconds: 30);
+    public Task<ShellResult> Run(string line) =>
+        Shell.Run(Program, ["--socket", daemon.Socket, .. SplitArguments(line)], seconds: 30);
 
     /// <summary>Runs a command line and returns its stdout. Throws if it fails.</summary>
-    public async Task<string> Must(string line)
+    public async Task<string> RunChecked(string line)
     {
-        var said = await Type(line);
-        return said.Code == Done ? said.Out.Trim() : throw new LabException($"{said}\n{daemon.LogTail()}");
+        var result = await Run(line);
+        return result.ExitCode == Success ? result.Out.Trim() : throw new LabException($"{result}\n{daemon.LogTail()}");
     }
 
     public Task<NodeStatus> Status() => Read<NodeStatus>("v1/status");
@@ -54,20 +55,20 @@ public sealed class Ctl(DaemonProcess daemon)
     public Task<IReadOnlyList<RouteDetail>> Routes() => Read<IReadOnlyList<RouteDetail>>("v1/routes");
 
     /// <summary>Reads the journal file itself, so it works with the daemon down too.</summary>
-    public Task<Said> Journal(string line) =>
-        Shell.Run(Program, ["journal", .. Words(line), "--data", daemon.Data], seconds: 30);
+    public Task<ShellResult> Journal(string line) =>
+        Shell.Run(Program, ["journal", .. SplitArguments(line), "--data", daemon.Data], seconds: 30);
 
-    private static string[] Words(string line) =>
+    private static string[] SplitArguments(string line) =>
         line.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     /// <summary>Sends a GET request on a new connection, since the daemon may restart between requests.</summary>
     private async Task<T> Read<T>(string path)
     {
-        using var node = new NodeClient(daemon.Socket, Machine.Patience(10));
+        using var node = new NodeClient(daemon.Socket, Machine.ScaleTimeout(10));
         return await node.Send(HttpMethod.Get, path, body: null, CancellationToken.None) switch
         {
-            NodeCallSuccess answer => JsonSerializer.Deserialize(
-                answer.Body,
+            NodeCallSuccess response => JsonSerializer.Deserialize(
+                response.Body,
                 (JsonTypeInfo<T>)ContractJson.Default.GetTypeInfo(typeof(T))!
             )!,
             var refusal => throw new LabException($"GET {path}: {refusal}\n{daemon.LogTail()}"),

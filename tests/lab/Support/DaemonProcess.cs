@@ -17,7 +17,7 @@ public sealed record DaemonConfig(string Host, string Cluster = "", string Secur
     public string Docker { get; init; } = "enabled = off";
 
     /// <summary>Additional configuration lines.</summary>
-    public string More { get; init; } = "";
+    public string ExtraSettings { get; init; } = "";
 
     /// <summary>Creates the configuration of a cluster member. The first seed runs the registry.</summary>
     public static DaemonConfig InCluster(string host, string address, params string[] seeds) =>
@@ -48,7 +48,7 @@ public sealed record DaemonConfig(string Host, string Cluster = "", string Secur
               docker {
                 {{Docker}}
               }
-              {{More}}
+              {{ExtraSettings}}
               {{(Cluster.Length == 0 ? "" : $"cluster {{\n{Cluster}\n}}\n  security {{\n{Security}\n}}")}}
             }
             """;
@@ -61,7 +61,7 @@ public sealed record DaemonConfig(string Host, string Cluster = "", string Secur
 public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDisposable
 {
     private const int SigTerm = 15;
-    private const int LinesShown = 60;
+    private const int LogTailLines = 60;
     private const string StartMark = "=== start";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-lab-").FullName;
@@ -78,21 +78,21 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     public DaemonConfig Config { get; set; } = config;
 
     /// <summary>The deliberate bugs to enable through IPVLAND_BREAK. See tests/faults/FaultInjection.cs.</summary>
-    public string? Break { get; set; }
+    public string? InjectedBugs { get; set; }
 
     /// <summary>
     /// A simulated boot ID, or null to use the kernel's. All lab hosts share one kernel and /run/netns, so without
     /// distinct boot IDs a daemon on a cloned data directory would treat the original's containers as its own.
     /// </summary>
-    public Guid? Boot { get; set; }
+    public Guid? BootId { get; set; }
 
     /// <summary>Supplies the nsenter options when the daemon needs more than a network namespace.</summary>
-    public Func<IEnumerable<string>>? Place { get; set; }
+    public Func<IEnumerable<string>>? NsenterArguments { get; set; }
 
     /// <summary>
     /// The daemon's clock skew. It can be changed at run time only if it was set before the daemon started.
     /// </summary>
-    public TimeSpan? Ahead
+    public TimeSpan? ClockSkew
     {
         get;
         set
@@ -123,7 +123,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         }
     }
 
-    private string SinceStart => Log[Log.LastIndexOf(StartMark, StringComparison.Ordinal)..];
+    private string LogSinceStart => Log[Log.LastIndexOf(StartMark, StringComparison.Ordinal)..];
 
     public bool Running => _process is { HasExited: false };
 
@@ -136,30 +136,30 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     {
         if (Running)
             throw new LabException("The daemon is already running.");
-        DieAt(crashAt);
+        SetCrashPoint(crashAt);
         var ready = Launch(crashAt);
-        using var patience = new CancellationTokenSource(Machine.Patience(30));
+        using var timeout = new CancellationTokenSource(Machine.ScaleTimeout(30));
         try
         {
-            ReadyLine = await ready.ReadAsync(patience.Token);
+            ReadyLine = await ready.ReadAsync(timeout.Token);
         }
         catch (ChannelClosedException)
         {
-            await _process!.WaitForExitAsync(patience.Token); // Also drains the remaining output.
+            await _process!.WaitForExitAsync(timeout.Token); // Also drains the remaining output.
             // The daemon may reach the crash point before it is ready.
-            if (crashAt is null || !SinceStart.Contains($"crash point {crashAt}", StringComparison.Ordinal))
+            if (crashAt is null || !LogSinceStart.Contains($"crash point {crashAt}", StringComparison.Ordinal))
                 throw new LabException($"The daemon exited before it was ready.\n{LogTail()}");
         }
         catch (OperationCanceledException)
         {
             throw new LabException(
-                $"The daemon was not ready after {Machine.Patience(30).TotalSeconds} s.\n{LogTail()}"
+                $"The daemon was not ready after {Machine.ScaleTimeout(30).TotalSeconds} s.\n{LogTail()}"
             );
         }
     }
 
     /// <summary>Arms a crash point until the next start. Null disarms it.</summary>
-    public void DieAt(string? point)
+    public void SetCrashPoint(string? point)
     {
         if (point is null)
         {
@@ -178,7 +178,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         if (!Running)
             return 0;
         await Shell.Run("kill", [$"-{SigTerm}", $"{_process!.Id}"]);
-        return await Ended(20);
+        return await WaitForExit(20);
     }
 
     /// <summary>Kills the daemon with SIGKILL.</summary>
@@ -187,11 +187,11 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         if (!Running)
             return;
         _process!.Kill();
-        await Ended(5);
+        await WaitForExit(5);
     }
 
     /// <summary>Runs an action while the daemon is suspended with SIGSTOP.</summary>
-    public async Task Frozen(Func<Task> action)
+    public async Task WhileSuspended(Func<Task> action)
     {
         await Shell.Run("kill", ["-STOP", $"{_process!.Id}"]);
         try
@@ -205,25 +205,25 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     }
 
     /// <summary>Mounts a size-limited tmpfs on the data directory, so that a test can fill it.</summary>
-    public async Task OwnDisk(string size)
+    public async Task MountDataDisk(string size)
     {
         Directory.CreateDirectory(Data);
-        (await Shell.Run("mount", ["-t", "tmpfs", "-o", $"size={size}", "ipvland-lab", Data])).Must();
+        (await Shell.Run("mount", ["-t", "tmpfs", "-o", $"size={size}", "ipvland-lab", Data])).EnsureSuccess();
         _mounted = true;
     }
 
     /// <summary>Waits for the daemon to exit and returns its exit code (137 for SIGKILL).</summary>
-    public async Task<int> Ended(double seconds)
+    public async Task<int> WaitForExit(double seconds)
     {
         try
         {
-            await _process!.WaitForExitAsync().WaitAsync(Machine.Patience(seconds));
+            await _process!.WaitForExitAsync().WaitAsync(Machine.ScaleTimeout(seconds));
             return _process.ExitCode;
         }
         catch (TimeoutException)
         {
             throw new LabException(
-                $"The daemon did not exit within {Machine.Patience(seconds).TotalSeconds} s.\n{LogTail()}"
+                $"The daemon did not exit within {Machine.ScaleTimeout(seconds).TotalSeconds} s.\n{LogTail()}"
             );
         }
     }
@@ -233,7 +233,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         lock (_logLock)
         {
             var lines = _log.ToString().Split('\n');
-            return $"--- last lines of ipvland on {Config.Host} ---\n{string.Join('\n', lines.TakeLast(LinesShown))}";
+            return $"--- last lines of ipvland on {Config.Host} ---\n{string.Join('\n', lines.TakeLast(LogTailLines))}";
         }
     }
 
@@ -242,7 +242,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         if (Running)
             await Kill();
         _process?.Dispose();
-        KeepLog();
+        SaveLog();
         if (_mounted)
             await Shell.Run("umount", [Data]);
         Directory.Delete(_folder, recursive: true);
@@ -253,7 +253,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     /// </summary>
     private ChannelReader<string> Launch(string? crashAt)
     {
-        var program = Path.Combine(Machine.Programs, "ipvland");
+        var program = Path.Combine(Machine.BinDirectory, "ipvland");
         if (!File.Exists(program))
             throw new LabException($"{program} not found. Run 'host/build'.");
         var file = Path.Combine(_folder, "ipvland.conf");
@@ -262,7 +262,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         string[] command = [program, "--config", file, "--data", Data, "--socket", Socket];
         var start = new ProcessStartInfo(
             "nsenter",
-            [.. Place?.Invoke() ?? [$"--net={host.Path}", .. Booted()], .. command]
+            [.. NsenterArguments?.Invoke() ?? [$"--net={host.Path}", .. BuildBootIdPrefix()], .. command]
         )
         {
             RedirectStandardOutput = true,
@@ -270,22 +270,22 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
             WorkingDirectory = _folder,
         };
         start.Environment["IPVLAND_CRASH_AT"] = CrashFile;
-        if (Break is not null)
-            start.Environment["IPVLAND_BREAK"] = Break;
-        if (Ahead is not null)
+        if (InjectedBugs is not null)
+            start.Environment["IPVLAND_BREAK"] = InjectedBugs;
+        if (ClockSkew is not null)
             start.Environment["IPVLAND_CLOCK"] = ClockFile;
 
         var ready = Channel.CreateUnbounded<string>();
         var process = new Process { StartInfo = start, EnableRaisingEvents = true };
         process.Exited += (_, _) => ready.Writer.TryComplete();
-        process.ErrorDataReceived += (_, line) => Note(line.Data);
+        process.ErrorDataReceived += (_, line) => AppendLog(line.Data);
         process.OutputDataReceived += (_, line) =>
         {
-            Note(line.Data);
+            AppendLog(line.Data);
             if (line.Data?.StartsWith("ready", StringComparison.Ordinal) == true)
                 ready.Writer.TryWrite(line.Data);
         };
-        Note($"{StartMark} {crashAt}");
+        AppendLog($"{StartMark} {crashAt}");
         process.Start();
         process.BeginErrorReadLine();
         process.BeginOutputReadLine();
@@ -297,9 +297,9 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     /// Returns a command prefix that overrides boot_id in a private mount namespace. Slave propagation keeps changes to
     /// the container namespaces visible.
     /// </summary>
-    private string[] Booted()
+    private string[] BuildBootIdPrefix()
     {
-        if (Boot is not { } boot)
+        if (BootId is not { } boot)
             return [];
         var file = Path.Combine(_folder, "boot_id");
         File.WriteAllText(file, $"{boot}\n");
@@ -316,7 +316,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
         ];
     }
 
-    private void Note(string? line)
+    private void AppendLog(string? line)
     {
         if (line is null)
             return;
@@ -324,9 +324,9 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
             _log.Append(line).Append('\n');
     }
 
-    private void KeepLog()
+    private void SaveLog()
     {
-        if (Machine.Results is not { } folder)
+        if (Machine.ResultsDirectory is not { } folder)
             return;
         lock (_logLock)
             File.WriteAllText(Path.Combine(folder, $"{host.Name}-{Config.Host}.log"), _log.ToString());

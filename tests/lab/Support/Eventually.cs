@@ -20,7 +20,7 @@ internal static class Eventually
             }
             catch (Exception failure) when (failure is XunitException or LabException)
             {
-                if (waited.Elapsed > Machine.Patience(seconds))
+                if (waited.Elapsed > Machine.ScaleTimeout(seconds))
                 {
                     throw new LabException(
                         $"Timed out after {waited.Elapsed.TotalSeconds:0.0} s: {failure.Message}\n{Logs(hosts)}",

@@ -7,65 +7,65 @@ namespace IpvlanActors.Tests.Lab.Support;
 /// running a command. The process exits on the first error and is restarted on next use. Do not use it to modify links
 /// by name: it caches interface indexes, which go stale when a name is reused.
 /// </summary>
-/// <param name="space">The namespace name, or null for the namespace of the test process.</param>
-internal sealed class IpProcess(string? space) : IAsyncDisposable
+/// <param name="netns">The namespace name, or null for the namespace of the test process.</param>
+internal sealed class IpProcess(string? netns) : IAsyncDisposable
 {
     /// <summary>A sentinel command whose one-line output shows that all earlier commands have completed.</summary>
-    private const string Done = "link show dev lo";
+    private const string Sentinel = "link show dev lo";
 
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
     private Process? _process;
 
     /// <summary>Runs commands that change state and print nothing.</summary>
-    public Task Do(params string[] lines) => Ask([.. lines, Done], answers: 1);
+    public Task Run(params string[] lines) => Send([.. lines, Sentinel], outputLines: 1);
 
     /// <summary>Runs queries and returns the JSON output of each.</summary>
-    public Task<IReadOnlyList<string>> Show(params string[] lines) => Ask(lines, lines.Length);
+    public Task<IReadOnlyList<string>> Show(params string[] lines) => Send(lines, lines.Length);
 
     /// <summary>Stops the process, which would otherwise keep its namespace alive.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_process is not null)
-            await End();
-        _turn.Dispose();
+            await Stop();
+        _lock.Dispose();
     }
 
-    private async Task<IReadOnlyList<string>> Ask(string[] lines, int answers)
+    private async Task<IReadOnlyList<string>> Send(string[] lines, int outputLines)
     {
-        await _turn.WaitAsync();
+        await _lock.WaitAsync();
         try
         {
             _process ??= Start();
             await _process.StandardInput.WriteAsync(string.Join('\n', lines) + "\n");
-            var said = new List<string>();
-            while (said.Count < answers)
+            var output = new List<string>();
+            while (output.Count < outputLines)
             {
-                said.Add(
-                    await _process.StandardOutput.ReadLineAsync().WaitAsync(Machine.Patience(20))
+                output.Add(
+                    await _process.StandardOutput.ReadLineAsync().WaitAsync(Machine.ScaleTimeout(20))
                         ?? throw new EndOfStreamException()
                 );
             }
 
-            return said;
+            return output;
         }
         catch (Exception failure) when (failure is IOException or TimeoutException)
         {
-            var why = failure is TimeoutException ? "timed out" : await _process!.StandardError.ReadToEndAsync();
-            await End();
+            var reason = failure is TimeoutException ? "timed out" : await _process!.StandardError.ReadToEndAsync();
+            await Stop();
             throw new LabException(
-                $"ip {(space is null ? "" : $"-n {space} ")}{string.Join("; ", lines)}: {why.Trim()}",
+                $"ip {(netns is null ? "" : $"-n {netns} ")}{string.Join("; ", lines)}: {reason.Trim()}",
                 failure
             );
         }
         finally
         {
-            _turn.Release();
+            _lock.Release();
         }
     }
 
     private Process Start() =>
         Process.Start(
-            new ProcessStartInfo("ip", [.. space is null ? [] : (string[])["-n", space], "-j", "-d", "-batch", "-"])
+            new ProcessStartInfo("ip", [.. netns is null ? [] : (string[])["-n", netns], "-j", "-d", "-batch", "-"])
             {
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,
@@ -73,7 +73,7 @@ internal sealed class IpProcess(string? space) : IAsyncDisposable
             }
         )!;
 
-    private async Task End()
+    private async Task Stop()
     {
         _process!.Kill();
         await _process.WaitForExitAsync();

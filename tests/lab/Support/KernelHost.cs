@@ -35,7 +35,7 @@ internal sealed class KernelHost : IDisposable
         Ip("link set eth0 up");
         Ip("addr add 10.0.0.1/24 dev eth0");
         Ip("addr add 2001:db8::1/64 dev eth0 nodad");
-        Kernel = In($"/run/netns/{_name}", () => new LinuxKernel());
+        Kernel = RunInNamespace($"/run/netns/{_name}", () => new LinuxKernel());
     }
 
     public LinuxKernel Kernel { get; }
@@ -44,16 +44,16 @@ internal sealed class KernelHost : IDisposable
 
     public KernelFault? Apply(KernelOp op) => Kernel.Apply([op])[0];
 
-    public void Do(params KernelOp[] ops) => Assert.All(Kernel.Apply(ops), fault => Assert.Null(fault?.Text));
+    public void ApplyChecked(params KernelOp[] ops) => Assert.All(Kernel.Apply(ops), fault => Assert.Null(fault?.Text));
 
     public Sandbox AddSandbox(string name)
     {
         var unique = $"{_name}-{name}";
         AddNamespace(unique);
-        return Identify($"/run/netns/{unique}");
+        return ResolveSandbox($"/run/netns/{unique}");
     }
 
-    public Sandbox Identify(string path)
+    public Sandbox ResolveSandbox(string path)
     {
         var (sandbox, fault) = Kernel.ResolveSandbox(path);
         Assert.Null(fault?.Text);
@@ -96,7 +96,7 @@ internal sealed class KernelHost : IDisposable
     }
 
     /// <summary>Returns the names of the links in a sandbox or the host, excluding lo.</summary>
-    public string[] LinksOf(Sandbox? sandbox = null) =>
+    public string[] GetLinkNames(Sandbox? sandbox = null) =>
         [
             .. IpJson("link show", sandbox)
                 .Select(l => l.GetProperty("ifname").GetString()!)
@@ -128,7 +128,7 @@ internal sealed class KernelHost : IDisposable
         VlanId.TryCreate(id, out var vlan) ? vlan : throw new ArgumentOutOfRangeException(nameof(id));
 
     /// <summary>Runs work on a temporary thread inside a network namespace.</summary>
-    public static T In<T>(string path, Func<T> work)
+    public static T RunInNamespace<T>(string path, Func<T> work)
     {
         T? result = default;
         Exception? failure = null;
@@ -136,8 +136,8 @@ internal sealed class KernelHost : IDisposable
         {
             try
             {
-                using var there = NetworkNamespace.Open(path);
-                Assert.Equal(0, setns(there.Fd, CLONE_NEWNET));
+                using var netns = NetworkNamespace.Open(path);
+                Assert.Equal(0, setns(netns.Fd, CLONE_NEWNET));
                 result = work();
             }
             catch (Exception e)

@@ -9,28 +9,28 @@ namespace IpvlanActors.Tests.Lab.Support;
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class LabFactAttribute : FactAttribute
 {
-    public LabFactAttribute() => Skip = Machine.Missing;
+    public LabFactAttribute() => Skip = Machine.SkipReason;
 }
 
 /// <summary>The theory variant of <see cref="LabFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class LabTheoryAttribute : TheoryAttribute
 {
-    public LabTheoryAttribute() => Skip = Machine.Missing;
+    public LabTheoryAttribute() => Skip = Machine.SkipReason;
 }
 
 /// <summary>Like <see cref="LabFactAttribute"/>, but also requires Docker.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class DockerFactAttribute : FactAttribute
 {
-    public DockerFactAttribute() => Skip = Machine.MissingForDocker;
+    public DockerFactAttribute() => Skip = Machine.DockerSkipReason;
 }
 
 /// <summary>The theory variant of <see cref="DockerFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class DockerTheoryAttribute : TheoryAttribute
 {
-    public DockerTheoryAttribute() => Skip = Machine.MissingForDocker;
+    public DockerTheoryAttribute() => Skip = Machine.DockerSkipReason;
 }
 
 internal static class Machine
@@ -41,11 +41,11 @@ internal static class Machine
     private static readonly Lazy<string?> Reason = new(Probe);
 
     /// <summary>The reason to skip lab tests, or null if they can run.</summary>
-    public static string? Missing => Reason.Value;
+    public static string? SkipReason => Reason.Value;
 
     /// <summary>The reason to skip Docker tests, or null if they can run.</summary>
-    public static string? MissingForDocker =>
-        Missing
+    public static string? DockerSkipReason =>
+        SkipReason
         ?? (
             Docker.Dockerd.Programs.FirstOrDefault(p => !File.Exists(p)) is { } missing
                 ? $"{missing} not found. Run 'tests/run' or 'apt-get install docker.io docker-compose busybox-static'."
@@ -56,37 +56,39 @@ internal static class Machine
     /// Returns a timeout scaled for this machine. <paramref name="seconds"/> is the worst case on a busy normal
     /// machine.
     /// </summary>
-    public static TimeSpan Patience(double seconds) => TimeSpan.FromSeconds(IsSlow ? 4 * seconds : seconds);
+    public static TimeSpan ScaleTimeout(double seconds) => TimeSpan.FromSeconds(IsSlow ? 4 * seconds : seconds);
 
     /// <summary>The directory for logs, or null if they are not kept.</summary>
-    public static string? Results => Environment.GetEnvironmentVariable("IPVLAND_LAB_RESULTS");
+    public static string? ResultsDirectory => Environment.GetEnvironmentVariable("IPVLAND_LAB_RESULTS");
 
     /// <summary>The repository root.</summary>
-    public static string Repository { get; } = Root();
+    public static string Repository { get; } = FindRepositoryRoot();
 
     /// <summary>The output directory of host/build.</summary>
-    public static string Programs { get; } =
+    public static string BinDirectory { get; } =
         Environment.GetEnvironmentVariable("IPVLAND_BIN") ?? Path.Combine(Repository, "out", "bin");
 
     private static string? Probe()
     {
         if (Environment.UserName != "root")
             return "needs root to create network namespaces and links";
-        const string Try =
+        const string Script =
             "ip link add d0 type dummy && ip link add link d0 name d0.2 type vlan id 2 && ip link add link d0 name "
             + "i0 type ipvlan mode l3";
-        var start = new ProcessStartInfo("unshare", ["--net", "sh", "-c", Try])
+        var start = new ProcessStartInfo("unshare", ["--net", "sh", "-c", Script])
         {
             RedirectStandardError = true,
             RedirectStandardOutput = true,
         };
         using var probe = Process.Start(start)!;
-        var said = probe.StandardError.ReadToEnd().Trim();
+        var stderr = probe.StandardError.ReadToEnd().Trim();
         probe.WaitForExit();
-        return probe.ExitCode == 0 ? null : $"the running kernel cannot create dummy, 802.1q and ipvlan links: {said}";
+        return probe.ExitCode == 0
+            ? null
+            : $"the running kernel cannot create dummy, 802.1q and ipvlan links: {stderr}";
     }
 
-    private static string Root()
+    private static string FindRepositoryRoot()
     {
         var folder = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(folder, "IpvlanActors.sln")))

@@ -9,9 +9,9 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
 {
     private readonly List<string> _networks = [];
     private readonly List<Container> _containers = [];
-    private int _named;
+    private int _nameCounter;
 
-    public Netns Space => space;
+    public Netns Namespace => space;
 
     public DaemonProcess Daemon { get; } = new(space, config);
 
@@ -20,87 +20,87 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
     public IReadOnlyList<Container> Containers => _containers;
 
     /// <summary>
-    /// The baseline kernel state, captured by <see cref="Remember"/>, usually before the daemon starts.
+    /// The baseline kernel state, captured by <see cref="CaptureBaseline"/>, usually before the daemon starts.
     /// </summary>
-    public View Before { get; private set; } = new([], []);
+    public NetnsSnapshot Baseline { get; private set; } = new([], []);
 
     public static LabHost On(Netns space, DaemonConfig config) => new(space, config);
 
-    public async Task Remember() => Before = await space.Look();
+    public async Task CaptureBaseline() => Baseline = await space.Snapshot();
 
     /// <summary>Runs <c>network create</c> and returns the network ID. The name must be the last argument.</summary>
-    public async Task<string> Create(string words)
+    public async Task<string> CreateNetwork(string arguments)
     {
-        var name = words.Split(' ')[^1];
-        var id = await Ctl.Must($"network create {words}");
+        var name = arguments.Split(' ')[^1];
+        var id = await Ctl.RunChecked($"network create {arguments}");
         _networks.Add(name);
         Assert.Matches("^[0-9a-f]{32}$", id);
         return id;
     }
 
     /// <summary>Runs <c>network rm</c> and throws if it fails.</summary>
-    public async Task Remove(string network)
+    public async Task RemoveNetwork(string network)
     {
-        await Ctl.Must($"network rm {network}");
+        await Ctl.RunChecked($"network rm {network}");
         _networks.Remove(network);
     }
 
     /// <summary>
     /// Creates a container in a network, like <c>docker run --net</c>. Takes the network name followed by join options.
     /// </summary>
-    public async Task<Container> Run(string words)
+    public async Task<Container> RunContainer(string arguments)
     {
         var container = await NewContainer();
-        return await Join(container, words);
+        return await Join(container, arguments);
     }
 
     /// <summary>Creates a container that is not in any network.</summary>
     public async Task<Container> NewContainer()
     {
-        var space = (await Netns.Make($"c{++_named}"))[0];
-        var container = new Container(space, $"c{_named}");
+        var space = (await Netns.Create($"c{++_nameCounter}"))[0];
+        var container = new Container(space, $"c{_nameCounter}");
         _containers.Add(container);
         await space.Ip("link set lo up");
         return container;
     }
 
-    public async Task<Container> Join(Container container, string words) =>
-        Joined(container, await Ctl.Must(JoinLine(container, words)));
+    public async Task<Container> Join(Container container, string arguments) =>
+        RecordJoin(container, await Ctl.RunChecked(JoinCommand(container, arguments)));
 
     /// <summary>Records the container's endpoint ID.</summary>
-    public Container Joined(Container container, string id)
+    public Container RecordJoin(Container container, string id)
     {
         Assert.Matches("^[0-9a-f]{32}$", id);
-        var joined = new Container(container.Space, container.Name) { Id = id };
+        var joined = new Container(container.Namespace, container.Name) { Id = id };
         _containers[_containers.IndexOf(container)] = joined;
         return joined;
     }
 
-    public static string JoinLine(Container container, string words)
+    public static string JoinCommand(Container container, string arguments)
     {
-        var parts = words.Split(' ', 2);
-        return $"endpoint join {parts[0]} --netns {container.Space.Path} --name {container.Name} "
+        var parts = arguments.Split(' ', 2);
+        return $"endpoint join {parts[0]} --netns {container.Namespace.Path} --name {container.Name} "
             + $"{parts.ElementAtOrDefault(1)}";
     }
 
     /// <summary>Removes the endpoint and deletes the namespace, like <c>docker rm -f</c>.</summary>
-    public async Task Stop(Container container)
+    public async Task RemoveContainer(Container container)
     {
-        await Ctl.Must($"endpoint rm {container.Name}");
-        await Forget(container);
+        await Ctl.RunChecked($"endpoint rm {container.Name}");
+        await DeleteNamespace(container);
     }
 
     /// <summary>Deletes the container's namespace without notifying the daemon.</summary>
-    public async Task Forget(Container container)
+    public async Task DeleteNamespace(Container container)
     {
         _containers.Remove(container);
-        await container.Space.DisposeAsync();
+        await container.Namespace.DisposeAsync();
     }
 
     /// <summary>
     /// Waits until a new host has written its last startup event, then returns the journal's event count.
     /// </summary>
-    public async Task<long> EventsOnceSettled()
+    public async Task<long> WaitForStartupEvents()
     {
         await Eventually.Holds(
             async () => Assert.Matches("ClusterRemembered .* with .* at ", (await Ctl.Journal("show host")).Out),
@@ -116,14 +116,14 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
     /// <param name="events">
     /// The expected event count, or null if the command reaches the registry, which journals a rollback.
     /// </param>
-    public async Task Refuses(string line, string input, string rule, View kernel, long? events)
+    public async Task AssertRejected(string line, string input, string rule, NetnsSnapshot kernel, long? events)
     {
-        var said = await Ctl.Type(line);
+        var result = await Ctl.Run(line);
 
-        Assert.True(said.Code == Support.Ctl.Refused, said.ToString());
-        Assert.Contains(input, said.Err, StringComparison.Ordinal);
-        Assert.Matches(rule, said.Err);
-        Lines.Same(kernel.Everything, (await space.Look()).Everything);
+        Assert.True(result.ExitCode == Support.Ctl.Refused, result.ToString());
+        Assert.Contains(input, result.Err, StringComparison.Ordinal);
+        Assert.Matches(rule, result.Err);
+        Lines.AssertEquivalent(kernel.AllState, (await space.Snapshot()).AllState);
         if (events is { } before)
             Assert.Equal(before, (await Ctl.Status()).JournalEvents);
     }
@@ -139,22 +139,22 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
         foreach (var host in hosts)
             await host.ClearNetworks();
         foreach (var host in hosts)
-            await host.BecomesAsBefore();
+            await host.WaitForBaseline();
     }
 
     /// <summary>
     /// Waits until the kernel is back at its baseline. Removal commands return before the kernel is updated.
     /// </summary>
-    public Task BecomesAsBefore() => Eventually.Holds(IsAsBefore, 5, this);
+    public Task WaitForBaseline() => Eventually.Holds(AssertBaseline, 5, this);
 
     /// <summary>Asserts that the kernel is at its baseline, without waiting.</summary>
-    public async Task IsAsBefore() => Lines.Same(Before.Everything, (await space.Look()).Everything);
+    public async Task AssertBaseline() => Lines.AssertEquivalent(Baseline.AllState, (await space.Snapshot()).AllState);
 
     public async ValueTask DisposeAsync()
     {
         await Daemon.DisposeAsync();
         foreach (var container in _containers)
-            await container.Space.DisposeAsync();
+            await container.Namespace.DisposeAsync();
     }
 
     private async Task ClearEndpoints()
@@ -162,9 +162,9 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
         if (!Daemon.Running)
             await Daemon.Start();
         foreach (var endpoint in await Ctl.Endpoints())
-            await Ctl.Type($"endpoint rm {endpoint.Id}");
+            await Ctl.Run($"endpoint rm {endpoint.Id}");
         foreach (var container in _containers.ToArray())
-            await Forget(container);
+            await DeleteNamespace(container);
     }
 
     /// <summary>
@@ -177,7 +177,7 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
             async () =>
             {
                 foreach (var network in _networks)
-                    await Ctl.Type($"network rm {network}");
+                    await Ctl.Run($"network rm {network}");
                 Assert.Empty(await Ctl.Networks());
             },
             seconds: 20,

@@ -7,7 +7,7 @@ internal static class Lines
     /// <summary>
     /// Asserts that the lines are equal, ignoring order. A failure lists the missing and extra lines.
     /// </summary>
-    public static void Same(IEnumerable<string> expected, IEnumerable<string> actual)
+    public static void AssertEquivalent(IEnumerable<string> expected, IEnumerable<string> actual)
     {
         var missing = expected.ToList();
         var extra = actual.Where(line => !missing.Remove(line)).ToList();

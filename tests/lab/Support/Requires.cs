@@ -21,34 +21,34 @@ public enum Needs
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class KernelFactAttribute : FactAttribute
 {
-    public KernelFactAttribute(Needs needs = Needs.Root) => Skip = Requires.Missing(needs);
+    public KernelFactAttribute(Needs needs = Needs.Root) => Skip = Requires.GetSkipReason(needs);
 }
 
 /// <summary>The theory variant of <see cref="KernelFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class KernelTheoryAttribute : TheoryAttribute
 {
-    public KernelTheoryAttribute(Needs needs = Needs.Root) => Skip = Requires.Missing(needs);
+    public KernelTheoryAttribute(Needs needs = Needs.Root) => Skip = Requires.GetSkipReason(needs);
 }
 
 public static class Requires
 {
     private static readonly Lazy<bool> CanTunnel = new(TryTunnel);
 
-    private static readonly Lazy<KernelFeatures> Abilities = new(KernelProbe.Run);
+    private static readonly Lazy<KernelFeatures> Features = new(KernelProbe.Run);
 
     /// <summary>Returns the reason to skip a test with these requirements, or null if it can run.</summary>
-    public static string? Missing(Needs needs)
+    public static string? GetSkipReason(Needs needs)
     {
         if (Environment.UserName != "root")
             return "needs root";
-        var (has, wants) = (Abilities.Value, needs);
+        var (available, required) = (Features.Value, needs);
         var missing =
-            (wants.HasFlag(Needs.Ipvlan) && !has.Ipvlan)
-            || (wants.HasFlag(Needs.Vlan) && !has.Vlan)
-            || (wants.HasFlag(Needs.Dummy) && !has.Dummy);
-        return missing ? $"needs {wants}: {string.Join(" ", has.Problems)}"
-            : wants.HasFlag(Needs.Tunnels) && !CanTunnel.Value ? "needs a kernel with cls_flower and act_tunnel_key"
+            (required.HasFlag(Needs.Ipvlan) && !available.Ipvlan)
+            || (required.HasFlag(Needs.Vlan) && !available.Vlan)
+            || (required.HasFlag(Needs.Dummy) && !available.Dummy);
+        return missing ? $"needs {required}: {string.Join(" ", available.Problems)}"
+            : required.HasFlag(Needs.Tunnels) && !CanTunnel.Value ? "needs a kernel with cls_flower and act_tunnel_key"
             : null;
     }
 

@@ -3,13 +3,13 @@ using System.Diagnostics;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>The exit code and output of a command.</summary>
-public sealed record Said(string Command, int Code, string Out, string Err)
+public sealed record ShellResult(string Command, int ExitCode, string Out, string Err)
 {
     /// <summary>Returns this result, or throws if the command failed.</summary>
-    public Said Must() => Code == 0 ? this : throw new LabException(ToString());
+    public ShellResult EnsureSuccess() => ExitCode == 0 ? this : throw new LabException(ToString());
 
     public override string ToString() =>
-        $"'{Command}' exited with code {Code}: {Err.Trim()}{(Out.Length == 0 ? "" : $"\n{Out.Trim()}")}";
+        $"'{Command}' exited with code {ExitCode}: {Err.Trim()}{(Out.Length == 0 ? "" : $"\n{Out.Trim()}")}";
 }
 
 /// <summary>Thrown when a step that a test relies on fails, either in the lab or in the product.</summary>
@@ -27,7 +27,7 @@ internal static class Shell
     /// <summary>
     /// Runs a program to completion. Each process costs 30-200 ms in the lab kernel, so batch commands where possible.
     /// </summary>
-    public static async Task<Said> Run(
+    public static async Task<ShellResult> Run(
         string program,
         IReadOnlyList<string> args,
         string? input = null,
@@ -49,12 +49,12 @@ internal static class Shell
         process.StandardInput.Close();
         try
         {
-            await process.WaitForExitAsync().WaitAsync(Machine.Patience(seconds));
+            await process.WaitForExitAsync().WaitAsync(Machine.ScaleTimeout(seconds));
         }
         catch (TimeoutException)
         {
             process.Kill();
-            throw new LabException($"'{command}' timed out after {Machine.Patience(seconds).TotalSeconds} s");
+            throw new LabException($"'{command}' timed out after {Machine.ScaleTimeout(seconds).TotalSeconds} s");
         }
 
         return new(command, process.ExitCode, await output, await errors);

@@ -8,7 +8,7 @@ public class SupportTests
     [LabFact]
     public async Task Hosts_of_an_underlay_ping_each_other_and_the_router_on_every_VLAN()
     {
-        await using var underlay = await Underlay.Make(
+        await using var underlay = await Underlay.Create(
             ("h1", ["10.0.0.1/24", "fd00::1/64"]),
             ("h2", ["10.0.0.2/24", "fd00::2/64"])
         );
@@ -22,21 +22,21 @@ public class SupportTests
         );
 
         foreach (var address in new[] { "10.0.0.2", "fd00::2", "10.0.0.254", "192.168.20.1", "2001:db8:20::1" })
-            Assert.True(await h1.Reaches(address), address);
-        Assert.False(await h1.Answers("10.0.0.77"));
+            Assert.True(await h1.CanReach(address), address);
+        Assert.False(await h1.PingOnce("10.0.0.77"));
 
-        await underlay.Plug(1, inOrOut: false);
-        Assert.False(await h1.Answers("10.0.0.2"));
-        await underlay.Plug(1, inOrOut: true);
-        Assert.True(await h1.Reaches("10.0.0.2"));
+        await underlay.SetConnected(1, connected: false);
+        Assert.False(await h1.PingOnce("10.0.0.2"));
+        await underlay.SetConnected(1, connected: true);
+        Assert.True(await h1.CanReach("10.0.0.2"));
     }
 
     [LabFact]
     public async Task View_reports_links_addresses_and_routes_in_iproute2_syntax()
     {
-        await using var underlay = await Underlay.Make(("h1", ["10.0.0.1/24", "fd00::1/64"]));
+        await using var underlay = await Underlay.Create(("h1", ["10.0.0.1/24", "fd00::1/64"]));
         var h1 = underlay.Hosts[0];
-        var before = await h1.Look();
+        var before = await h1.Snapshot();
         await h1.Ip(
             "link add link eth0 name eth0.5 type vlan id 5",
             "link set eth0.5 alias ipvland:0123",
@@ -47,7 +47,7 @@ public class SupportTests
             "route add 10.8.0.0/24 via 10.0.0.3 proto static"
         );
 
-        var view = await h1.Look();
+        var view = await h1.Snapshot();
         Assert.Equal(
             ("vlan", 5, true, true),
             (view.Link("eth0.5").Kind, view.Link("eth0.5").Vlan, view.Link("eth0.5").IsOurs, view.Link("eth0.5").IsUp)
@@ -56,7 +56,7 @@ public class SupportTests
             ("ipvlan", "l3", "private"),
             (view.Link("slave").Kind, view.Link("slave").Mode, view.Link("slave").Isolation)
         );
-        Assert.Equal(["10.0.0.1/24", "fd00::1/64"], view.Link("eth0").Global);
+        Assert.Equal(["10.0.0.1/24", "fd00::1/64"], view.Link("eth0").GlobalAddresses);
         Assert.Equal(
             [
                 "10.0.0.0/24 dev eth0 proto kernel scope link src 10.0.0.1",
@@ -71,21 +71,21 @@ public class SupportTests
 
         await h1.Ip("link del slave", "link del eth0.5", "route flush table all proto 213");
         Assert.Equal(
-            (await h1.Look()).Everything,
-            view.OfOthers.Where(line => !line.StartsWith("slave", StringComparison.Ordinal))
+            (await h1.Snapshot()).AllState,
+            view.ForeignState.Where(line => !line.StartsWith("slave", StringComparison.Ordinal))
         );
         await h1.Ip("route del 10.8.0.0/24");
-        Assert.Equal(before.Everything, (await h1.Look()).Everything);
+        Assert.Equal(before.AllState, (await h1.Snapshot()).AllState);
     }
 
     [LabFact]
     public async Task Manually_configured_L3_containers_reach_each_other_across_hosts()
     {
-        await using var underlay = await Underlay.Make(
+        await using var underlay = await Underlay.Create(
             ("h1", ["10.0.0.1/24", "fd00::1/64"]),
             ("h2", ["10.0.0.2/24", "fd00::2/64"])
         );
-        var containers = await Netns.Make("c1", "c2");
+        var containers = await Netns.Create("c1", "c2");
         for (var i = 1; i <= 2; i++)
         {
             await underlay
@@ -108,7 +108,7 @@ public class SupportTests
         }
 
         var c1 = new Container(containers[0], "c1");
-        await c1.Pings("10.2.0.2", "2001:db8:2::2");
+        await c1.AssertCanPing("10.2.0.2", "2001:db8:2::2");
         await containers[0].DisposeAsync();
         await containers[1].DisposeAsync();
     }
@@ -116,7 +116,7 @@ public class SupportTests
     [LabFact]
     public async Task A_daemon_that_cannot_start_is_reported_with_its_log()
     {
-        await using var underlay = await Underlay.Make(("h1", ["10.0.0.1/24"]));
+        await using var underlay = await Underlay.Create(("h1", ["10.0.0.1/24"]));
         await using var daemon = new DaemonProcess(underlay.Hosts[0], new("h1", "this is not a setting of ours {"));
 
         var failure = await Assert.ThrowsAsync<LabException>(() => daemon.Start());

@@ -7,7 +7,7 @@ public sealed class Underlay : IAsyncDisposable
 {
     private readonly List<Netns> _all;
     private readonly Netns _switch;
-    private bool _cuttable;
+    private bool _hasQdiscs;
     private readonly HashSet<int> _unwired = [];
     private readonly int _number;
 
@@ -21,12 +21,12 @@ public sealed class Underlay : IAsyncDisposable
 
     public IReadOnlyList<Netns> Hosts { get; }
 
-    public static Task<Underlay> Make(params (string Name, string[] Addresses)[] hosts) => Make(0, hosts);
+    public static Task<Underlay> Create(params (string Name, string[] Addresses)[] hosts) => Create(0, hosts);
 
     /// <param name="number">A segment number that keeps MAC addresses unique across connected underlays.</param>
-    public static async Task<Underlay> Make(int number, params (string Name, string[] Addresses)[] hosts)
+    public static async Task<Underlay> Create(int number, params (string Name, string[] Addresses)[] hosts)
     {
-        var underlay = new Underlay(await Netns.Make(["sw", .. hosts.Select(h => h.Name)]), number);
+        var underlay = new Underlay(await Netns.Create(["sw", .. hosts.Select(h => h.Name)]), number);
         try
         {
             await underlay.Wire(hosts);
@@ -44,7 +44,7 @@ public sealed class Underlay : IAsyncDisposable
     /// </summary>
     public async Task<Netns> AddRouter(params (int? Vlan, string Address)[] addresses)
     {
-        var router = (await Netns.Make("router"))[0];
+        var router = (await Netns.Create("router"))[0];
         _all.Add(router);
         var port = $"router{_all.Count}"; // Unique, because a deleted router's port may still exist.
         await Netns.Batch($"link add eth0 netns {router.Name} type veth peer name {port} netns {_switch.Name}");
@@ -56,39 +56,39 @@ public sealed class Underlay : IAsyncDisposable
             .. vlans.SelectMany(id =>
                 new[] { $"link add link eth0 name eth0.{id} type vlan id {id}", $"link set eth0.{id} up" }
             ),
-            .. addresses.Select(a => GiveAddress(a.Address, a.Vlan is { } id ? $"eth0.{id}" : "eth0")),
+            .. addresses.Select(a => AddAddressCommand(a.Address, a.Vlan is { } id ? $"eth0.{id}" : "eth0")),
         ]);
         return router;
     }
 
     /// <summary>Pulls a host's cable, or plugs it in again.</summary>
-    public Task Plug(int host, bool inOrOut) => _switch.Ip($"link set p{host} {(inOrOut ? "up" : "down")}");
+    public Task SetConnected(int host, bool connected) => _switch.Ip($"link set p{host} {(connected ? "up" : "down")}");
 
     /// <summary>
     /// Sets the MTU of a host's switch port. Larger packets are silently dropped, regardless of the host's own MTU.
     /// </summary>
-    public Task Carry(int host, int mtu) => _switch.Ip($"link set p{host} mtu {mtu}");
+    public Task SetPortMtu(int host, int mtu) => _switch.Ip($"link set p{host} mtu {mtu}");
 
     /// <summary>Deletes a host's eth0, along with its addresses, routes, slaves and sub-interfaces.</summary>
-    public Task Unwire(int host)
+    public Task DeleteUplink(int host)
     {
         _unwired.Add(host);
         return _switch.Ip($"link del p{host}");
     }
 
     /// <summary>Re-creates a host's eth0 with the same MAC and the given addresses. Nothing else is restored.</summary>
-    public async Task Rewire(int host, params string[] addresses)
+    public async Task RestoreUplink(int host, params string[] addresses)
     {
-        await Netns.Batch(Cable(host));
+        await Netns.Batch(AddVethCommand(host));
         _unwired.Remove(host);
         await _switch.Ip($"link set p{host} master br0 up");
         await Hosts[host]
             .Ip([
                 $"link set eth0 address {Mac(host)}",
                 "link set eth0 up",
-                .. addresses.Select(a => GiveAddress(a, "eth0")),
+                .. addresses.Select(a => AddAddressCommand(a, "eth0")),
             ]);
-        if (_cuttable)
+        if (_hasQdiscs)
             await _switch.Tc($"qdisc add dev p{host} clsact");
     }
 
@@ -96,11 +96,11 @@ public sealed class Underlay : IAsyncDisposable
     /// Replaces the active one-way partitions. Each drops traffic from one host to another: all of it, or only that of
     /// a given TCP port.
     /// </summary>
-    public async Task Cut(params (int From, int To, int? Port)[] cuts)
+    public async Task SetPartitions(params (int From, int To, int? Port)[] cuts)
     {
         var wired = Enumerable.Range(0, Hosts.Count).Except(_unwired).ToList();
-        var before = _cuttable ? wired.Select(i => $"qdisc del dev p{i} clsact") : [];
-        _cuttable = true;
+        var before = _hasQdiscs ? wired.Select(i => $"qdisc del dev p{i} clsact") : [];
+        _hasQdiscs = true;
         await _switch.Tc([
             .. before,
             .. wired.Select(i => $"qdisc add dev p{i} clsact"),
@@ -116,7 +116,10 @@ public sealed class Underlay : IAsyncDisposable
 
     private async Task Wire((string Name, string[] Addresses)[] hosts)
     {
-        await Netns.Batch([$"link add br0 netns {_switch.Name} type bridge", .. Hosts.Select((_, i) => Cable(i))]);
+        await Netns.Batch([
+            $"link add br0 netns {_switch.Name} type bridge",
+            .. Hosts.Select((_, i) => AddVethCommand(i)),
+        ]);
         await _switch.Ip(["link set br0 up", .. Hosts.Select((_, i) => $"link set p{i} master br0 up")]);
         for (var i = 0; i < hosts.Length; i++)
         {
@@ -125,12 +128,12 @@ public sealed class Underlay : IAsyncDisposable
                     "link set lo up",
                     $"link set eth0 address {Mac(i)}",
                     "link set eth0 up",
-                    .. hosts[i].Addresses.Select(a => GiveAddress(a, "eth0")),
+                    .. hosts[i].Addresses.Select(a => AddAddressCommand(a, "eth0")),
                 ]);
         }
     }
 
-    private string Cable(int host) =>
+    private string AddVethCommand(int host) =>
         $"link add eth0 netns {Hosts[host].Name} type veth peer name p{host} netns {_switch.Name}";
 
     /// <summary>
@@ -155,6 +158,6 @@ public sealed class Underlay : IAsyncDisposable
     /// <summary>
     /// Builds an "addr add" command. Skips IPv6 DAD, which takes a second and is unnecessary in the lab.
     /// </summary>
-    private static string GiveAddress(string address, string device) =>
+    private static string AddAddressCommand(string address, string device) =>
         $"addr add {address} dev {device}{(address.Contains(':', StringComparison.Ordinal) ? " nodad" : "")}";
 }

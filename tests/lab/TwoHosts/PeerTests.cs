@@ -6,19 +6,19 @@ namespace IpvlanActors.Tests.Lab.TwoHosts;
 /// <summary>
 /// Tests routes to an unresponsive peer, which are handled differently for a host failure and a daemon failure.
 /// </summary>
-public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
+public class PeerTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAsyncLifetime
 {
-    private const string Words =
+    private const string NetworkArguments =
         "--subnet=10.77.0.0/16 --subnet=2001:db8:77::/64 -o parent=eth0 -o ipvlan_mode=l3 wide";
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
-        if (Machine.Missing is not null)
+        if (Machine.SkipReason is not null)
             return;
-        await pair.Plug(2, inOrOut: true);
-        await pair.Carry(2, 1500);
+        await pair.SetConnected(2, connected: true);
+        await pair.SetPortMtu(2, 1500);
         await LabHost.Clear(pair.H1, pair.H2);
     }
 
@@ -26,61 +26,61 @@ public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     [Trait("run", "first")]
     public async Task Routes_to_a_disconnected_host_are_withdrawn_and_restored_when_it_reconnects()
     {
-        var (one, there) = await Joined();
+        var (c1, remoteAddresses) = await JoinContainers();
 
-        await pair.Plug(2, inOrOut: false);
+        await pair.SetConnected(2, connected: false);
         await Eventually.Holds(
             async () =>
-                Assert.DoesNotContain((await pair.H1.Space.Look()).OurRoutes, r =>
+                Assert.DoesNotContain((await pair.H1.Namespace.Snapshot()).OurRoutes, r =>
                     r.Text.Contains(" via ", StringComparison.Ordinal)
                 ),
             seconds: 10,
             pair.H1
         );
-        Assert.All(await RoutesOfH2(), r => Assert.Equal(("withdrawn", "-"), (r.State, r.Kernel)));
+        Assert.All(await GetRoutesToH2(), r => Assert.Equal(("withdrawn", "-"), (r.State, r.Kernel)));
         Assert.Contains((await pair.H1.Ctl.Status()).Problems, p =>
             p.Contains("next hop 10.0.0.2 of host h2", StringComparison.Ordinal)
         );
         Assert.Single(await pair.H2.Ctl.Endpoints());
 
-        await pair.Plug(2, inOrOut: true);
-        await one.Pings(there);
-        await AreShown("accepted", seconds: 30);
-        await Agreement.MustHold(pair.H1, seconds: 30);
-        await Agreement.MustHold(pair.H2, seconds: 30);
+        await pair.SetConnected(2, connected: true);
+        await c1.AssertCanPing(remoteAddresses);
+        await WaitForRouteState("accepted", seconds: 30);
+        await KernelConsistency.AssertEventually(pair.H1, seconds: 30);
+        await KernelConsistency.AssertEventually(pair.H2, seconds: 30);
     }
 
     [LabFact]
     public async Task Routes_stay_installed_while_only_the_peer_daemon_is_down()
     {
-        var (one, there) = await Joined();
+        var (c1, remoteAddresses) = await JoinContainers();
 
         await pair.H2.Daemon.Kill();
-        await AreShown("suspect", seconds: 30); // By now, echo probes have been failing for seconds.
+        await WaitForRouteState("suspect", seconds: 30); // By now, echo probes have been failing for seconds.
         await Task.Delay(TimeSpan.FromSeconds(3));
-        Assert.All(await RoutesOfH2(), r => Assert.Equal(("suspect", "installed"), (r.State, r.Kernel)));
-        await one.Pings(there);
+        Assert.All(await GetRoutesToH2(), r => Assert.Equal(("suspect", "installed"), (r.State, r.Kernel)));
+        await c1.AssertCanPing(remoteAddresses);
 
         await pair.H2.Daemon.Start();
-        await AreShown("accepted", seconds: 30);
-        await one.Pings(there);
-        await Agreement.MustHold(pair.H2, seconds: 30);
+        await WaitForRouteState("accepted", seconds: 30);
+        await c1.AssertCanPing(remoteAddresses);
+        await KernelConsistency.AssertEventually(pair.H2, seconds: 30);
     }
 
     [LabFact]
     public async Task Host_forgotten_while_disconnected_rejoins_automatically_with_its_endpoints_fenced()
     {
-        await Joined();
-        await pair.Plug(2, inOrOut: false);
+        await JoinContainers();
+        await pair.SetConnected(2, connected: false);
         await Eventually.Holds(
-            async () => Assert.Equal("", (await pair.H1.Ctl.Type("cluster forget h2")).Err),
+            async () => Assert.Equal("", (await pair.H1.Ctl.Run("cluster forget h2")).Err),
             seconds: 30,
             pair.H1
         );
         await Eventually.Holds(async () => Assert.Single((await pair.H1.Ctl.Cluster()).Members), seconds: 10, pair.H1);
 
-        await pair.Plug(2, inOrOut: true);
-        await pair.Met(seconds: 60);
+        await pair.SetConnected(2, connected: true);
+        await pair.WaitForCluster(seconds: 60);
         await Eventually.Holds(
             async () =>
                 Assert.StartsWith(
@@ -92,20 +92,20 @@ public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
             pair.H1,
             pair.H2
         );
-        await pair.H2.Run("wide");
+        await pair.H2.RunContainer("wide");
     }
 
     [LabFact]
     public async Task Doctor_detects_a_low_switch_MTU_on_both_hosts()
     {
-        await Joined(); // Creates IPv4 and IPv6 next hops for doctor to probe.
+        await JoinContainers(); // Creates IPv4 and IPv6 next hops for doctor to probe.
 
-        await Says(pair.H1, "packets of 1500 bytes reach h2 over eth0");
-        await pair.Carry(2, 1400);
+        await WaitForDoctorFinding(pair.H1, "packets of 1500 bytes reach h2 over eth0");
+        await pair.SetPortMtu(2, 1400);
         foreach (var (host, other, n) in new[] { (pair.H1, "h2", 2), (pair.H2, "h1", 1) })
         {
-            await Says(host, $"largest packet that reached {other} (10.0.0.{n}) was 1400 bytes");
-            await Says(host, $"largest packet that reached {other} (fd00::{n}) was 1400 bytes");
+            await WaitForDoctorFinding(host, $"largest packet that reached {other} (10.0.0.{n}) was 1400 bytes");
+            await WaitForDoctorFinding(host, $"largest packet that reached {other} (fd00::{n}) was 1400 bytes");
         }
     }
 
@@ -113,30 +113,30 @@ public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     /// Retries <c>doctor</c> until it reports a finding. Its ping timeout suits interactive use and may be too short
     /// here.
     /// </summary>
-    private static Task Says(LabHost host, string finding) =>
+    private static Task WaitForDoctorFinding(LabHost host, string finding) =>
         Eventually.Holds(
-            async () => Assert.Contains(finding, (await host.Ctl.Type("doctor")).Out, StringComparison.Ordinal),
+            async () => Assert.Contains(finding, (await host.Ctl.Run("doctor")).Out, StringComparison.Ordinal),
             seconds: 10,
             host
         );
 
-    private async Task<(Container One, string[] There)> Joined()
+    private async Task<(Container One, string[] There)> JoinContainers()
     {
-        await pair.H1.Create(Words);
-        var one = await pair.H1.Run("wide");
+        await pair.H1.CreateNetwork(NetworkArguments);
+        var c1 = await pair.H1.RunContainer("wide");
         await Eventually.Holds(() => pair.H2.Ctl.ReadyNetwork("wide"), seconds: 10, pair.H1, pair.H2);
-        var two = await pair.H2.Run("wide");
-        await AreShown("accepted", seconds: 20);
-        string[] there = [.. (await two.Look()).Link("eth0").Global.Select(a => a.Split('/')[0])];
-        await one.Pings(there);
-        return (one, there);
+        var c2 = await pair.H2.RunContainer("wide");
+        await WaitForRouteState("accepted", seconds: 20);
+        string[] remoteAddresses = [.. (await c2.Snapshot()).Link("eth0").GlobalAddresses.Select(a => a.Split('/')[0])];
+        await c1.AssertCanPing(remoteAddresses);
+        return (c1, remoteAddresses);
     }
 
-    private Task AreShown(string state, double seconds) =>
+    private Task WaitForRouteState(string state, double seconds) =>
         Eventually.Holds(
             async () =>
             {
-                var routes = await RoutesOfH2();
+                var routes = await GetRoutesToH2();
                 Assert.Equal(2, routes.Length); // IPv4 and IPv6
                 Assert.All(routes, r => Assert.Equal((state, "installed"), (r.State, r.Kernel)));
             },
@@ -145,6 +145,6 @@ public class PeerTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
             pair.H2
         );
 
-    private async Task<Daemon.Http.Contract.RouteDetail[]> RoutesOfH2() =>
+    private async Task<Daemon.Http.Contract.RouteDetail[]> GetRoutesToH2() =>
         [.. (await pair.H1.Ctl.Routes()).Where(r => r.Host == "h2")];
 }

@@ -4,9 +4,9 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.TwoHosts;
 
 /// <summary>A container on one host reaches a container on another through a route that arrived by gossip.</summary>
-public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
+public class RouteTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAsyncLifetime
 {
-    private const string Words =
+    private const string NetworkArguments =
         "--subnet=10.77.0.0/16 --subnet=2001:db8:77::/64 -o parent=eth0 -o ipvlan_mode=l3 wide";
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -16,17 +16,17 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     [LabFact]
     public async Task Containers_of_two_hosts_ping_each_other_over_IPv4_and_IPv6()
     {
-        var (one, two) = await TwoContainers();
-        var (here, there) = (await Addresses(one), await Addresses(two));
+        var (c1, c2) = await JoinContainers();
+        var (localAddresses, remoteAddresses) = (await GetAddresses(c1), await GetAddresses(c2));
 
-        await one.Pings(there);
-        await two.Pings(here);
-        var route = Assert.Single(await RoutesTo(pair.H1, "10.0.0.2"));
+        await c1.AssertCanPing(remoteAddresses);
+        await c2.AssertCanPing(localAddresses);
+        var route = Assert.Single(await WaitForRoutesVia(pair.H1, "10.0.0.2"));
         Assert.Equal(("213", 4213u, "eth0"), (route.Protocol, route.Metric, route.Device));
-        Assert.Single(await RoutesTo(pair.H1, "fd00::2"));
-        Assert.Single(await RoutesTo(pair.H2, "10.0.0.1"));
-        await Agreement.MustHold(pair.H1);
-        await Agreement.MustHold(pair.H2);
+        Assert.Single(await WaitForRoutesVia(pair.H1, "fd00::2"));
+        Assert.Single(await WaitForRoutesVia(pair.H2, "10.0.0.1"));
+        await KernelConsistency.AssertEventually(pair.H1);
+        await KernelConsistency.AssertEventually(pair.H2);
     }
 
     /// <summary>
@@ -36,26 +36,26 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     [LabFact]
     public async Task Containers_reach_each_other_over_a_VLAN_on_which_no_host_has_an_address()
     {
-        await pair.H1.Create(
+        await pair.H1.CreateNetwork(
             "--subnet=10.79.0.0/16 --subnet=2001:db8:79::/64 -o parent=eth0.79 -o ipvlan_mode=l3 tagged"
         );
-        var one = await pair.H1.Run("tagged");
-        var two = await JoinOnH2("tagged");
+        var c1 = await pair.H1.RunContainer("tagged");
+        var c2 = await JoinOnH2("tagged");
 
-        await RoutesVia(pair.H1, "via inet6 fe80:", "via fe80:");
-        await RoutesVia(pair.H2, "via inet6 fe80:", "via fe80:");
-        await one.Pings(await Addresses(two));
-        await two.Pings(await Addresses(one));
-        await Agreement.MustHold(pair.H1);
-        await Agreement.MustHold(pair.H2);
+        await WaitForVlanRoutes(pair.H1, "via inet6 fe80:", "via fe80:");
+        await WaitForVlanRoutes(pair.H2, "via inet6 fe80:", "via fe80:");
+        await c1.AssertCanPing(await GetAddresses(c2));
+        await c2.AssertCanPing(await GetAddresses(c1));
+        await KernelConsistency.AssertEventually(pair.H1);
+        await KernelConsistency.AssertEventually(pair.H2);
     }
 
     [LabFact]
     public async Task Addresses_are_unique_across_hosts()
     {
-        var (one, two) = await TwoContainers();
-        var third = await pair.H2.Run("wide");
-        string[] all = [.. await Addresses(one), .. await Addresses(two), .. await Addresses(third)];
+        var (c1, c2) = await JoinContainers();
+        var c3 = await pair.H2.RunContainer("wide");
+        string[] all = [.. await GetAddresses(c1), .. await GetAddresses(c2), .. await GetAddresses(c3)];
 
         Assert.Equal(all.Length, all.Distinct().Count());
     }
@@ -63,16 +63,16 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     [LabFact]
     public async Task Routes_are_removed_with_their_network()
     {
-        var (one, two) = await TwoContainers();
-        await pair.H1.Stop(one);
-        await pair.H2.Stop(two);
+        var (c1, c2) = await JoinContainers();
+        await pair.H1.RemoveContainer(c1);
+        await pair.H2.RemoveContainer(c2);
 
-        await pair.H1.Remove("wide");
+        await pair.H1.RemoveNetwork("wide");
 
         foreach (var host in new[] { pair.H1, pair.H2 })
         {
             await Eventually.Holds(
-                async () => Assert.Empty((await host.Space.Look()).OurRoutes),
+                async () => Assert.Empty((await host.Namespace.Snapshot()).OurRoutes),
                 seconds: 10,
                 pair.H1,
                 pair.H2
@@ -83,32 +83,32 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
     [LabFact]
     public async Task Containers_of_a_killed_daemon_stay_reachable()
     {
-        var (one, two) = await TwoContainers();
-        await one.Pings(await Addresses(two));
+        var (c1, c2) = await JoinContainers();
+        await c1.AssertCanPing(await GetAddresses(c2));
 
         await pair.H2.Daemon.Kill();
-        await one.Pings(await Addresses(two));
+        await c1.AssertCanPing(await GetAddresses(c2));
         await pair.H2.Daemon.Start();
 
-        await one.Pings(await Addresses(two));
-        await Agreement.MustHold(pair.H2, seconds: 30);
-        await pair.Met(); // Cleanup needs both hosts, because removing a network reclaims their blocks.
+        await c1.AssertCanPing(await GetAddresses(c2));
+        await KernelConsistency.AssertEventually(pair.H2, seconds: 30);
+        await pair.WaitForCluster(); // Cleanup needs both hosts, because removing a network reclaims their blocks.
     }
 
     /// <summary>A foreign route that conflicts with ours is left unchanged, and the conflict is reported.</summary>
     [LabFact]
     public async Task A_foreign_route_at_the_same_prefix_survives()
     {
-        await pair.H1.Create(Words);
-        var two = await JoinOnH2();
+        await pair.H1.CreateNetwork(NetworkArguments);
+        var c2 = await JoinOnH2();
         var block = (await pair.H2.Ctl.Network("wide"))
             .Blocks.First(b => b.Host == "h2" && b.Block.Contains('.', StringComparison.Ordinal))
             .Block;
         var foreign = $"{block} via 10.0.0.2 dev eth0 proto static metric 4213";
-        await pair.H1.Space.Ip($"route replace {foreign}"); // Atomic, or the daemon would restore its route first.
+        await pair.H1.Namespace.Ip($"route replace {foreign}"); // Atomic, or the daemon would restore its route first.
         try
         {
-            await pair.H1.Run("wide");
+            await pair.H1.RunContainer("wide");
             await Eventually.Holds(
                 async () =>
                     Assert.Contains(await pair.H1.Ctl.Routes(), r =>
@@ -117,58 +117,58 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
                 seconds: 20,
                 pair.H1
             );
-            Assert.Contains(foreign, (await pair.H1.Space.Look()).RouteTexts);
+            Assert.Contains(foreign, (await pair.H1.Namespace.Snapshot()).RouteTexts);
 
-            await pair.H2.Stop(two);
+            await pair.H2.RemoveContainer(c2);
             await Eventually.Holds(
                 async () => Assert.DoesNotContain(await pair.H1.Ctl.Routes(), r => r.Prefix == block),
                 seconds: 20,
                 pair.H1
             );
-            Assert.Contains(foreign, (await pair.H1.Space.Look()).RouteTexts);
+            Assert.Contains(foreign, (await pair.H1.Namespace.Snapshot()).RouteTexts);
         }
         finally
         {
-            await pair.H1.Space.Ip($"route del {block} proto static metric 4213");
+            await pair.H1.Namespace.Ip($"route del {block} proto static metric 4213");
         }
     }
 
     [LabFact]
     public async Task An_internal_network_is_never_routed_to_peers()
     {
-        await pair.H1.Create("--subnet=10.78.0.0/16 --internal -o ipvlan_mode=l3 inside");
-        var container = await pair.H1.Run("inside");
-        await Agreement.MustHold(pair.H1);
+        await pair.H1.CreateNetwork("--subnet=10.78.0.0/16 --internal -o ipvlan_mode=l3 inside");
+        var container = await pair.H1.RunContainer("inside");
+        await KernelConsistency.AssertEventually(pair.H1);
 
-        Assert.DoesNotContain((await pair.H2.Space.Look()).OurRoutes, r =>
+        Assert.DoesNotContain((await pair.H2.Namespace.Snapshot()).OurRoutes, r =>
             r.Destination.StartsWith("10.78.", StringComparison.Ordinal)
         );
-        await container.CannotPing("10.0.0.2");
+        await container.AssertCannotPing("10.0.0.2");
     }
 
-    private async Task<(Container One, Container Two)> TwoContainers()
+    private async Task<(Container One, Container Two)> JoinContainers()
     {
-        await pair.H1.Create(Words);
-        var one = await pair.H1.Run("wide");
-        return (one, await JoinOnH2());
+        await pair.H1.CreateNetwork(NetworkArguments);
+        var c1 = await pair.H1.RunContainer("wide");
+        return (c1, await JoinOnH2());
     }
 
     /// <summary>Joins a container on h2 once the network is ready there, shortly after the catalogue arrives.</summary>
     private async Task<Container> JoinOnH2(string network = "wide")
     {
         await Eventually.Holds(() => pair.H2.Ctl.ReadyNetwork(network), seconds: 10, pair.H1, pair.H2);
-        return await pair.H2.Run(network);
+        return await pair.H2.RunContainer(network);
     }
 
-    private static async Task<string[]> Addresses(Container container) =>
-        [.. (await container.Look()).Link("eth0").Global.Select(a => a.Split('/')[0])];
+    private static async Task<string[]> GetAddresses(Container container) =>
+        [.. (await container.Snapshot()).Link("eth0").GlobalAddresses.Select(a => a.Split('/')[0])];
 
-    private static Task RoutesVia(LabHost host, params string[] words) =>
+    private static Task WaitForVlanRoutes(LabHost host, params string[] fragments) =>
         Eventually.Holds(
             async () =>
             {
-                var routes = (await host.Space.Look()).OurRoutes.ToArray();
-                Assert.All(words, w =>
+                var routes = (await host.Namespace.Snapshot()).OurRoutes.ToArray();
+                Assert.All(fragments, w =>
                     Assert.Single(routes, r =>
                         r.Text.Contains($" {w}", StringComparison.Ordinal) && r.Device == "eth0.79"
                     )
@@ -178,7 +178,7 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
             host
         );
 
-    private static async Task<Route[]> RoutesTo(LabHost host, string nextHop)
+    private static async Task<Route[]> WaitForRoutesVia(LabHost host, string nextHop)
     {
         Route[] found = [];
         await Eventually.Holds(
@@ -186,7 +186,7 @@ public class RouteTests(Pair pair) : IClassFixture<Pair>, IAsyncLifetime
             {
                 found =
                 [
-                    .. (await host.Space.Look()).OurRoutes.Where(r =>
+                    .. (await host.Namespace.Snapshot()).OurRoutes.Where(r =>
                         r.Text.Contains($"via {nextHop} ", StringComparison.Ordinal)
                     ),
                 ];

@@ -15,16 +15,16 @@ public sealed class TlsTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (Requires.Missing(Needs.Root) is not null)
+        if (Requires.GetSkipReason(Needs.Root) is not null)
             return;
-        _underlay = await Underlay.Make(("h1", ["10.0.0.1/24"]), ("h2", ["10.0.0.2/24"]), ("h3", ["10.0.0.3/24"]));
-        await Certificates("ours", "h1", "h2");
-        await Certificates("theirs", "h3");
+        _underlay = await Underlay.Create(("h1", ["10.0.0.1/24"]), ("h2", ["10.0.0.2/24"]), ("h3", ["10.0.0.3/24"]));
+        await CreateCertificates("ours", "h1", "h2");
+        await CreateCertificates("theirs", "h3");
         for (var i = 1; i <= 3; i++)
         {
             var config = DaemonConfig.InCluster($"h{i}", $"10.0.0.{i}", "10.0.0.1") with
             {
-                Security = Tls(i < 3 ? "ours" : "theirs", $"h{i}"),
+                Security = TlsConfig(i < 3 ? "ours" : "theirs", $"h{i}"),
             };
             _hosts.Add(LabHost.On(_underlay.Hosts[i - 1], config));
         }
@@ -44,18 +44,18 @@ public sealed class TlsTests : IAsyncLifetime
     {
         foreach (var host in _hosts)
             await host.Daemon.Start();
-        await Eventually.Holds(BothAreUp, seconds: 30, [.. _hosts]);
+        await Eventually.Holds(AssertOnlyTrustedHostsJoined, seconds: 30, [.. _hosts]);
 
-        var stranger = _underlay!.Hosts[2];
+        var untrustedHost = _underlay!.Hosts[2];
         foreach (var junk in (string[])["GET / HTTP/1.1\\r\\n\\r\\n", "\\x00\\x00\\x00\\x10junk"])
         {
             (
-                await stranger.Run(
+                await untrustedHost.Run(
                     "bash",
                     "-c",
                     $"exec 3<>/dev/tcp/10.0.0.1/4053; printf '{junk}' >&3; timeout 5 cat <&3 > /dev/null; true"
                 )
-            ).Must();
+            ).EnsureSuccess();
         }
 
         await Eventually.Holds(
@@ -70,14 +70,14 @@ public sealed class TlsTests : IAsyncLifetime
             _hosts[2]
         );
 
-        await Eventually.Holds(BothAreUp, seconds: 30, [.. _hosts]);
+        await Eventually.Holds(AssertOnlyTrustedHostsJoined, seconds: 30, [.. _hosts]);
         Assert.DoesNotContain((await _hosts[1].Ctl.Status()).Problems, p =>
             p.Contains("registry", StringComparison.Ordinal)
         );
         Assert.DoesNotContain("malicious", _hosts[1].Daemon.Log, StringComparison.Ordinal);
         Assert.Contains(
             "h1.pem is valid for another",
-            (await _hosts[0].Ctl.Type("doctor")).Out,
+            (await _hosts[0].Ctl.Run("doctor")).Out,
             StringComparison.Ordinal
         );
     }
@@ -86,12 +86,12 @@ public sealed class TlsTests : IAsyncLifetime
     [KernelFact]
     public async Task Host_cannot_join_with_a_client_certificate()
     {
-        await Certificates("ours", "--role", "client", "ci");
+        await CreateCertificates("ours", "--role", "client", "ci");
         var client = _hosts[2];
-        client.Daemon.Config = client.Daemon.Config with { Security = Tls("ours", "ci") };
+        client.Daemon.Config = client.Daemon.Config with { Security = TlsConfig("ours", "ci") };
         foreach (var host in _hosts)
             await host.Daemon.Start();
-        await Eventually.Holds(BothAreUp, seconds: 30, [.. _hosts]);
+        await Eventually.Holds(AssertOnlyTrustedHostsJoined, seconds: 30, [.. _hosts]);
         await Eventually.Holds(
             async () =>
                 Assert.Contains((await client.Ctl.Status()).Problems, p =>
@@ -100,10 +100,10 @@ public sealed class TlsTests : IAsyncLifetime
             seconds: 30,
             client
         );
-        await BothAreUp();
+        await AssertOnlyTrustedHostsJoined();
     }
 
-    private async Task BothAreUp()
+    private async Task AssertOnlyTrustedHostsJoined()
     {
         foreach (var host in _hosts[..2])
         {
@@ -119,15 +119,15 @@ public sealed class TlsTests : IAsyncLifetime
         }
     }
 
-    private async Task Certificates(string folder, params string[] hosts) =>
+    private async Task CreateCertificates(string folder, params string[] hosts) =>
         (
             await Shell.Run(
-                Path.Combine(Machine.Programs, "ipvland"),
+                Path.Combine(Machine.BinDirectory, "ipvland"),
                 ["certs", "--out", Path.Combine(_folder, folder), .. hosts]
             )
-        ).Must();
+        ).EnsureSuccess();
 
-    private string Tls(string folder, string host) =>
+    private string TlsConfig(string folder, string host) =>
         $$"""
             tls {
               ca = "{{_folder}}/{{folder}}/ca.pem"

@@ -3,12 +3,12 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.TwoRacks;
 
-public sealed class RacksOverIPv6 : Racks
+public sealed class Ipv6RackFixture : TwoRackFixture
 {
     protected override string[] Addresses => ["fd01::1", "fd01::2", "fd02::3"];
 }
 
-public sealed class Ipv6Tests(RacksOverIPv6 racks) : IClassFixture<RacksOverIPv6>, IAsyncLifetime
+public sealed class Ipv6Tests(Ipv6RackFixture racks) : IClassFixture<Ipv6RackFixture>, IAsyncLifetime
 {
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -17,13 +17,13 @@ public sealed class Ipv6Tests(RacksOverIPv6 racks) : IClassFixture<RacksOverIPv6
     [LabFact]
     public async Task A_tunnel_over_IPv6_carries_both_families()
     {
-        var (one, _, three) = await TunnelTests.Three(racks, TunnelTests.Words);
-        foreach (var address in await TunnelTests.Addresses(three))
-            Assert.True(await one.Space.Reaches(address, 20), address);
-        await three.Pings(await TunnelTests.Addresses(one));
+        var (c1, _, c3) = await TunnelTests.JoinContainers(racks, TunnelTests.NetworkArguments);
+        foreach (var address in await TunnelTests.GetAddresses(c3))
+            Assert.True(await c1.Namespace.CanReach(address, 20), address);
+        await c3.AssertCanPing(await TunnelTests.GetAddresses(c1));
         Assert.Contains(
             "via inet6 fe80::5efe:",
-            (await racks.H1.Space.Run("ip", "route")).Out,
+            (await racks.H1.Namespace.Run("ip", "route")).Out,
             StringComparison.Ordinal
         );
     }

@@ -5,7 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.TwoRacks;
 
 /// <summary>Racks whose hosts form a WireGuard mesh and use its addresses as their cluster addresses.</summary>
-public sealed class RacksOverWireGuard : Racks
+public sealed class WireGuardRackFixture : TwoRackFixture
 {
     public const string Program = "/usr/bin/wireguard-go";
 
@@ -13,10 +13,10 @@ public sealed class RacksOverWireGuard : Racks
 
     protected override async Task Prepare(IReadOnlyList<(Netns Space, string Address)> hosts)
     {
-        const string Keys = "k=$(wg genkey); echo $k; echo $k | wg pubkey";
+        const string KeyScript = "k=$(wg genkey); echo $k; echo $k | wg pubkey";
         var keys = new List<string[]>();
         foreach (var _ in hosts)
-            keys.Add((await Shell.Run("sh", ["-c", Keys])).Must().Out.Trim().Split('\n'));
+            keys.Add((await Shell.Run("sh", ["-c", KeyScript])).EnsureSuccess().Out.Trim().Split('\n'));
         for (var n = 0; n < hosts.Count; n++)
         {
             var peers = Enumerable
@@ -26,7 +26,7 @@ public sealed class RacksOverWireGuard : Racks
                     $"peer {keys[p][1]} allowed-ips {Addresses[p]}/32 endpoint {hosts[p].Address}:51820 "
                     + "persistent-keepalive 5"
                 );
-            var link = LinkOf(n);
+            var link = GetLinkName(n);
             (
                 await hosts[n]
                     .Space.Run(
@@ -39,7 +39,7 @@ public sealed class RacksOverWireGuard : Racks
                         rm /tmp/{link}.key
                         """
                     )
-            ).Must();
+            ).EnsureSuccess();
             await hosts[n].Space.Ip($"addr add {Addresses[n]}/24 dev {link}", $"link set {link} up");
         }
     }
@@ -48,10 +48,10 @@ public sealed class RacksOverWireGuard : Racks
     /// Returns a unique link name per host. The control socket is named after the link, and all hosts share a file
     /// system.
     /// </summary>
-    private static string LinkOf(int host) => $"wg{host + 1}";
+    private static string GetLinkName(int host) => $"wg{host + 1}";
 }
 
-public sealed class WireGuardTests(RacksOverWireGuard racks) : IClassFixture<RacksOverWireGuard>, IAsyncLifetime
+public sealed class WireGuardTests(WireGuardRackFixture racks) : IClassFixture<WireGuardRackFixture>, IAsyncLifetime
 {
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -60,33 +60,33 @@ public sealed class WireGuardTests(RacksOverWireGuard racks) : IClassFixture<Rac
     [WireGuardFact]
     public async Task Tunnels_use_WireGuard_when_the_cluster_addresses_are_on_it()
     {
-        var (one, two, three) = await TunnelTests.Three(racks, TunnelTests.Words);
-        await one.Pings(await TunnelTests.Addresses(two));
-        var before = await Encrypted();
-        foreach (var address in await TunnelTests.Addresses(three))
+        var (c1, c2, c3) = await TunnelTests.JoinContainers(racks, TunnelTests.NetworkArguments);
+        await c1.AssertCanPing(await TunnelTests.GetAddresses(c2));
+        var before = await GetEncryptedBytes();
+        foreach (var address in await TunnelTests.GetAddresses(c3))
         {
-            Assert.True(await one.Space.Reaches(address, 20), address);
-            Assert.Equal(1_000_000, await TunnelTests.Receives(three, address, from: one));
+            Assert.True(await c1.Namespace.CanReach(address, 20), address);
+            Assert.Equal(1_000_000, await TunnelTests.TransferMegabyte(c3, address, from: c1));
         }
 
-        Assert.True(await Encrypted() - before > 2_000_000);
+        Assert.True(await GetEncryptedBytes() - before > 2_000_000);
     }
 
     /// <summary>Returns the number of bytes h1 has sent through WireGuard.</summary>
-    private async Task<long> Encrypted()
+    private async Task<long> GetEncryptedBytes()
     {
-        var said = (await racks.H1.Space.Run("wg", "show", "wg1", "transfer")).Must().Out;
-        return said.Trim().Split('\n').Sum(peer => long.Parse(peer.Split('\t')[2], CultureInfo.InvariantCulture));
+        var output = (await racks.H1.Namespace.Run("wg", "show", "wg1", "transfer")).EnsureSuccess().Out;
+        return output.Trim().Split('\n').Sum(peer => long.Parse(peer.Split('\t')[2], CultureInfo.InvariantCulture));
     }
 
     private sealed class WireGuardFactAttribute : FactAttribute
     {
         public WireGuardFactAttribute() =>
-            Skip = Machine.Missing
+            Skip = Machine.SkipReason
                 ?? (
-                    File.Exists(RacksOverWireGuard.Program)
+                    File.Exists(WireGuardRackFixture.Program)
                         ? null
-                        : $"{RacksOverWireGuard.Program} not found. Run 'apt-get install wireguard-go "
+                        : $"{WireGuardRackFixture.Program} not found. Run 'apt-get install wireguard-go "
                             + "wireguard-tools', or run 'tests/run' as root."
                 );
     }

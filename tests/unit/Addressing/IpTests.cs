@@ -26,8 +26,8 @@ public class IpTests
     [InlineData("2001:DB8:0:0:0:0:0:9", "2001:db8::9")]
     [InlineData("2001:0db8::0009", "2001:db8::9")]
     [InlineData("64:ff9b::1.2.3.4", "64:ff9b::102:304")]
-    public void IPv6_address_is_formatted_in_canonical_form(string text, string shown) =>
-        Assert.Equal(shown, Ip.Parse(text).ToString());
+    public void IPv6_address_is_formatted_in_canonical_form(string text, string expected) =>
+        Assert.Equal(expected, Ip.Parse(text).ToString());
 
     [Theory]
     [InlineData(null)]
@@ -113,17 +113,17 @@ public class IpTests
     public void Address_arithmetic_matches_UInt128() =>
         Gen.Select(AnyIp, Gen.ULong, Gen.Int[0, 128], Gen.Int[0, 127])
             .Sample(
-                (ip, by, count, shift) =>
+                (ip, offset, count, shift) =>
                 {
-                    var number = Number(ip);
-                    var end = ip.Offset(by, ip.IsV6 ? shift : 0);
-                    Assert.Equal(number + ((UInt128)by << (ip.IsV6 ? shift : 0)), Number(end));
-                    Assert.Equal(number - 1, Number(ip.Previous()));
-                    Assert.Equal(UInt128.Min(Number(end) - number, ulong.MaxValue), ip.DistanceTo(end));
+                    var number = ToUInt128(ip);
+                    var end = ip.Offset(offset, ip.IsV6 ? shift : 0);
+                    Assert.Equal(number + ((UInt128)offset << (ip.IsV6 ? shift : 0)), ToUInt128(end));
+                    Assert.Equal(number - 1, ToUInt128(ip.Previous()));
+                    Assert.Equal(UInt128.Min(ToUInt128(end) - number, ulong.MaxValue), ip.DistanceTo(end));
                     var mask = count == 128 ? UInt128.MaxValue : (UInt128.One << count) - 1;
                     Assert.Equal(
                         (number | mask, number & ~mask),
-                        (Number(ip.SetLowBits(count)), Number(ip.ClearLowBits(count)))
+                        (ToUInt128(ip.SetLowBits(count)), ToUInt128(ip.ClearLowBits(count)))
                     );
                 }
             );
@@ -199,5 +199,5 @@ public class IpTests
         Assert.Equal((32, 128), (IpFamily.V4.BitWidth(), IpFamily.V6.BitWidth()));
     }
 
-    private static UInt128 Number(Ip ip) => new(ip.High, ip.Low);
+    private static UInt128 ToUInt128(Ip ip) => new(ip.High, ip.Low);
 }

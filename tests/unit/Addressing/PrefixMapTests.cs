@@ -27,10 +27,10 @@ public class PrefixMapTests
             .Array[0, 60]
             .Sample(changes =>
             {
-                var (map, plain) = Both(changes);
-                Assert.Equal(plain.OrderBy(e => e.Key), map);
-                Assert.Equal((plain.Count, plain.Count == 0), (map.Count, map.IsEmpty));
-                Assert.All(plain, e => Assert.Equal(e.Value, map[e.Key]));
+                var (map, model) = BuildMapAndModel(changes);
+                Assert.Equal(model.OrderBy(e => e.Key), map);
+                Assert.Equal((model.Count, model.Count == 0), (map.Count, map.IsEmpty));
+                Assert.All(model, e => Assert.Equal(e.Value, map[e.Key]));
             });
 
     [Fact]
@@ -39,15 +39,15 @@ public class PrefixMapTests
             .Sample(
                 (changes, prefix) =>
                 {
-                    var (map, plain) = Both(changes);
-                    var around = plain
+                    var (map, model) = BuildMapAndModel(changes);
+                    var enclosing = model
                         .Where(e => e.Key.Contains(prefix))
                         .OrderByDescending(e => e.Key.Length)
                         .Cast<KeyValuePair<Prefix, int>?>()
                         .FirstOrDefault();
-                    Assert.Equal(around, map.FindLongestMatch(prefix));
+                    Assert.Equal(enclosing, map.FindLongestMatch(prefix));
                     Assert.Equal(
-                        plain.Where(e => prefix.Contains(e.Key) && e.Key != prefix).OrderBy(e => e.Key),
+                        model.Where(e => prefix.Contains(e.Key) && e.Key != prefix).OrderBy(e => e.Key),
                         map.GetContained(prefix)
                     );
                 }
@@ -74,14 +74,14 @@ public class PrefixMapTests
     public void ChangedSince_returns_exactly_the_keys_that_differ() =>
         Gen.Select(AnyChange.Array[0, 20], AnyChange.Array[0, 400], AnyChange.Array[0, 20])
             .Sample(
-                (common, here, there) =>
+                (common, leftChanges, rightChanges) =>
                 {
-                    var root = Both(common).Map;
-                    var (one, other) = (After(root, here), After(root, there));
-                    IsTheDifference(one, root);
-                    IsTheDifference(root, one);
-                    IsTheDifference(one, other);
-                    IsTheDifference(other, Both(there).Map); // no common ancestor
+                    var root = BuildMapAndModel(common).Map;
+                    var (left, right) = (ApplyChanges(root, leftChanges), ApplyChanges(root, rightChanges));
+                    AssertChangedKeys(left, root);
+                    AssertChangedKeys(root, left);
+                    AssertChangedKeys(left, right);
+                    AssertChangedKeys(right, BuildMapAndModel(rightChanges).Map); // no common ancestor
                 },
                 iter: 300
             );
@@ -105,28 +105,30 @@ public class PrefixMapTests
         Assert.Same(map, map.Remove(P("10.0.0.0/25")));
     }
 
-    private static void IsTheDifference(PrefixMap<int> now, PrefixMap<int> old)
+    private static void AssertChangedKeys(PrefixMap<int> current, PrefixMap<int> old)
     {
-        var expected = now
+        var expected = current
             .Keys.Union(old.Keys)
-            .Where(k => now.ContainsKey(k) != old.ContainsKey(k) || now[k] != old[k]);
-        Assert.Equal(expected.Order(), now.ChangedSince(old).Order());
+            .Where(k => current.ContainsKey(k) != old.ContainsKey(k) || current[k] != old[k]);
+        Assert.Equal(expected.Order(), current.ChangedSince(old).Order());
     }
 
-    private static PrefixMap<int> After(PrefixMap<int> map, IEnumerable<(Prefix Key, int? Value)> changes) =>
+    private static PrefixMap<int> ApplyChanges(PrefixMap<int> map, IEnumerable<(Prefix Key, int? Value)> changes) =>
         changes.Aggregate(map, (m, c) => c.Value is { } value ? m.SetItem(c.Key, value) : m.Remove(c.Key));
 
-    private static (PrefixMap<int> Map, Dictionary<Prefix, int> Plain) Both((Prefix Key, int? Value)[] changes)
+    private static (PrefixMap<int> Map, Dictionary<Prefix, int> Plain) BuildMapAndModel(
+        (Prefix Key, int? Value)[] changes
+    )
     {
-        var plain = new Dictionary<Prefix, int>();
+        var model = new Dictionary<Prefix, int>();
         foreach (var (key, value) in changes)
         {
             if (value is { } v)
-                plain[key] = v;
+                model[key] = v;
             else
-                plain.Remove(key);
+                model.Remove(key);
         }
 
-        return (After(PrefixMap<int>.Empty, changes), plain);
+        return (ApplyChanges(PrefixMap<int>.Empty, changes), model);
     }
 }

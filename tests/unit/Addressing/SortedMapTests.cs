@@ -20,30 +20,33 @@ public class SortedMapTests
             .Sample(
                 (first, second, third) =>
                 {
-                    var start = Change(new(SortedMap<Key, int>.Empty, []), first);
-                    Both[] all =
+                    var start = ApplyChanges(new(SortedMap<Key, int>.Empty, []), first);
+                    MapAndModel[] all =
                     [
                         start,
-                        Change(start, second),
-                        Change(start, third),
-                        Change(new(SortedMap<Key, int>.Empty, []), third),
+                        ApplyChanges(start, second),
+                        ApplyChanges(start, third),
+                        ApplyChanges(new(SortedMap<Key, int>.Empty, []), third),
                     ];
-                    foreach (var (map, plain) in all)
+                    foreach (var (map, model) in all)
                     {
-                        Assert.Equal<IEnumerable<KeyValuePair<Key, int>>>(plain, map);
-                        Assert.Equal((plain.Count, plain.Count == 0), (map.Count, map.IsEmpty));
+                        Assert.Equal<IEnumerable<KeyValuePair<Key, int>>>(model, map);
+                        Assert.Equal((model.Count, model.Count == 0), (map.Count, map.IsEmpty));
                         foreach (var number in Enumerable.Range(-1, 63))
                         {
                             var key = new Key(number);
-                            Assert.Equal(plain.TryGetValue(key, out var right), map.TryGetValue(key, out var found));
-                            Assert.Equal(right, found);
                             Assert.Equal(
-                                plain.Keys.Where(k => k.Number >= number).Take(1),
+                                model.TryGetValue(key, out var expected),
+                                map.TryGetValue(key, out var actual)
+                            );
+                            Assert.Equal(expected, actual);
+                            Assert.Equal(
+                                model.Keys.Where(k => k.Number >= number).Take(1),
                                 map.FindCeiling(key) is { } next ? [next.Key] : []
                             );
                         }
 
-                        Assert.All(all, old => Assert.Equal(Differences(plain, old.Plain), map.ChangedSince(old.Map)));
+                        Assert.All(all, old => Assert.Equal(Differences(model, old.Model), map.ChangedSince(old.Map)));
                     }
                 },
                 iter: 500
@@ -52,37 +55,41 @@ public class SortedMapTests
     [Fact]
     public void ChangedSince_skips_unchanged_subtrees()
     {
-        const int Many = 5_000;
-        var map = Enumerable.Range(0, Many).ToSortedMap(n => new Key(n), n => n);
-        var next = map.SetItem(new(77), -1).Remove(new(4_000)).Add(new(Many), 1);
+        const int ItemCount = 5_000;
+        var map = Enumerable.Range(0, ItemCount).ToSortedMap(n => new Key(n), n => n);
+        var next = map.SetItem(new(77), -1).Remove(new(4_000)).Add(new(ItemCount), 1);
         var before = SortedMap.VisitedCount;
-        Assert.Equal([77, 4_000, Many], next.ChangedSince(map).Select(k => k.Number));
+        Assert.Equal([77, 4_000, ItemCount], next.ChangedSince(map).Select(k => k.Number));
         Assert.InRange(SortedMap.VisitedCount - before, 3, 300);
         Assert.Same(map, map.Remove(new(-1)));
     }
 
-    private static Both Change(Both from, (Key Key, int Value)[] changes)
+    private static MapAndModel ApplyChanges(MapAndModel from, (Key Key, int Value)[] changes)
     {
-        var (map, plain) = (from.Map, new SortedDictionary<Key, int>(from.Plain));
+        var (map, model) = (from.Map, new SortedDictionary<Key, int>(from.Model));
         foreach (var (key, value) in changes)
         {
             if (value < 0)
-                plain.Remove(key);
+                model.Remove(key);
             else
-                plain[key] = value;
+                model[key] = value;
             map = value < 0 ? map.Remove(key) : map.SetItem(key, value);
         }
 
-        return new(map, plain);
+        return new(map, model);
     }
 
-    private static IEnumerable<Key> Differences(SortedDictionary<Key, int> now, SortedDictionary<Key, int> old) =>
-        now
+    private static IEnumerable<Key> Differences(SortedDictionary<Key, int> current, SortedDictionary<Key, int> old) =>
+        current
             .Keys.Union(old.Keys)
             .Order()
-            .Where(k => !now.TryGetValue(k, out var one) || !old.TryGetValue(k, out var other) || one != other);
+            .Where(k =>
+                !current.TryGetValue(k, out var newValue)
+                || !old.TryGetValue(k, out var oldValue)
+                || newValue != oldValue
+            );
 
-    private sealed record Both(SortedMap<Key, int> Map, SortedDictionary<Key, int> Plain);
+    private sealed record MapAndModel(SortedMap<Key, int> Map, SortedDictionary<Key, int> Model);
 
     /// <summary>A key whose hash code collides for all multiples of three.</summary>
     private readonly record struct Key(int Number) : IComparable<Key>

@@ -10,7 +10,7 @@ public class WallTests
 {
     private static readonly Assembly Domain = typeof(IDecider<,,>).Assembly;
 
-    private static readonly string[] Families =
+    private static readonly string[] ClosedHierarchies =
     [
         "EndpointEvent",
         "HostEvent",
@@ -27,7 +27,7 @@ public class WallTests
 
     [Fact]
     public void The_domain_references_nothing_but_the_base_class_library() =>
-        Assert.All(References("Domain"), name => Assert.StartsWith("System.", name, StringComparison.Ordinal));
+        Assert.All(GetReferences("Domain"), name => Assert.StartsWith("System.", name, StringComparison.Ordinal));
 
     /// <summary>A domain folder may depend only on the folders listed before it.</summary>
     [Fact]
@@ -52,12 +52,12 @@ public class WallTests
         var sources = Path.Combine(Repository.Root, "actors", "domain");
         var folders = Directory.GetDirectories(sources).Select(f => Path.GetFileName(f)!).Except(["bin", "obj"]);
         Assert.Equal(order.Order(), folders.Order());
-        foreach (var (place, folder) in order.Index())
+        foreach (var (index, folder) in order.Index())
         {
             foreach (var file in Directory.GetFiles(Path.Combine(sources, folder), "*.cs"))
             {
                 var source = File.ReadAllText(file);
-                Assert.All(order[(place + 1)..], later =>
+                Assert.All(order[(index + 1)..], later =>
                     Assert.DoesNotContain($"IpvlanActors.Domain.{later};", source, StringComparison.Ordinal)
                 );
             }
@@ -68,17 +68,25 @@ public class WallTests
     [Theory]
     [InlineData("Sockets")]
     [InlineData("Wire")]
-    public void Netlink_socket_layer_does_not_depend_on_message_types(string room)
+    public void Netlink_socket_layer_does_not_depend_on_message_types(string folder)
     {
         var netlink = Path.Combine(Repository.Root, "host", "netlink");
-        string[] plain = ["Sockets", "Wire", "Uapi"];
-        var kinds = Repository.Files("*.cs").Select(f => Path.GetRelativePath(netlink, f)).Where(f => f[0] != '.');
-        var others = kinds.Select(f => f.Split('/')).Where(f => f.Length > 1).Select(f => f[0]).Except(plain).ToList();
-        Assert.Contains("Routes", others);
-        foreach (var file in Directory.GetFiles(Path.Combine(netlink, room), "*.cs"))
+        string[] transportFolders = ["Sockets", "Wire", "Uapi"];
+        var sourceFiles = Repository
+            .Files("*.cs")
+            .Select(f => Path.GetRelativePath(netlink, f))
+            .Where(f => f[0] != '.');
+        var messageFolders = sourceFiles
+            .Select(f => f.Split('/'))
+            .Where(f => f.Length > 1)
+            .Select(f => f[0])
+            .Except(transportFolders)
+            .ToList();
+        Assert.Contains("Routes", messageFolders);
+        foreach (var file in Directory.GetFiles(Path.Combine(netlink, folder), "*.cs"))
         {
             var source = File.ReadAllText(file);
-            Assert.All(others, kind =>
+            Assert.All(messageFolders, kind =>
                 Assert.DoesNotContain($"IpvlanActors.Netlink.{kind};", source, StringComparison.Ordinal)
             );
         }
@@ -87,7 +95,7 @@ public class WallTests
     [Fact]
     public void Runtime_journal_netlink_and_client_projects_have_no_forbidden_references()
     {
-        Never(
+        AssertNoReferences(
             "Runtime",
             "IpvlanActors.Journal",
             "IpvlanActors.Sqlite",
@@ -96,8 +104,14 @@ public class WallTests
             "Microsoft.Data.Sqlite",
             "SQLitePCLRaw"
         );
-        Never("Journal", "IpvlanActors.Runtime", "IpvlanActors.Netlink", "IpvlanActors.Client", "Tmds.LibC");
-        Never(
+        AssertNoReferences(
+            "Journal",
+            "IpvlanActors.Runtime",
+            "IpvlanActors.Netlink",
+            "IpvlanActors.Client",
+            "Tmds.LibC"
+        );
+        AssertNoReferences(
             "Netlink",
             "Akka",
             "IpvlanActors.Runtime",
@@ -105,9 +119,9 @@ public class WallTests
             "IpvlanActors.Sqlite",
             "IpvlanActors.Client"
         );
-        Never("Sqlite", "IpvlanActors");
-        Never("Postgres", "IpvlanActors");
-        Only("Client", "System", "Akka", "Google.Protobuf");
+        AssertNoReferences("Sqlite", "IpvlanActors");
+        AssertNoReferences("Postgres", "IpvlanActors");
+        AssertOnlyReferences("Client", "System", "Akka", "Google.Protobuf");
     }
 
     [Fact]
@@ -156,13 +170,13 @@ public class WallTests
     [Fact]
     public void Event_command_and_operation_hierarchies_are_closed_with_sealed_cases()
     {
-        Assert.Equal(Families.Order(), Domain.GetTypes().Where(IsFamily).Select(t => t.Name).Order());
-        foreach (var family in Domain.GetTypes().Where(IsFamily))
+        Assert.Equal(ClosedHierarchies.Order(), Domain.GetTypes().Where(IsHierarchyRoot).Select(t => t.Name).Order());
+        foreach (var family in Domain.GetTypes().Where(IsHierarchyRoot))
         {
             Assert.All(
                 family
                     .GetConstructors(BindingFlags.Instance | BindingFlags.NonPublic | BindingFlags.Public)
-                    .Where(c => !IsCopy(c)),
+                    .Where(c => !IsCopyConstructor(c)),
                 c => Assert.True(c.IsPrivate || c.IsFamilyAndAssembly, $"{family.Name} allows external subclasses")
             );
             var cases = Domain.GetTypes().Where(t => t.BaseType == family).ToList();
@@ -201,7 +215,7 @@ public class WallTests
         Assert.All(codes, c => Assert.Matches("^[a-z]+(-[a-z]+)*$", c));
     }
 
-    private static bool IsFamily(Type t) =>
+    private static bool IsHierarchyRoot(Type t) =>
         t.IsAbstract
         && !t.IsSealed
         && t.IsClass
@@ -212,20 +226,20 @@ public class WallTests
         );
 
     // C# requires a record's copy constructor to be protected. It needs an existing instance of the hierarchy.
-    private static bool IsCopy(ConstructorInfo c) =>
+    private static bool IsCopyConstructor(ConstructorInfo c) =>
         c.GetParameters() is [var only] && only.ParameterType == c.DeclaringType;
 
-    private static void Never(string project, params string[] names) =>
+    private static void AssertNoReferences(string project, params string[] names) =>
         Assert.All(
-            References(project).Where(r => r != "IpvlanActors.Domain" || names.Contains("IpvlanActors.Domain")),
+            GetReferences(project).Where(r => r != "IpvlanActors.Domain" || names.Contains("IpvlanActors.Domain")),
             r => Assert.DoesNotContain(names, n => r == n || r.StartsWith(n + ".", StringComparison.Ordinal))
         );
 
-    private static void Only(string project, params string[] names) =>
-        Assert.All(References(project), r =>
+    private static void AssertOnlyReferences(string project, params string[] names) =>
+        Assert.All(GetReferences(project), r =>
             Assert.Contains(names, n => r == n || r.StartsWith(n + ".", StringComparison.Ordinal))
         );
 
-    private static IEnumerable<string> References(string project) =>
+    private static IEnumerable<string> GetReferences(string project) =>
         Assembly.Load($"IpvlanActors.{project}").GetReferencedAssemblies().Select(a => a.Name!);
 }

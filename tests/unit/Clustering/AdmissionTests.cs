@@ -62,23 +62,23 @@ public sealed class AdmissionTests : TestKit
     [Fact]
     public void Request_is_refused_and_not_forwarded_when_admission_times_out()
     {
-        Ask();
+        SendRequest();
         ExpectNoMsg(TimeSpan.FromMilliseconds(100));
 
         Clock.Advance(TimeSpan.FromSeconds(20));
-        IsRefused();
-        Ask();
-        IsRefused();
+        ExpectRefusal();
+        SendRequest();
+        ExpectRefusal();
         _registry.ExpectNoMsg(TimeSpan.FromMilliseconds(100));
     }
 
     [Fact]
     public void Pending_request_is_refused_when_the_cluster_connection_stops()
     {
-        Ask();
-        HasHeard();
+        SendRequest();
+        WaitUntilProcessed();
         Sys.Stop(_mesh);
-        IsRefused();
+        ExpectRefusal();
     }
 
     [Fact]
@@ -86,27 +86,27 @@ public sealed class AdmissionTests : TestKit
     {
         Clock.Advance(TimeSpan.FromSeconds(20));
         _mesh.Tell(Admitted.Instance);
-        Ask();
-        HasHeard();
+        SendRequest();
+        WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(1));
         _registry.ExpectMsg<RegisterHostRequest>();
         _registry.Reply(new RegistryRefused(new(RefusalCodes.NotReady, "it starts")));
         _registry.ExpectMsg<RemoveNetworkRequest>();
     }
 
-    private void Ask() =>
+    private void SendRequest() =>
         _mesh.Tell(
             new RegistryRequestEnvelope(new RemoveNetworkRequest(_node.Now(), NetworkId.Parse(new('a', 32))), TestActor)
         );
 
     /// <summary>Waits until the actor has processed all earlier messages.</summary>
-    private void HasHeard()
+    private void WaitUntilProcessed()
     {
         _mesh.Tell(new Identify(1));
         ExpectMsg<ActorIdentity>();
     }
 
-    private void IsRefused() =>
+    private void ExpectRefusal() =>
         Assert.Contains(
             "has not joined the cluster yet",
             FishForMessage<RegistryRefused>(static _ => true).Reason.Text,

@@ -22,8 +22,8 @@ namespace IpvlanActors.Tests.Unit.Clustering;
 /// <summary>A minimal host that has only a cluster connection, supervised as in a real node.</summary>
 internal sealed class BareCluster : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-    private static readonly Config Quiet = ConfigurationFactory.ParseString(
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
+    private static readonly Config QuietConfig = ConfigurationFactory.ParseString(
         """
         akka.loggers = []
         akka.loglevel = OFF
@@ -40,14 +40,14 @@ internal sealed class BareCluster : IAsyncDisposable
     private int _starts;
 
     /// <param name="seed">The port of the host that founds the cluster.</param>
-    /// <param name="over">Profile-specific overrides of the default configuration.</param>
+    /// <param name="overrides">Profile-specific overrides of the default configuration.</param>
     /// <param name="roles">Roles in addition to the one that identifies the host.</param>
     /// <param name="setup">Called each time the cluster connection starts.</param>
     /// <param name="store">Called on each connection start if a database-backed registry can run here.</param>
     public BareCluster(
         int port,
         int seed,
-        Config over,
+        Config overrides,
         string[] roles,
         Func<ActorSystemSetup>? setup = null,
         Func<TimeSpan, Task<string>>? store = null
@@ -65,9 +65,9 @@ internal sealed class BareCluster : IAsyncDisposable
         );
         var monitor = RegistryJournal.CreateMonitor(_node.ReadModels);
         _setup = () => (setup?.Invoke() ?? ActorSystemSetup.Empty).And(monitor);
-        _system = ActorSystem.Create("host", Quiet);
+        _system = ActorSystem.Create("host", QuietConfig);
         Func<ActorSystemSetup> counted = Setup;
-        var config = ClusterConfig(seed, over, [MemberRoles.Host(_node.Host), .. roles]);
+        var config = ClusterConfig(seed, overrides, [MemberRoles.Host(_node.Host), .. roles]);
         _supervisor = _system.ActorOf(
             Props.Create(() => new ClusterSupervisor(_node, config, counted, store)),
             "cluster"
@@ -86,26 +86,27 @@ internal sealed class BareCluster : IAsyncDisposable
 
     public bool IsUpWith(int members) => Cluster.Members.Count(m => m is { Status: "Up", Reachable: true }) == members;
 
-    public Task<IClusterMessage> Ask(IRegistryRequest request) => _supervisor.Ask<IClusterMessage>(request, Patience);
+    public Task<IClusterMessage> Ask(IRegistryRequest request) =>
+        _supervisor.Ask<IClusterMessage>(request, WaitTimeout);
 
     /// <summary>
     /// Sends a request like a real host, retrying until the registry is available and the host is registered.
     /// </summary>
-    public async Task<IClusterMessage> Answer(Func<BareCluster, IRegistryRequest> request)
+    public async Task<IClusterMessage> AskWithRetry(Func<BareCluster, IRegistryRequest> request)
     {
-        string[] notNow =
+        string[] retryableCodes =
         [
             RefusalCodes.RegistryUnreachable,
             RefusalCodes.JournalFailed,
             RefusalCodes.OutcomeUnknown,
             RefusalCodes.NotReady,
         ];
-        for (var asked = Stopwatch.StartNew(); ; await Task.Delay(200))
+        for (var stopwatch = Stopwatch.StartNew(); ; await Task.Delay(200))
         {
-            var answer = await Ask(request(this));
-            if (answer is not RegistryRefused refused || !notNow.Contains(refused.Reason.Code))
-                return answer;
-            if (asked.Elapsed > Patience)
+            var reply = await Ask(request(this));
+            if (reply is not RegistryRefused refused || !retryableCodes.Contains(refused.Reason.Code))
+                return reply;
+            if (stopwatch.Elapsed > WaitTimeout)
                 throw new TimeoutException(refused.Reason.Text);
         }
     }
@@ -116,7 +117,7 @@ internal sealed class BareCluster : IAsyncDisposable
         _dead = true;
         var system = KillSwitch.Systems[Port];
         system.Abort();
-        await system.WhenTerminated.WaitAsync(Patience);
+        await system.WhenTerminated.WaitAsync(WaitTimeout);
     }
 
     /// <summary>
@@ -124,9 +125,10 @@ internal sealed class BareCluster : IAsyncDisposable
     /// cluster connection.
     /// </summary>
     /// <remarks>Requires the <c>trttl</c> transport adapter in the configuration.</remarks>
-    public Task<bool> LoseTouchWith(BareCluster other) => KillSwitch.LoseTouch(KillSwitch.Systems[Port], other.Port);
+    public Task<bool> DropTrafficWith(BareCluster other) =>
+        KillSwitch.DropTraffic(KillSwitch.Systems[Port], other.Port);
 
-    public async ValueTask DisposeAsync() => await _system.Terminate().WaitAsync(Patience);
+    public async ValueTask DisposeAsync() => await _system.Terminate().WaitAsync(WaitTimeout);
 
     private ActorSystemSetup Setup()
     {
@@ -134,11 +136,11 @@ internal sealed class BareCluster : IAsyncDisposable
         return _dead ? throw new InvalidOperationException("this host is dead") : _setup();
     }
 
-    private Config ClusterConfig(int seed, Config over, string[] roles)
+    private Config ClusterConfig(int seed, Config overrides, string[] roles)
     {
         var scheme =
-            over.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl") ? "akka.ssl.tcp"
-            : over.HasPath("akka.remote.dot-netty.tcp.applied-adapters") ? "akka.trttl.tcp"
+            overrides.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl") ? "akka.ssl.tcp"
+            : overrides.HasPath("akka.remote.dot-netty.tcp.applied-adapters") ? "akka.trttl.tcp"
             : "akka.tcp";
         return ConfigurationFactory
             .ParseString(
@@ -158,8 +160,8 @@ internal sealed class BareCluster : IAsyncDisposable
                     """
                 )
             )
-            .WithFallback(Quiet)
-            .WithFallback(over)
+            .WithFallback(QuietConfig)
+            .WithFallback(overrides)
             .WithFallback(HoconFiles.Cluster)
             .WithFallback(JournalSerializer.Config)
             .WithFallback(ClusterSerializer.Config)
@@ -174,18 +176,18 @@ public sealed class KillSwitch : ExtensionIdProvider<KillSwitch.None>
     internal static ConcurrentDictionary<int, ExtendedActorSystem> Systems { get; } = new();
 
     /// <summary>Maps a host's port to the ports of the peers whose traffic its next connection drops.</summary>
-    internal static ConcurrentDictionary<int, int[]> Silent { get; } = new();
+    internal static ConcurrentDictionary<int, int[]> BlackholedPorts { get; } = new();
 
     public override None CreateExtension(ExtendedActorSystem system)
     {
         var port = system.Settings.Config.GetInt("akka.remote.dot-netty.tcp.port");
         Systems[port] = system;
-        foreach (var other in Silent.TryRemove(port, out var silent) ? silent : [])
-            _ = LoseTouch(system, other); // takes effect before anything is sent
+        foreach (var other in BlackholedPorts.TryRemove(port, out var silent) ? silent : [])
+            _ = DropTraffic(system, other); // takes effect before anything is sent
         return new();
     }
 
-    internal static Task<bool> LoseTouch(ExtendedActorSystem system, int other) =>
+    internal static Task<bool> DropTraffic(ExtendedActorSystem system, int other) =>
         ((IRemoteActorRefProvider)system.Provider).Transport.ManagementCommand(
             new SetThrottle(
                 system.Provider.DefaultAddress.WithPort(other),

@@ -107,7 +107,7 @@ public class CatalogueItemsTests
             networks.ToSortedMap(
                 n => NetworkId.From(new Guid(n.Key, 2, 3, [1, 2, 3, 4, 5, 6, 7, 8])),
                 n => new CatalogueEntry(
-                    ClusterSamples.LeastSpec with
+                    ClusterSamples.MinimalSpec with
                     {
                         Internal = n.Value.Item1,
                     },

@@ -25,8 +25,8 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
         """
     );
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
-    private readonly ConcurrentQueue<object> _heard = [];
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private readonly ConcurrentQueue<object> _received = [];
     private readonly List<ActorSystem> _systems = [];
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -39,23 +39,23 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
         var echo = await Echo(from: Start(ClusterSerializer.Config));
         foreach (var message in ClusterSamples.All)
         {
-            var answer = await echo.Ask<object>(message, Patience);
-            Assert.NotSame(message, answer);
-            Assert.IsType(message.GetType(), answer);
+            var reply = await echo.Ask<object>(message, WaitTimeout);
+            Assert.NotSame(message, reply);
+            Assert.IsType(message.GetType(), reply);
         }
 
-        Assert.Equal(ClusterSamples.All.Select(m => m.GetType()), _heard.Select(m => m.GetType()));
+        Assert.Equal(ClusterSamples.All.Select(m => m.GetType()), _received.Select(m => m.GetType()));
     }
 
     [Fact]
     public async Task Incoming_JSON_is_dropped_without_breaking_the_connection()
     {
         var echo = await Echo(from: Start(Config.Empty));
-        var complaint = Complaint(_systems[^1], "rejected a JSON message of");
+        var logged = WaitForLog(_systems[^1], "rejected a JSON message of");
         echo.Tell(new Note("by JSON"));
-        await complaint;
-        Assert.Equal("ping", await echo.Ask<string>("ping", Patience));
-        Assert.Equal(["ping"], _heard);
+        await logged;
+        Assert.Equal("ping", await echo.Ask<string>("ping", WaitTimeout));
+        Assert.Equal(["ping"], _received);
     }
 
     [Fact]
@@ -65,17 +65,17 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
             from: Start(
                 ConfigurationFactory.ParseString(
                     $$"""
-                    akka.actor.serializers.liar = "{{typeof(Liar).AssemblyQualifiedName}}"
+                    akka.actor.serializers.liar = "{{typeof(CorruptingSerializer).AssemblyQualifiedName}}"
                     akka.actor.serialization-bindings."{{typeof(Note).AssemblyQualifiedName}}" = liar
                     """
                 )
             )
         );
-        var complaint = Complaint(_systems[^1], "failed to deserialize CatalogueUpdate (3 bytes)");
+        var logged = WaitForLog(_systems[^1], "failed to deserialize CatalogueUpdate (3 bytes)");
         echo.Tell(new Note("a lie"));
-        await complaint;
-        Assert.Equal("ping", await echo.Ask<string>("ping", Patience));
-        Assert.Equal(["ping"], _heard);
+        await logged;
+        Assert.Equal("ping", await echo.Ask<string>("ping", WaitTimeout));
+        Assert.Equal(["ping"], _received);
     }
 
     [Fact]
@@ -83,29 +83,29 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
     {
         var here = Start(ClusterSerializer.Config);
         var echo = await Echo(from: here);
-        var complaint = Complaint(here, nameof(Note));
+        var logged = WaitForLog(here, nameof(Note));
         echo.Tell(new Note("by nothing"));
-        await complaint;
-        Assert.Equal("ping", await echo.Ask<string>("ping", Patience));
-        Assert.Equal(["ping"], _heard);
+        await logged;
+        Assert.Equal("ping", await echo.Ask<string>("ping", WaitTimeout));
+        Assert.Equal(["ping"], _received);
     }
 
     /// <summary>Starts an echo actor in a new system and resolves it from the given system.</summary>
     private async Task<IActorRef> Echo(ActorSystem from)
     {
         var there = Start(ClusterSerializer.Config);
-        var echo = there.ActorOf(Props.Create(() => new EchoActor(_heard)), "echo");
+        var echo = there.ActorOf(Props.Create(() => new EchoActor(_received)), "echo");
         var address = ((ExtendedActorSystem)there).Provider.DefaultAddress;
-        return await from.ActorSelection(echo.Path.ToStringWithAddress(address)).ResolveOne(Patience);
+        return await from.ActorSelection(echo.Path.ToStringWithAddress(address)).ResolveOne(WaitTimeout);
     }
 
     /// <summary>Completes when the system logs a warning or error that contains the text.</summary>
-    private static Task Complaint(ActorSystem system, string text)
+    private static Task WaitForLog(ActorSystem system, string text)
     {
-        var heard = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var ear = system.ActorOf(Props.Create(() => new Ear(text, heard)));
-        system.EventStream.Subscribe(ear, typeof(LogEvent));
-        return heard.Task.WaitAsync(Patience);
+        var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var listener = system.ActorOf(Props.Create(() => new LogListenerActor(text, received)));
+        system.EventStream.Subscribe(listener, typeof(LogEvent));
+        return received.Task.WaitAsync(WaitTimeout);
     }
 
     private ActorSystem Start(Config config)
@@ -117,7 +117,7 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
 
     public sealed record Note(string Text);
 
-    public sealed class Liar(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+    public sealed class CorruptingSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
     {
         public override int Identifier => 7202;
 
@@ -128,22 +128,22 @@ public sealed class ClusterRemotingTests : IAsyncLifetime
         public override object FromBinary(byte[] bytes, string manifest) => throw new NotSupportedException();
     }
 
-    private sealed class Ear : ReceiveActor
+    private sealed class LogListenerActor : ReceiveActor
     {
-        public Ear(string text, TaskCompletionSource heard) =>
+        public LogListenerActor(string text, TaskCompletionSource received) =>
             Receive<LogEvent>(e =>
             {
                 if ($"{e.Message} {e.Cause}".Contains(text, StringComparison.Ordinal))
-                    heard.TrySetResult();
+                    received.TrySetResult();
             });
     }
 
     private sealed class EchoActor : ReceiveActor
     {
-        public EchoActor(ConcurrentQueue<object> heard) =>
+        public EchoActor(ConcurrentQueue<object> received) =>
             ReceiveAny(message =>
             {
-                heard.Enqueue(message);
+                received.Enqueue(message);
                 Sender.Tell(message);
             });
     }

@@ -51,7 +51,7 @@ internal static partial class ClusterSamples
         Texts(("owner", "München"), ("", ""))
     );
 
-    public static readonly NetworkSpec LeastSpec = new(
+    public static readonly NetworkSpec MinimalSpec = new(
         "n",
         IpvlanMode.L2,
         IpvlanFlag.Bridge,
@@ -80,7 +80,7 @@ internal static partial class ClusterSamples
                         .Add(Prefix.Parse("2001:db8::40/122"), new(Host, 300))
                 )
             )
-            .Add(OtherNetwork, new(LeastSpec, DateTimeOffset.UnixEpoch, PrefixMap<BlockOwner>.Empty))
+            .Add(OtherNetwork, new(MinimalSpec, DateTimeOffset.UnixEpoch, PrefixMap<BlockOwner>.Empty))
     );
 
     public static readonly FeedChange FullPut = new(
@@ -106,7 +106,7 @@ internal static partial class ClusterSamples
         new RegisterHostRequest(At, "h1"),
         new RegisterHostRequest(At, "h1", 7, 300, MustConfirm: true, OtherHost.Value),
         new CreateNetworkRequest(At, Network, FullSpec, [Prefix.Parse("192.168.1.0/24"), Prefix.Parse("fd00::/8")]),
-        new CreateNetworkRequest(At, Network, LeastSpec, []),
+        new CreateNetworkRequest(At, Network, MinimalSpec, []),
         new RemoveNetworkRequest(At, Network),
         new ClaimBlockRequest(At, Network, Prefix.Parse("10.1.0.0/16"), Ip.Parse("10.1.0.9")),
         new ClaimBlockRequest(At, Network, Prefix.Parse("2001:db8::/64"), null),
@@ -135,7 +135,7 @@ internal static partial class ClusterSamples
             {
                 Networks = Catalogue.Empty.Networks.Add(
                     OtherNetwork,
-                    new(LeastSpec, DateTimeOffset.UnixEpoch, PrefixMap<BlockOwner>.Empty, 300)
+                    new(MinimalSpec, DateTimeOffset.UnixEpoch, PrefixMap<BlockOwner>.Empty, 300)
                 ),
             }
         ),
@@ -169,7 +169,7 @@ internal static partial class ClusterSamples
                 SortedMap<NetworkId, CatalogueEntry>.Empty.Add(
                     OtherNetwork,
                     new(
-                        LeastSpec,
+                        MinimalSpec,
                         Time,
                         PrefixMap<BlockOwner>.Empty.Add(Prefix.Parse("10.1.0.9/32"), new(Host, 5)),
                         300
@@ -198,7 +198,7 @@ internal static partial class ClusterSamples
         new CreateNetworkRequest(
             At,
             Network,
-            LeastSpec with
+            MinimalSpec with
             {
                 Parents = ParentChoice.None with { Name = "eth1", InContainer = true },
             },
@@ -210,7 +210,7 @@ internal static partial class ClusterSamples
         new MembershipAnswer(new(Host, default, 0, 0), TimeSpan.Zero),
         new ChangeAccessRequest(At, "ops", IsRevoked: true),
         new AccessChanged(7),
-        new CreateNetworkRequest(At, Network, LeastSpec, [])
+        new CreateNetworkRequest(At, Network, MinimalSpec, [])
         {
             Pools = new([new(Prefix.Parse("10.9.0.0/16"), 24), new(Prefix.Parse("fd00::/48"), 64)]),
         },

@@ -36,7 +36,10 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
         var serializer = (SerializerWithStringManifest)Sys.Serialization.FindSerializerFor(message);
         Assert.IsType<ClusterSerializer>(serializer);
         Assert.Equal(7202, serializer.Identifier);
-        Same(message, Sys.Serialization.Deserialize(serializer.ToBinary(message), 7202, serializer.Manifest(message)));
+        AssertEquivalent(
+            message,
+            Sys.Serialization.Deserialize(serializer.ToBinary(message), 7202, serializer.Manifest(message))
+        );
     }
 
     /// <summary>
@@ -48,12 +51,15 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
     public void Wire_format_matches_earlier_versions_in_both_directions(int sample)
     {
         var message = ClusterSamples.All[sample];
-        var today =
+        var actualLine =
             $"{Serializer().Manifest(message)} {Convert.ToHexStringLower(Serializer().ToBinary(message))}".TrimEnd();
-        Assert.True(sample < ClusterSamples.Lines.Length, $"Add this line to ClusterSamples.Lines:\n{today}");
+        Assert.True(sample < ClusterSamples.Lines.Length, $"Add this line to ClusterSamples.Lines:\n{actualLine}");
         var line = ClusterSamples.Lines[sample].Split(' ');
-        Same(message, Serializer().FromBinary(Convert.FromHexString(line.Length > 1 ? line[1] : ""), line[0]));
-        Assert.Equal(ClusterSamples.Lines[sample], today);
+        AssertEquivalent(
+            message,
+            Serializer().FromBinary(Convert.FromHexString(line.Length > 1 ? line[1] : ""), line[0])
+        );
+        Assert.Equal(ClusterSamples.Lines[sample], actualLine);
     }
 
     [Fact]
@@ -110,9 +116,9 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
                 {
                     var entries = all.ToSortedMap(
                         n => n.Key,
-                        n => new CatalogueEntry(ClusterSamples.LeastSpec, ClusterSamples.Time, n.Value.ToPrefixMap())
+                        n => new CatalogueEntry(ClusterSamples.MinimalSpec, ClusterSamples.Time, n.Value.ToPrefixMap())
                     );
-                    ComesBack(new CatalogueUpdate(new(version, hosts.ToSortedMap(), entries)));
+                    AssertRoundTrips(new CatalogueUpdate(new(version, hosts.ToSortedMap(), entries)));
                 },
                 iter: 1_000
             );
@@ -121,16 +127,16 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
     private ClusterSerializer Serializer() =>
         (ClusterSerializer)Sys.Serialization.FindSerializerForType(typeof(IClusterMessage));
 
-    private void ComesBack(object message)
+    private void AssertRoundTrips(object message)
     {
         var bytes = Serializer().ToBinary(message);
         var back = Serializer().FromBinary(bytes, Serializer().Manifest(message));
-        Same(message, back);
+        AssertEquivalent(message, back);
         Assert.Equal(bytes, Serializer().ToBinary(back));
     }
 
     /// <summary>Compares property by property, because record equality compares arrays by reference.</summary>
-    private static void Same(object expected, object actual)
+    private static void AssertEquivalent(object expected, object actual)
     {
         Assert.IsType(expected.GetType(), actual);
         foreach (var property in expected.GetType().GetProperties().Where(p => p.GetMethod is { IsStatic: false }))

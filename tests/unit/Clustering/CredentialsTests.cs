@@ -16,8 +16,8 @@ public sealed class CredentialsTests : IDisposable
     [Fact]
     public void Certs_command_creates_host_credentials_and_is_idempotent()
     {
-        Assert.Equal(0, Make("h1", "h2").Code);
-        var before = Everything();
+        Assert.Equal(0, RunCerts("h1", "h2").Code);
+        var before = ReadAllFiles();
         var one = HostCredentials.Load(Files("h1"));
         Assert.Null(one.Validate(HostCredentials.Load(Files("h2")).Certificate));
         Assert.All(["ca.key", "h1.key"], key =>
@@ -27,21 +27,21 @@ public sealed class CredentialsTests : IDisposable
             )
         );
 
-        Assert.Contains("already exists", Make("h1", "h2").Output, StringComparison.Ordinal);
-        Assert.Equal(before, Everything());
+        Assert.Contains("already exists", RunCerts("h1", "h2").Output, StringComparison.Ordinal);
+        Assert.Equal(before, ReadAllFiles());
 
-        Assert.Equal(0, Make("h3").Code);
+        Assert.Equal(0, RunCerts("h3").Code);
         Assert.Null(one.Validate(HostCredentials.Load(Files("h3")).Certificate));
-        Assert.Equal(0, Make("h1", "--renew").Code);
+        Assert.Equal(0, RunCerts("h1", "--renew").Code);
         Assert.NotEqual(one.Certificate.SerialNumber, HostCredentials.Load(Files("h1")).Certificate.SerialNumber);
     }
 
     [Fact]
     public void Certificate_has_the_requested_role_and_keeps_it_on_renewal()
     {
-        Assert.Equal(0, Make("h1").Code);
-        Assert.Equal(0, Make("--role", "reader", "eve").Code);
-        Assert.Equal(0, Make("--role", "client", "--networks", "lab,team-a-*", "ci").Code);
+        Assert.Equal(0, RunCerts("h1").Code);
+        Assert.Equal(0, RunCerts("--role", "reader", "eve").Code);
+        Assert.Equal(0, RunCerts("--role", "client", "--networks", "lab,team-a-*", "ci").Code);
         foreach (
             var renewal in (string[][])
                 [
@@ -51,27 +51,31 @@ public sealed class CredentialsTests : IDisposable
         )
         {
             if (renewal.Length > 0)
-                Assert.Equal(0, Make(renewal).Code);
-            Assert.Equal(("h1", CertificateRole.Host, ""), RoleOf("h1"));
-            Assert.Equal(("eve", CertificateRole.Reader, ""), RoleOf("eve"));
-            Assert.Equal(("ci", CertificateRole.Client, "lab team-a-*"), RoleOf("ci"));
+                Assert.Equal(0, RunCerts(renewal).Code);
+            Assert.Equal(("h1", CertificateRole.Host, ""), ReadRole("h1"));
+            Assert.Equal(("eve", CertificateRole.Reader, ""), ReadRole("eve"));
+            Assert.Equal(("ci", CertificateRole.Client, "lab team-a-*"), ReadRole("ci"));
         }
 
-        Assert.Contains("--role client", Make("--networks", "lab", "h2").Error, StringComparison.Ordinal);
-        Assert.Equal(2, Make("--role", "client", "--networks", "lab;x", "ci2").Code);
+        Assert.Contains("--role client", RunCerts("--networks", "lab", "h2").Error, StringComparison.Ordinal);
+        Assert.Equal(2, RunCerts("--role", "client", "--networks", "lab;x", "ci2").Code);
     }
 
     [Fact]
     public void Host_refuses_to_load_a_certificate_issued_to_a_client_or_another_host()
     {
-        Make("h1", "h2.example.com");
-        Make("--role", "client", "ci");
-        Assert.Contains("was issued to the client ci, but a host certificate is required", Refusal(Files("ci")), StringComparison.Ordinal);
-        var other = Refusal(Files("h1") with { Host = "h3" });
+        RunCerts("h1", "h2.example.com");
+        RunCerts("--role", "client", "ci");
+        Assert.Contains(
+            "was issued to the client ci, but a host certificate is required",
+            GetLoadError(Files("ci")),
+            StringComparison.Ordinal
+        );
+        var other = GetLoadError(Files("h1") with { Host = "h3" });
         Assert.Contains("is for host h1, but this host is named h3", other, StringComparison.Ordinal);
         HostCredentials.Load(Files("h1") with { Host = "h1.example.com" });
         HostCredentials.Load(Files("h2.example.com") with { Host = "h2" });
-        Assert.Contains("h1", Refusal(Files("h1") with { Host = "h2.example.com" }), StringComparison.Ordinal);
+        Assert.Contains("h1", GetLoadError(Files("h1") with { Host = "h2.example.com" }), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -92,7 +96,7 @@ public sealed class CredentialsTests : IDisposable
     [InlineData("h 1")]
     public void Invalid_name_is_rejected_and_no_files_are_created(string name)
     {
-        var (code, _, error) = Make(name);
+        var (code, _, error) = RunCerts(name);
         Assert.Equal(1, code);
         Assert.Contains(name, error, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_folder));
@@ -101,52 +105,52 @@ public sealed class CredentialsTests : IDisposable
     [Fact]
     public void Host_rejects_its_own_invalid_TLS_files_with_a_reason()
     {
-        Make("h1", "h2");
+        RunCerts("h1", "h2");
         Assert.Contains(
             "failed to read",
-            Refusal(Files("h1") with { Key = Files("h2").Key }),
+            GetLoadError(Files("h1") with { Key = Files("h2").Key }),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "contains no PEM certificate",
-            Refusal(Files("h1") with { Authorities = Files("h1").Key }),
+            GetLoadError(Files("h1") with { Authorities = Files("h1").Key }),
             StringComparison.Ordinal
         );
         var foreign = Path.Combine(_folder, "foreign");
         CertificatesCommand.Run(["--out", foreign, "h1"], TextWriter.Null, TextWriter.Null);
         Assert.Contains(
             "is signed by",
-            Refusal(Files("h1") with { Authorities = Path.Combine(foreign, "ca.pem") }),
+            GetLoadError(Files("h1") with { Authorities = Path.Combine(foreign, "ca.pem") }),
             StringComparison.Ordinal
         );
         File.WriteAllText(Files("h1").Certificate, "junk");
-        Assert.Contains("failed to read", Refusal(Files("h1")), StringComparison.Ordinal);
+        Assert.Contains("failed to read", GetLoadError(Files("h1")), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Certificate_validation_errors_describe_the_problem()
     {
         var (ours, theirs) = (new TestAuthority("our CA"), new TestAuthority("their CA"));
-        var judge = ours.Host("judge");
-        Assert.Null(judge.Validate(ours.Host("h2").Certificate));
-        Assert.Equal("no certificate was presented.", judge.Validate(null));
+        var validator = ours.Host("judge");
+        Assert.Null(validator.Validate(ours.Host("h2").Certificate));
+        Assert.Equal("no certificate was presented.", validator.Validate(null));
         Assert.Equal(
             "certificate h2 is signed by their CA, but this host trusts our CA. All hosts must use the same CA. "
                 + "Check which one is the cluster's CA.",
-            judge.Validate(theirs.Host("h2").Certificate)
+            validator.Validate(theirs.Host("h2").Certificate)
         );
         Assert.StartsWith(
             "certificate h2 (valid from ",
-            judge.Validate(ours.Expired("h2").Certificate),
+            validator.Validate(ours.Expired("h2").Certificate),
             StringComparison.Ordinal
         );
         Assert.EndsWith(
             "or its CA has expired or is not yet valid. Renew it, or correct this host's clock.",
-            judge.Validate(ours.NotYet("h2").Certificate),
+            validator.Validate(ours.NotYetValid("h2").Certificate),
             StringComparison.Ordinal
         );
         Assert.Null(
-            (judge with { Authorities = [theirs.Certificate, ours.Certificate] }).Validate(
+            (validator with { Authorities = [theirs.Certificate, ours.Certificate] }).Validate(
                 theirs.Host("h2").Certificate
             )
         );
@@ -154,10 +158,7 @@ public sealed class CredentialsTests : IDisposable
 
     [Theory]
     [InlineData("ca = x", "ipvland.security.tls.certificate is not set")]
-    [InlineData(
-        "ca = /none, certificate = /none, key = /none",
-        "ipvland.security.tls.ca = /none: file not found"
-    )]
+    [InlineData("ca = /none, certificate = /none, key = /none", "ipvland.security.tls.ca = /none: file not found")]
     public void Invalid_TLS_settings_are_rejected_by_name(string tls, string expected)
     {
         var file = Path.Combine(_folder, "ipvland.conf");
@@ -174,7 +175,7 @@ public sealed class CredentialsTests : IDisposable
         Assert.Contains(expected, refused.Message, StringComparison.Ordinal);
     }
 
-    private static string Refusal(TlsFiles files) =>
+    private static string GetLoadError(TlsFiles files) =>
         Assert.Throws<CredentialsException>(() => HostCredentials.Load(files)).Message;
 
     private TlsFiles Files(string host) =>
@@ -184,21 +185,21 @@ public sealed class CredentialsTests : IDisposable
             Path.Combine(_folder, host + ".key")
         );
 
-    private (string Name, CertificateRole Role, string Networks) RoleOf(string name)
+    private (string Name, CertificateRole Role, string Networks) ReadRole(string name)
     {
         using var certificate = X509CertificateLoader.LoadCertificateFromFile(Files(name).Certificate);
         var peer = PeerCertificate.Of(certificate);
         return (peer.Name, peer.Role, string.Join(' ', peer.Networks));
     }
 
-    private string Everything() =>
+    private string ReadAllFiles() =>
         string.Join('\n', Directory.GetFiles(_folder).Order().Select(f => f + File.ReadAllText(f)));
 
-    private (int Code, string Output, string Error) Make(params string[] words)
+    private (int Code, string Output, string Error) RunCerts(params string[] args)
     {
         var (output, error) = (new StringWriter(), new StringWriter());
         return (
-            CertificatesCommand.Run(["--out", _folder, .. words], output, error),
+            CertificatesCommand.Run(["--out", _folder, .. args], output, error),
             output.ToString(),
             error.ToString()
         );

@@ -43,11 +43,11 @@ public sealed class FeedsActorTests : TestKit
     public void Host_is_no_longer_followed_when_it_is_neither_a_member_nor_in_the_catalogue()
     {
         Publish(1, HostA, HostB);
-        Assert.Equal(FeedId.Routes(HostB), FirstLookedAt(HostB, HostA));
+        Assert.Equal(FeedId.Routes(HostB), GetFirstFollowedFeed(HostB, HostA));
         Publish(2, HostA);
-        Assert.Equal(FeedId.Routes(HostA), FirstLookedAt(HostB, HostA));
+        Assert.Equal(FeedId.Routes(HostA), GetFirstFollowedFeed(HostB, HostA));
         Publish(3, HostA, HostB);
-        Assert.Equal(FeedId.Routes(HostB), FirstLookedAt(HostB, HostA));
+        Assert.Equal(FeedId.Routes(HostB), GetFirstFollowedFeed(HostB, HostA));
     }
 
     private void Publish(long version, params HostId[] hosts) =>
@@ -65,12 +65,12 @@ public sealed class FeedsActorTests : TestKit
     /// Announces an invalid digest for each host and returns the first feed refused. Only followed feeds produce a
     /// refusal.
     /// </summary>
-    private FeedId FirstLookedAt(params HostId[] hosts)
+    private FeedId GetFirstFollowedFeed(params HostId[] hosts)
     {
         var item = new FeedChange(Octets.CopyFrom([1]), Octets.CopyFrom([1]));
-        var lie = Feed.Start(FeedMark.None, [item]).Digest; // invalid: a feed is empty until its first write
+        var invalidDigest = Feed.Start(FeedMark.None, [item]).Digest; // invalid: a feed is empty until its first write
         foreach (var host in hosts)
-            _feeds.Tell(new FeedUpdate(FeedPart.Announcement(FeedId.Routes(host), lie)), TestActor);
+            _feeds.Tell(new FeedUpdate(FeedPart.Announcement(FeedId.Routes(host), invalidDigest)), TestActor);
 
         var first = FishForMessage<FeedRefused>(static _ => true).Feed;
         ReceiveWhile<object>(static m => m, TimeSpan.FromMilliseconds(200));

@@ -46,7 +46,11 @@ public class HostileBytesTests : TestKit
             { "BG1", Hex(Granted("0a0100")), "prefix must be 5 or 17 bytes, got 3" },
             { "BG1", Hex(Granted("")), "prefix must be 5 or 17 bytes, got 0" },
             { "BG1", Hex(Granted("0a01000021")), "prefix length of 10.1.0.0/33 must be at most 32" },
-            { "BG1", Hex(Granted("20010db8000000000000000000000000ff")), "prefix length of 2001:db8::/255 must be at most 128" },
+            {
+                "BG1",
+                Hex(Granted("20010db8000000000000000000000000ff")),
+                "prefix length of 2001:db8::/255 must be at most 128"
+            },
             { "BG1", Hex(Granted("0a01000108")), "10.1.0.1/8 has host bits set" },
             { "BG1", Hex(Granted("0a0100001a", epoch: -1)), "epoch must not be negative, got -1" },
             {
@@ -108,14 +112,18 @@ public class HostileBytesTests : TestKit
                 "blocks are out of order: '10.0.0.0/8' comes after '11.0.0.0/8'"
             },
             { "CU1", Owners(Owner(1, "0a00000008"), Owner(2, "0a00000008")), "block 10.0.0.0/8 has two owners" },
-            { "FT1", Hex(Told(p => p.Feed = "")), "feed name must be 1 to 100 characters, got 0" },
-            { "FT1", Hex(Told(p => p.Digest = null)), "missing digest" },
-            { "FT1", Hex(Told(p => p.Digest.Hash = Bytes(31))), "hash must be 32 bytes, got 31" },
-            { "FT1", Hex(Told(p => p.Digest.Count = uint.MaxValue)), "item count must be at most 2147483647, got 4294967295" },
-            { "FT1", Hex(Told(p => p.Digest.Incarnation = -2)), "incarnation must be at least -1, got -2" },
-            { "FT1", Hex(Told(p => p.From = -1)), "from must not be negative, got -1" },
-            { "FT1", Hex(Told(p => p.Number = 1)), "invalid part number 1 of 1" },
-            { "FT1", Hex(Told(p => p.Count = 0)), "invalid part number 0 of 0" },
+            { "FT1", Hex(CreatePart(p => p.Feed = "")), "feed name must be 1 to 100 characters, got 0" },
+            { "FT1", Hex(CreatePart(p => p.Digest = null)), "missing digest" },
+            { "FT1", Hex(CreatePart(p => p.Digest.Hash = Bytes(31))), "hash must be 32 bytes, got 31" },
+            {
+                "FT1",
+                Hex(CreatePart(p => p.Digest.Count = uint.MaxValue)),
+                "item count must be at most 2147483647, got 4294967295"
+            },
+            { "FT1", Hex(CreatePart(p => p.Digest.Incarnation = -2)), "incarnation must be at least -1, got -2" },
+            { "FT1", Hex(CreatePart(p => p.From = -1)), "from must not be negative, got -1" },
+            { "FT1", Hex(CreatePart(p => p.Number = 1)), "invalid part number 1 of 1" },
+            { "FT1", Hex(CreatePart(p => p.Count = 0)), "invalid part number 0 of 0" },
             { "WI2", Hex(new Wire.HostReportPart { Host = Id }), "missing part" },
             { "WQ1", Hex(new Wire.HostReportRequest { Part = uint.MaxValue }), "invalid part number 4294967295" },
             { "FQ1", Hex(new Wire.FeedRequest { Feed = new string('x', 101) }), "got 101" },
@@ -126,12 +134,12 @@ public class HostileBytesTests : TestKit
 
     [Theory]
     [MemberData(nameof(Malformed))]
-    public void Malformed_message_is_rejected_with_a_reason(string manifest, string hex, string why)
+    public void Malformed_message_is_rejected_with_a_reason(string manifest, string hex, string reason)
     {
         var e = Assert.Throws<SerializationException>(() =>
             _serializer.FromBinary(Convert.FromHexString(hex), manifest)
         );
-        Assert.Contains(why, e.Message, StringComparison.Ordinal);
+        Assert.Contains(reason, e.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -163,28 +171,31 @@ public class HostileBytesTests : TestKit
     [Fact]
     public void Oversized_counts_and_lengths_are_rejected()
     {
-        Refused("CB1", [0x2A, 0xFF, 0xFF, 0xFF, 0xFF, 0x07]); // one held prefix of 2 GiB
+        AssertRejected("CB1", [0x2A, 0xFF, 0xFF, 0xFF, 0xFF, 0x07]); // one held prefix of 2 GiB
         // a million empty networks
-        Refused("CU1", [.. Enumerable.Repeat<byte[]>([0x1A, 0x00], 1_000_000).SelectMany(network => network)]);
-        var e = Refused("CU1", new byte[ClusterSerializer.MaxBytes + 1]);
+        AssertRejected("CU1", [.. Enumerable.Repeat<byte[]>([0x1A, 0x00], 1_000_000).SelectMany(network => network)]);
+        var e = AssertRejected("CU1", new byte[ClusterSerializer.MaxBytes + 1]);
         Assert.Contains("too large (2097153 bytes, limit 2097152)", e.Message, StringComparison.Ordinal);
-        Refused("CU1", [.. Enumerable.Repeat<byte>(0x0B, 10_000)]); // deeply nested groups
+        AssertRejected("CU1", [.. Enumerable.Repeat<byte>(0x0B, 10_000)]); // deeply nested groups
     }
 
     [Fact]
     public void Invalid_message_is_rejected_on_serialization()
     {
-        NotSent(new SurrenderRequest(default), "missing network ID");
-        NotSent(new BlockGranted(ClusterSamples.Network, default, 1), "missing address");
-        NotSent(new BlockGranted(ClusterSamples.Network, ClusterSamples.FullSpec.Subnets[0].Prefix, -1), "epoch must not be negative, got -1");
-        NotSent(
-            new CreateNetworkRequest(ClusterSamples.At, ClusterSamples.Network, ClusterSamples.LeastSpec, default),
+        AssertNotSerializable(new SurrenderRequest(default), "missing network ID");
+        AssertNotSerializable(new BlockGranted(ClusterSamples.Network, default, 1), "missing address");
+        AssertNotSerializable(
+            new BlockGranted(ClusterSamples.Network, ClusterSamples.FullSpec.Subnets[0].Prefix, -1),
+            "epoch must not be negative, got -1"
+        );
+        AssertNotSerializable(
+            new CreateNetworkRequest(ClusterSamples.At, ClusterSamples.Network, ClusterSamples.MinimalSpec, default),
             "failed to serialize"
         );
-        NotSent(
+        AssertNotSerializable(
             new NetworkGranted(
                 ClusterSamples.Network,
-                ClusterSamples.LeastSpec with
+                ClusterSamples.MinimalSpec with
                 {
                     Mode = 0,
                 },
@@ -197,10 +208,10 @@ public class HostileBytesTests : TestKit
             "a",
             new string('x', ClusterSerializer.MaxBytes)
         );
-        NotSent(
+        AssertNotSerializable(
             new NetworkGranted(
                 ClusterSamples.Network,
-                ClusterSamples.LeastSpec with
+                ClusterSamples.MinimalSpec with
                 {
                     Labels = labels,
                 },
@@ -220,19 +231,19 @@ public class HostileBytesTests : TestKit
         {
             var (manifest, bytes) = (_serializer.Manifest(message), _serializer.ToBinary(message));
             for (var length = 0; length < bytes.Length; length++)
-                Try(manifest, bytes[..length]);
+                AssertRejectedOrRoundTrips(manifest, bytes[..length]);
             for (var bit = 0; bit < bytes.Length * 8; bit++)
             {
                 var altered = (byte[])bytes.Clone();
                 altered[bit / 8] ^= (byte)(1 << (bit % 8));
-                Try(manifest, altered);
+                AssertRejectedOrRoundTrips(manifest, altered);
             }
         }
     }
 
     [Fact]
     public void Random_bytes_deserialize_or_throw_SerializationException() =>
-        Gen.Select(AnyManifest, Gen.Byte.Array[0, 200]).Sample(Try, iter: 20_000);
+        Gen.Select(AnyManifest, Gen.Byte.Array[0, 200]).Sample(AssertRejectedOrRoundTrips, iter: 20_000);
 
     [Fact]
     public void Spliced_bytes_deserialize_or_throw_SerializationException()
@@ -242,7 +253,10 @@ public class HostileBytesTests : TestKit
         var piece = Gen.Select(any, Gen.Int[0, 300], Gen.Int[0, 300])
             .Select((b, from, to) => b[Math.Min(Math.Min(from, to), b.Length)..Math.Min(Math.Max(from, to), b.Length)]);
         Gen.Select(AnyManifest, piece.Array[1, 4])
-            .Sample((manifest, pieces) => Try(manifest, [.. pieces.SelectMany(p => p)]), iter: 20_000);
+            .Sample(
+                (manifest, pieces) => AssertRejectedOrRoundTrips(manifest, [.. pieces.SelectMany(p => p)]),
+                iter: 20_000
+            );
     }
 
     [Fact]
@@ -263,7 +277,7 @@ public class HostileBytesTests : TestKit
         Gen.Int[0, ClusterSamples.Lines.Length - 1].Select(n => ClusterSamples.Lines[n].Split(' ')[0]);
 
     /// <summary>Asserts that the bytes are either rejected cleanly or yield a message that round-trips.</summary>
-    private void Try(string manifest, byte[] bytes)
+    private void AssertRejectedOrRoundTrips(string manifest, byte[] bytes)
     {
         object message;
         try
@@ -276,17 +290,20 @@ public class HostileBytesTests : TestKit
             return;
         }
 
-        var said = _serializer.ToBinary(message);
-        Assert.Equal(said, _serializer.ToBinary(_serializer.FromBinary(said, _serializer.Manifest(message))));
+        var serialized = _serializer.ToBinary(message);
+        Assert.Equal(
+            serialized,
+            _serializer.ToBinary(_serializer.FromBinary(serialized, _serializer.Manifest(message)))
+        );
     }
 
-    private SerializationException Refused(string manifest, byte[] bytes) =>
+    private SerializationException AssertRejected(string manifest, byte[] bytes) =>
         Assert.Throws<SerializationException>(() => _serializer.FromBinary(bytes, manifest));
 
-    private void NotSent(object message, string why)
+    private void AssertNotSerializable(object message, string reason)
     {
         var e = Assert.Throws<SerializationException>(() => _serializer.ToBinary(message));
-        Assert.Contains(why, e.Message, StringComparison.Ordinal);
+        Assert.Contains(reason, e.Message, StringComparison.Ordinal);
     }
 
     private static string Hex(IMessage message) => Convert.ToHexStringLower(message.ToByteArray());
@@ -298,7 +315,7 @@ public class HostileBytesTests : TestKit
 
     private static Wire.Stamp At() => new() { UnixMs = 1, Host = Id };
 
-    private static Wire.FeedPart Told(Action<Wire.FeedPart> change)
+    private static Wire.FeedPart CreatePart(Action<Wire.FeedPart> change)
     {
         var part = new Wire.FeedPart
         {
@@ -320,7 +337,7 @@ public class HostileBytesTests : TestKit
             Epoch = epoch,
         };
 
-    private static Wire.NetworkSpec Least() =>
+    private static Wire.NetworkSpec MinimalSpec() =>
         new()
         {
             Name = "n",
@@ -330,7 +347,7 @@ public class HostileBytesTests : TestKit
 
     private static string Spec(Action<Wire.NetworkSpec> change)
     {
-        var spec = Least();
+        var spec = MinimalSpec();
         change(spec);
         return Hex(new Wire.NetworkGranted { Network = Id, Spec = spec });
     }
@@ -347,7 +364,7 @@ public class HostileBytesTests : TestKit
                     new Wire.Network
                     {
                         Id = Id,
-                        Spec = Least(),
+                        Spec = MinimalSpec(),
                         Owners = { owners },
                     },
                 },

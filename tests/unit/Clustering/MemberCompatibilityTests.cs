@@ -16,17 +16,17 @@ public sealed class MemberCompatibilityTests
     [Fact]
     public void Member_with_the_same_protocol_as_older_members_is_compatible()
     {
-        Assert.Null(MemberCompatibility.FindMismatch(MemberFacts("me", Sqlite), []));
+        Assert.Null(MemberCompatibility.FindMismatch(CreateMember("me", Sqlite), []));
         Assert.Null(
             MemberCompatibility.FindMismatch(
-                MemberFacts("me", Sqlite),
-                [MemberFacts("one", Sqlite, MemberRoles.Registry), MemberFacts("two", Sqlite)]
+                CreateMember("me", Sqlite),
+                [CreateMember("one", Sqlite, MemberRoles.Registry), CreateMember("two", Sqlite)]
             )
         );
         Assert.Null(
             MemberCompatibility.FindMismatch(
-                MemberFacts("me", Postgres, MemberRoles.Registry),
-                [MemberFacts("one", Postgres, MemberRoles.Registry)]
+                CreateMember("me", Postgres, MemberRoles.Registry),
+                [CreateMember("one", Postgres, MemberRoles.Registry)]
             )
         );
     }
@@ -37,14 +37,14 @@ public sealed class MemberCompatibilityTests
     [InlineData("legacy-role-without-a-protocol")]
     public void Protocol_mismatch_is_rejected_and_names_both_protocols(string theirs)
     {
-        var why = MemberCompatibility.FindMismatch(
-            MemberFacts("me", Sqlite),
-            [MemberFacts("one", Sqlite), MemberFacts("10.0.0.9:4053", theirs)]
+        var reason = MemberCompatibility.FindMismatch(
+            CreateMember("me", Sqlite),
+            [CreateMember("one", Sqlite), CreateMember("10.0.0.9:4053", theirs)]
         );
-        Assert.Contains("'5-sqlite', but 10.0.0.9:4053", why, StringComparison.Ordinal);
+        Assert.Contains("'5-sqlite', but 10.0.0.9:4053", reason, StringComparison.Ordinal);
         Assert.Contains(
             theirs.StartsWith("speaks-", StringComparison.Ordinal) ? $"'{theirs[7..]}'" : "'none'",
-            why,
+            reason,
             StringComparison.Ordinal
         );
     }
@@ -53,27 +53,27 @@ public sealed class MemberCompatibilityTests
     public void Service_member_is_always_compatible() =>
         Assert.Null(
             MemberCompatibility.FindMismatch(
-                MemberFacts("me", Sqlite),
-                [MemberFacts("10.0.0.9:4053", MemberRoles.Service)]
+                CreateMember("me", Sqlite),
+                [CreateMember("10.0.0.9:4053", MemberRoles.Service)]
             )
         );
 
     [Fact]
     public void Second_SQLite_registry_is_rejected()
     {
-        var why = MemberCompatibility.FindMismatch(
-            MemberFacts("me", Sqlite, MemberRoles.Registry),
-            [MemberFacts("10.0.0.9:4053", Sqlite, MemberRoles.Registry)]
+        var reason = MemberCompatibility.FindMismatch(
+            CreateMember("me", Sqlite, MemberRoles.Registry),
+            [CreateMember("10.0.0.9:4053", Sqlite, MemberRoles.Registry)]
         );
-        Assert.Contains("10.0.0.9:4053 both have ipvland.cluster.registry = true", why, StringComparison.Ordinal);
+        Assert.Contains("10.0.0.9:4053 both have ipvland.cluster.registry = true", reason, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Incompatible_new_member_leaves_with_a_reason_without_affecting_the_older_member()
     {
         var ports = FreePort.Take(2);
-        await using var elder = new BareCluster(ports[0], ports[0], Akka.Configuration.Config.Empty, [Sqlite]);
-        await Eventually.True(() => elder.IsUpWith(1), "the first host forms a cluster", seconds: 60);
+        await using var older = new BareCluster(ports[0], ports[0], Akka.Configuration.Config.Empty, [Sqlite]);
+        await Eventually.True(() => older.IsUpWith(1), "the first host forms a cluster", seconds: 60);
         await using var newcomer = new BareCluster(ports[1], ports[0], Akka.Configuration.Config.Empty, [Postgres]);
 
         await Eventually.True(
@@ -89,11 +89,11 @@ public sealed class MemberCompatibilityTests
             seconds: 60
         );
         await Eventually.True(
-            () => elder.IsUpWith(1) && elder.Cluster.Members.Length == 1,
+            () => older.IsUpWith(1) && older.Cluster.Members.Length == 1,
             "the first host is the only member again",
             seconds: 60
         );
-        Assert.Equal(1, elder.Starts);
+        Assert.Equal(1, older.Starts);
     }
 
     /// <summary>This happens when the other members still send to the host's previous incarnation.</summary>
@@ -103,8 +103,15 @@ public sealed class MemberCompatibilityTests
         using var seed = new TcpListener(IPAddress.Loopback, 0);
         seed.Start();
         var ports = FreePort.Take(1);
-        var soon = Akka.Configuration.ConfigurationFactory.ParseString("ipvland.membership.join-patience = 1s");
-        await using var host = new BareCluster(ports[0], ((IPEndPoint)seed.LocalEndpoint).Port, soon, [Sqlite]);
+        var shortJoinTimeout = Akka.Configuration.ConfigurationFactory.ParseString(
+            "ipvland.membership.join-patience = 1s"
+        );
+        await using var host = new BareCluster(
+            ports[0],
+            ((IPEndPoint)seed.LocalEndpoint).Port,
+            shortJoinTimeout,
+            [Sqlite]
+        );
         await Eventually.True(
             () =>
                 host.Starts >= 2
@@ -121,18 +128,18 @@ public sealed class MemberCompatibilityTests
     [Fact]
     public void Registry_candidate_with_a_different_database_is_rejected()
     {
-        var elder = MemberFacts("10.0.0.9:4053", Postgres, MemberRoles.Registry, "store-7.1");
-        var why = MemberCompatibility.FindMismatch(
-            MemberFacts("me", Postgres, MemberRoles.Registry, "store-7.2"),
-            [elder]
+        var older = CreateMember("10.0.0.9:4053", Postgres, MemberRoles.Registry, "store-7.1");
+        var reason = MemberCompatibility.FindMismatch(
+            CreateMember("me", Postgres, MemberRoles.Registry, "store-7.2"),
+            [older]
         );
-        Assert.Contains("database 7.2 on this host, but to 7.1 on 10.0.0.9:4053", why, StringComparison.Ordinal);
+        Assert.Contains("database 7.2 on this host, but to 7.1 on 10.0.0.9:4053", reason, StringComparison.Ordinal);
         Assert.Null(
-            MemberCompatibility.FindMismatch(MemberFacts("me", Postgres, MemberRoles.Registry, "store-7.1"), [elder])
+            MemberCompatibility.FindMismatch(CreateMember("me", Postgres, MemberRoles.Registry, "store-7.1"), [older])
         );
         // The database identity is not known yet.
-        Assert.Null(MemberCompatibility.FindMismatch(MemberFacts("me", Postgres, MemberRoles.Registry), [elder]));
-        Assert.Null(MemberCompatibility.FindMismatch(MemberFacts("me", Postgres), [elder]));
+        Assert.Null(MemberCompatibility.FindMismatch(CreateMember("me", Postgres, MemberRoles.Registry), [older]));
+        Assert.Null(MemberCompatibility.FindMismatch(CreateMember("me", Postgres), [older]));
     }
 
     /// <summary>
@@ -145,17 +152,17 @@ public sealed class MemberCompatibilityTests
         var ports = FreePort.Take(2);
         var isDown = true;
         string[] roles = [Postgres, MemberRoles.Registry];
-        await using var elder = new BareCluster(ports[0], ports[0], Akka.Configuration.Config.Empty, roles, store: _ =>
+        await using var older = new BareCluster(ports[0], ports[0], Akka.Configuration.Config.Empty, roles, store: _ =>
             Task.FromResult("right")
         );
-        await Eventually.True(() => elder.IsUpWith(1), "the first host forms a cluster", seconds: 60);
+        await Eventually.True(() => older.IsUpWith(1), "the first host forms a cluster", seconds: 60);
         await using var newcomer = new BareCluster(
             ports[1],
             ports[0],
             Akka.Configuration.Config.Empty,
             roles,
-            store: patience =>
-                Volatile.Read(ref isDown) || patience.TotalSeconds < 10
+            store: timeout =>
+                Volatile.Read(ref isDown) || timeout.TotalSeconds < 10
                     ? Task.FromException<string>(new IOException("late"))
                     : Task.FromResult("wrong")
         );
@@ -165,17 +172,19 @@ public sealed class MemberCompatibilityTests
 
         await Eventually.True(
             () =>
-                newcomer.Cluster.Problem?.Contains("database wrong on this host, but to right", StringComparison.Ordinal)
-                == true,
+                newcomer.Cluster.Problem?.Contains(
+                    "database wrong on this host, but to right",
+                    StringComparison.Ordinal
+                ) == true,
             "the new host reports the mismatch",
             seconds: 60
         );
         await Eventually.True(
-            () => elder.IsUpWith(1) && elder.Cluster.Members.Length == 1,
+            () => older.IsUpWith(1) && older.Cluster.Members.Length == 1,
             "the first host is the only member again",
             seconds: 60
         );
     }
 
-    private static MemberCapabilities MemberFacts(string address, params string[] roles) => new(address, [.. roles]);
+    private static MemberCapabilities CreateMember(string address, params string[] roles) => new(address, [.. roles]);
 }

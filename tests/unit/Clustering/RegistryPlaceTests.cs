@@ -13,14 +13,14 @@ public class RegistryPlaceTests
     {
         var ports = FreePort.Take(2);
         string[] roles = [MemberRoles.ProtocolRole(MemberRoles.PostgresRegistry), MemberRoles.Registry];
-        await using var elder = new BareCluster(ports[1], ports[1], Akka.Configuration.Config.Empty, roles);
-        await Eventually.True(() => elder.IsUpWith(1), "the first host forms a cluster", seconds: 60);
+        await using var older = new BareCluster(ports[1], ports[1], Akka.Configuration.Config.Empty, roles);
+        await Eventually.True(() => older.IsUpWith(1), "the first host forms a cluster", seconds: 60);
         await using var newcomer = new BareCluster(ports[0], ports[1], Akka.Configuration.Config.Empty, roles);
 
-        foreach (var host in (BareCluster[])[elder, newcomer])
+        foreach (var host in (BareCluster[])[older, newcomer])
         {
             await Eventually.True(() => host.IsUpWith(2), "both are members", seconds: 60);
-            Assert.EndsWith($"127.0.0.1:{elder.Port}", host.Cluster.Registry, StringComparison.Ordinal);
+            Assert.EndsWith($"127.0.0.1:{older.Port}", host.Cluster.Registry, StringComparison.Ordinal);
         }
     }
 }

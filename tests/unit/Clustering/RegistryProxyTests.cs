@@ -22,7 +22,7 @@ public sealed class RegistryProxyTests : TestKit
         """
     );
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private readonly LateClock _clock = new();
     private readonly IActorRef _proxy;
 
@@ -30,22 +30,22 @@ public sealed class RegistryProxyTests : TestKit
         : base(Alone)
     {
         Akka.Cluster.Cluster.Get(Sys).Join(Akka.Cluster.Cluster.Get(Sys).SelfAddress);
-        _proxy = Sys.ActorOf(Props.Create(() => new RegistryProxyActor(_clock, Patience)));
+        _proxy = Sys.ActorOf(Props.Create(() => new RegistryProxyActor(_clock, WaitTimeout)));
     }
 
     [Fact]
     public void Expired_request_is_not_delivered_when_the_registry_starts()
     {
         _proxy.Tell(Removal('a'));
-        HasHeard();
-        _clock.Late = Patience;
+        WaitUntilProcessed();
+        _clock.Late = WaitTimeout;
         _proxy.Tell(Removal('b'));
 
         StartRegistry();
 
-        ExpectMsg(Removal('b'), Patience);
+        ExpectMsg(Removal('b'), WaitTimeout);
         _proxy.Tell(Removal('c'));
-        ExpectMsg(Removal('c'), Patience);
+        ExpectMsg(Removal('c'), WaitTimeout);
     }
 
     [Fact]
@@ -53,17 +53,17 @@ public sealed class RegistryProxyTests : TestKit
     {
         var registry = StartRegistry();
         _proxy.Tell(Removal('a'));
-        ExpectMsg(Removal('a'), Patience);
+        ExpectMsg(Removal('a'), WaitTimeout);
         Watch(registry);
         Sys.Stop(registry);
-        ExpectTerminated(registry, Patience);
+        ExpectTerminated(registry, WaitTimeout);
         ExpectNoMsg(TimeSpan.FromMilliseconds(200)); // let the proxy observe the termination too
 
         _proxy.Tell(Removal('b'));
-        HasHeard();
+        WaitUntilProcessed();
         StartRegistry();
 
-        ExpectMsg(Removal('b'), Patience);
+        ExpectMsg(Removal('b'), WaitTimeout);
     }
 
     private IActorRef StartRegistry()
@@ -72,7 +72,7 @@ public sealed class RegistryProxyTests : TestKit
         return Sys.ActorOf(Props.Create(() => new Manager(test)), ClusterSystem.RegistryPath.Split('/')[2]);
     }
 
-    private void HasHeard()
+    private void WaitUntilProcessed()
     {
         _proxy.Tell(new Identify(1));
         ExpectMsg<ActorIdentity>();

@@ -13,15 +13,15 @@ internal sealed class TestAuthority(string name)
         CertificateFactory.CreateAuthority(name, Now.AddYears(-3), Now.AddYears(3));
 
     /// <summary>Issues a certificate without a role, as earlier versions did.</summary>
-    public HostCredentials Host(string host = "h") => Signed(host, Now.AddHours(-1), Now.AddDays(1));
+    public HostCredentials Host(string host = "h") => Issue(host, Now.AddHours(-1), Now.AddDays(1));
 
-    public HostCredentials Of(CertificateRole role, string name, params string[] networks) =>
-        Signed(name, Now.AddHours(-1), Now.AddDays(1), PeerCertificate.RoleUri(role, networks));
+    public HostCredentials IssueForRole(CertificateRole role, string name, params string[] networks) =>
+        Issue(name, Now.AddHours(-1), Now.AddDays(1), PeerCertificate.RoleUri(role, networks));
 
-    public HostCredentials Expired(string host = "h") => Signed(host, Now.AddYears(-2), Now.AddDays(-1));
+    public HostCredentials Expired(string host = "h") => Issue(host, Now.AddYears(-2), Now.AddDays(-1));
 
-    public HostCredentials NotYet(string host = "h") => Signed(host, Now.AddDays(1), Now.AddDays(2));
+    public HostCredentials NotYetValid(string host = "h") => Issue(host, Now.AddDays(1), Now.AddDays(2));
 
-    private HostCredentials Signed(string name, DateTimeOffset from, DateTimeOffset to, Uri? role = null) =>
+    private HostCredentials Issue(string name, DateTimeOffset from, DateTimeOffset to, Uri? role = null) =>
         new(CertificateFactory.Issue(Certificate, name, role, from, to), [Certificate]);
 }

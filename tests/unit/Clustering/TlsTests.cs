@@ -20,7 +20,7 @@ namespace IpvlanActors.Tests.Unit.Clustering;
 /// </summary>
 public sealed class TlsTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private static readonly TestAuthority Ours = new("our CA");
     private static readonly TestAuthority Theirs = new("their CA");
     private readonly List<TlsHost> _hosts = [];
@@ -38,30 +38,30 @@ public sealed class TlsTests : IAsyncLifetime
     public async Task Hosts_with_the_same_CA_form_a_cluster_unaffected_by_invalid_connections()
     {
         var (one, two) = (Host(0, seed: 0, () => Ours.Host()), Host(1, seed: 0, () => Ours.Host()));
-        await Up(one, two);
+        await WaitForCluster(one, two);
 
-        await SeedProbe(one, "GET / HTTP/1.1\r\nHost: h1\r\n\r\n");
-        await SeedProbe(one, "\0\0\0\u0010junk that is no TLS record at all, and then some more of it");
-        await SeedProbe(one, Theirs.Host());
-        await SeedProbe(one, Ours.Expired());
-        await SeedProbe(one, Ours.NotYet());
-        await SeedProbe(one, credentials: null);
+        await AssertConnectionRejected(one, "GET / HTTP/1.1\r\nHost: h1\r\n\r\n");
+        await AssertConnectionRejected(one, "\0\0\0\u0010junk that is no TLS record at all, and then some more of it");
+        await AssertConnectionRejected(one, Theirs.Host());
+        await AssertConnectionRejected(one, Ours.Expired());
+        await AssertConnectionRejected(one, Ours.NotYetValid());
+        await AssertConnectionRejected(one, credentials: null);
 
         Assert.Equal(3, one.Refusals); // a client without a certificate is not counted
         Assert.Equal((1, 1), (one.Starts, two.Starts));
-        await Up(one, two);
+        await WaitForCluster(one, two);
     }
 
     [Theory]
     [InlineData("expired")]
     [InlineData("foreign")]
     [InlineData("client")]
-    public async Task Peer_with_an_invalid_certificate_is_rejected_without_a_restart_until_it_is_renewed(string what)
+    public async Task Peer_with_an_invalid_certificate_is_rejected_without_a_restart_until_it_is_renewed(string defect)
     {
-        var bad = Host(0, seed: 0, () => what switch
+        var bad = Host(0, seed: 0, () => defect switch
             {
                 "expired" => Ours.Expired(),
-                "client" => Ours.Of(CertificateRole.Client, "ci"),
+                "client" => Ours.IssueForRole(CertificateRole.Client, "ci"),
                 _ => Theirs.Host(),
             });
         await Eventually.True(() => bad.IsUpWith(1), "the untrusted host forms its own cluster", seconds: 60);
@@ -79,7 +79,7 @@ public sealed class TlsTests : IAsyncLifetime
         await bad.DisposeAsync();
         _hosts.Remove(bad);
         var renewed = Host(0, seed: 0, () => Ours.Host());
-        await Up(renewed, good);
+        await WaitForCluster(renewed, good);
         Assert.Equal(1, good.Starts);
     }
 
@@ -89,16 +89,16 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData(CertificateRole.Admin)]
     public async Task Peer_without_a_host_certificate_cannot_join(CertificateRole role)
     {
-        var good = Host(0, seed: 0, () => Ours.Of(CertificateRole.Host, "h1"));
+        var good = Host(0, seed: 0, () => Ours.IssueForRole(CertificateRole.Host, "h1"));
         await Eventually.True(() => good.IsUpWith(1), "the trusted host forms a cluster", seconds: 60);
-        var bad = Host(1, seed: 0, () => Ours.Of(role, "ci"));
+        var bad = Host(1, seed: 0, () => Ours.IssueForRole(role, "ci"));
         await Task.Delay(TimeSpan.FromSeconds(5));
         Assert.DoesNotContain(good.Cluster.Members, m => !m.IsSelf);
         Assert.False(bad.IsUpWith(2));
 
         await bad.DisposeAsync();
         _hosts.Remove(bad);
-        await Up(good, Host(1, seed: 0, () => Ours.Of(CertificateRole.Host, "h2")));
+        await WaitForCluster(good, Host(1, seed: 0, () => Ours.IssueForRole(CertificateRole.Host, "h2")));
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public sealed class TlsTests : IAsyncLifetime
         );
         Volatile.Write(ref renewed, true);
 
-        await Up(one, two);
+        await WaitForCluster(one, two);
         Assert.Null(two.Cluster.Problem);
     }
 
@@ -128,25 +128,25 @@ public sealed class TlsTests : IAsyncLifetime
         return host;
     }
 
-    private static Task Up(TlsHost one, TlsHost two) =>
+    private static Task WaitForCluster(TlsHost one, TlsHost two) =>
         Eventually.True(() => one.IsUpWith(2) && two.IsUpWith(2), "both are up and see each other", seconds: 60);
 
     /// <summary>Sends plaintext and asserts that the host closes the connection.</summary>
-    private static async Task SeedProbe(TlsHost host, string bytes)
+    private static async Task AssertConnectionRejected(TlsHost host, string bytes)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync("127.0.0.1", host.Port).WaitAsync(Patience);
-        await client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(bytes)).AsTask().WaitAsync(Patience);
-        await HungUp(client.GetStream());
+        await client.ConnectAsync("127.0.0.1", host.Port).WaitAsync(WaitTimeout);
+        await client.GetStream().WriteAsync(Encoding.Latin1.GetBytes(bytes)).AsTask().WaitAsync(WaitTimeout);
+        await WaitForClose(client.GetStream());
     }
 
     /// <summary>
     /// Presents the credentials without validating the server, and asserts that the host closes the connection.
     /// </summary>
-    private static async Task SeedProbe(TlsHost host, HostCredentials? credentials)
+    private static async Task AssertConnectionRejected(TlsHost host, HostCredentials? credentials)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync("127.0.0.1", host.Port).WaitAsync(Patience);
+        await client.ConnectAsync("127.0.0.1", host.Port).WaitAsync(WaitTimeout);
 #pragma warning disable CA5359 // this test client accepts any server certificate
         await using var stream = new SslStream(client.GetStream(), leaveInnerStreamOpen: false, (_, _, _, _) => true);
 #pragma warning restore CA5359
@@ -160,22 +160,22 @@ public sealed class TlsTests : IAsyncLifetime
                         ClientCertificates = credentials is null ? null : [credentials.Certificate],
                     }
                 )
-                .WaitAsync(Patience);
+                .WaitAsync(WaitTimeout);
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
             return; // rejected during the handshake
         }
 
-        await HungUp(stream);
+        await WaitForClose(stream);
     }
 
-    private static async Task HungUp(Stream stream)
+    private static async Task WaitForClose(Stream stream)
     {
         var buffer = new byte[1024];
         try
         {
-            while (await stream.ReadAsync(buffer).AsTask().WaitAsync(Patience) > 0) { }
+            while (await stream.ReadAsync(buffer).AsTask().WaitAsync(WaitTimeout) > 0) { }
         }
         catch (IOException)
         {

@@ -23,9 +23,9 @@ public sealed class AddTests : IAsyncLifetime
         _cni.Host.Container("c1");
         var before = _cni.Host.Kernel.ToString();
 
-        var result = await _cni.Added(conf, "c1");
+        var result = await _cni.AddOrThrow(conf, "c1");
 
-        var old = version.StartsWith('0');
+        var isLegacyVersion = version.StartsWith('0');
         Assert.Equal(version, (string)result["cniVersion"]!);
         var link = Assert.Single(result["interfaces"]!.AsArray())!;
         Assert.Equal(("eth0", "/run/netns/c1"), ((string)link["name"]!, (string)link["sandbox"]!));
@@ -33,29 +33,29 @@ public sealed class AddTests : IAsyncLifetime
         Assert.Equal(version == "1.1.0" ? 1500 : null, (int?)link["mtu"]);
         var ip = Assert.Single(result["ips"]!.AsArray())!;
         Assert.Equal(
-            (0, "10.1.0.2/16", "10.1.0.1", old ? "4" : null),
+            (0, "10.1.0.2/16", "10.1.0.1", isLegacyVersion ? "4" : null),
             ((int)ip["interface"]!, (string)ip["address"]!, (string)ip["gateway"]!, (string?)ip["version"])
         );
         Assert.Equal("""[{"dst":"0.0.0.0/0","gw":"10.1.0.1"}]""", result["routes"]!.ToJsonString());
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
 
         if (version != "0.3.1")
-            Assert.Equal(new CniRan(0, ""), await _cni.Check(conf, result, "c1"));
-        Assert.Equal(new CniRan(0, ""), await _cni.Delete(conf, "c1"));
-        Assert.Equal(new CniRan(0, ""), await _cni.Delete(conf, "c1"));
+            Assert.Equal(new CniRunResult(0, ""), await _cni.Check(conf, result, "c1"));
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Delete(conf, "c1"));
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Delete(conf, "c1"));
         Assert.Empty(_cni.Node.View.Endpoints);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
         Assert.Equal(before, _cni.Host.Kernel.ToString());
     }
 
     [Fact]
     public async Task DEL_succeeds_for_an_unknown_attachment_or_without_a_namespace()
     {
-        Assert.Equal(new CniRan(0, ""), await _cni.Delete(_cni.Conf(), "c9"));
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Delete(_cni.Conf(), "c9"));
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(), "c1");
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
         Assert.Equal(
-            new CniRan(0, ""),
+            new CniRunResult(0, ""),
             await CniNode.Run(
                 new()
                 {
@@ -73,18 +73,18 @@ public sealed class AddTests : IAsyncLifetime
     public async Task Without_master_the_parent_is_the_link_of_the_default_route()
     {
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(keys: ("master", null)), "c1");
+        await _cni.AddOrThrow(_cni.Conf(keys: ("master", null)), "c1");
         Assert.Equal("eth0", Assert.Single(_cni.Node.View.Networks).Value.Parent!.Name.Value);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
     public async Task VLAN_master_is_created_on_demand()
     {
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(keys: ("master", "eth0.10")), "c1");
+        await _cni.AddOrThrow(_cni.Conf(keys: ("master", "eth0.10")), "c1");
         Assert.True(Assert.Single(_cni.Node.View.Networks).Value.OwnsParent);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Theory]
@@ -99,38 +99,38 @@ public sealed class AddTests : IAsyncLifetime
                 ("mode", mode),
                 ("flag", "private"),
                 ("mtu", 1400),
-                ("ipam", CniNode.Object("""{"subnets":["10.1.0.0/16","2001:db8:1::/64"]}""")),
+                ("ipam", CniNode.ParseObject("""{"subnets":["10.1.0.0/16","2001:db8:1::/64"]}""")),
             ]
         );
-        var result = await _cni.Added(conf, "c1");
+        var result = await _cni.AddOrThrow(conf, "c1");
         Assert.Equal("""[{"dst":"0.0.0.0/0"},{"dst":"::/0"}]""", result["routes"]!.ToJsonString());
         Assert.Equal(["10.1.0.2/16", "2001:db8:1::2/64"], result["ips"]!.AsArray().Select(i => (string)i!["address"]!));
         Assert.All(result["ips"]!.AsArray(), i => Assert.Null(i!["gateway"]));
         Assert.Equal(1400, (int)result["interfaces"]![0]!["mtu"]!);
         Assert.Contains("private", _cni.Host.Kernel.ToString(), StringComparison.Ordinal);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
     public async Task Configured_routes_replace_the_network_routes()
     {
         _cni.Host.Container("c1");
-        var ipam = CniNode.Object(
+        var ipam = CniNode.ParseObject(
             """{"type":"ipvland","ranges":[[{"subnet":"10.1.0.0/16","gateway":"10.1.0.254","rangeStart":"10.1.4.0","rangeEnd":"10.1.4.255"}]],"routes":[{"dst":"10.9.0.0/16"},{"dst":"10.8.0.0/16","gw":"10.1.0.7"}]}"""
         );
         var conf = _cni.Conf(keys: ("ipam", ipam));
-        var result = await _cni.Added(conf, "c1");
+        var result = await _cni.AddOrThrow(conf, "c1");
         Assert.Equal(
             """[{"dst":"10.9.0.0/16","gw":"10.1.0.254"},{"dst":"10.8.0.0/16","gw":"10.1.0.7"}]""",
             result["routes"]!.ToJsonString()
         );
         Assert.StartsWith("10.1.4.", (string)result["ips"]![0]!["address"]!, StringComparison.Ordinal);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
 
-        await _cni.Down();
-        await _cni.Up();
-        await _cni.Node.Agrees();
-        Assert.Equal(new CniRan(0, ""), await _cni.Check(conf, result, "c1"));
+        await _cni.KillNode();
+        await _cni.StartNode();
+        await _cni.Node.WaitUntilConsistent();
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Check(conf, result, "c1"));
     }
 
     [Theory]
@@ -140,10 +140,10 @@ public sealed class AddTests : IAsyncLifetime
     public async Task Interface_gets_one_address_per_range_set(string args, string addresses)
     {
         _cni.Host.Container("c1");
-        var ipam = CniNode.Object(
+        var ipam = CniNode.ParseObject(
             """{"subnet":"10.1.0.0/16","ranges":[[{"subnet":"10.2.0.0/16"}],[{"subnet":"2001:db8:1::/64"}]]}"""
         );
-        var result = await _cni.Added(_cni.Conf(keys: ("ipam", ipam)), "c1", args);
+        var result = await _cni.AddOrThrow(_cni.Conf(keys: ("ipam", ipam)), "c1", args);
         Assert.Equal(addresses.Split(' '), result["ips"]!.AsArray().Select(i => (string)i!["address"]!));
         Assert.Equal(
             addresses
@@ -155,7 +155,7 @@ public sealed class AddTests : IAsyncLifetime
                 ),
             result["ips"]!.AsArray().Select(i => (string)i!["gateway"]!)
         );
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Theory]
@@ -164,12 +164,12 @@ public sealed class AddTests : IAsyncLifetime
     public async Task Range_set_with_several_subnets_contributes_one_address(string args, string addresses)
     {
         _cni.Host.Container("c1");
-        var ipam = CniNode.Object(
+        var ipam = CniNode.ParseObject(
             """{"ranges":[[{"subnet":"10.1.0.0/16"}],[{"subnet":"10.2.0.0/16"},{"subnet":"10.3.0.0/16"}],[{"subnet":"10.5.0.0/16"},{"subnet":"10.6.0.0/16"}]]}"""
         );
-        var result = await _cni.Added(_cni.Conf(keys: ("ipam", ipam)), "c1", args);
+        var result = await _cni.AddOrThrow(_cni.Conf(keys: ("ipam", ipam)), "c1", args);
         Assert.Equal(addresses.Split(' '), result["ips"]!.AsArray().Select(i => (string)i!["address"]!));
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -179,11 +179,11 @@ public sealed class AddTests : IAsyncLifetime
         var conf = _cni.Conf(
             keys:
             [
-                ("ipam", CniNode.Object("""{"subnets":["10.1.0.0/16","2001:db8:1::/64"]}""")),
-                ("runtimeConfig", CniNode.Object("""{"ips":["10.1.0.9/16","10.1.0.8/16"]}""")),
+                ("ipam", CniNode.ParseObject("""{"subnets":["10.1.0.0/16","2001:db8:1::/64"]}""")),
+                ("runtimeConfig", CniNode.ParseObject("""{"ips":["10.1.0.9/16","10.1.0.8/16"]}""")),
             ]
         );
-        var result = await _cni.Added(conf, "c1");
+        var result = await _cni.AddOrThrow(conf, "c1");
         Assert.Equal(
             ["10.1.0.9/16", "10.1.0.8/16", "2001:db8:1::2/64"],
             result["ips"]!.AsArray().Select(i => (string)i!["address"]!)
@@ -192,13 +192,13 @@ public sealed class AddTests : IAsyncLifetime
             """[{"dst":"0.0.0.0/0","gw":"10.1.0.1"},{"dst":"::/0","gw":"2001:db8:1::1"}]""",
             result["routes"]!.ToJsonString()
         );
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
         _cni.Host.Container("c2");
         Assert.Contains(
             "Address already in use: 10.1.0.8",
             (
                 await _cni.Add(
-                    _cni.Conf(keys: ("ipam", CniNode.Object("""{"subnets":["10.1.0.0/16","2001:db8:1::/64"]}"""))),
+                    _cni.Conf(keys: ("ipam", CniNode.ParseObject("""{"subnets":["10.1.0.0/16","2001:db8:1::/64"]}"""))),
                     "c2",
                     "IP=10.1.0.7,10.1.0.8"
                 )
@@ -214,7 +214,7 @@ public sealed class AddTests : IAsyncLifetime
     public async Task A_second_ADD_is_an_error_and_changes_nothing()
     {
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(), "c1");
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
         var (kernel, events) = (_cni.Host.Kernel.ToString(), _cni.Node.View.Events);
         var (code, text) = (await _cni.Add(_cni.Conf(), "c1")).Error();
         Assert.Equal(100, code);
@@ -226,9 +226,9 @@ public sealed class AddTests : IAsyncLifetime
     public async Task Container_can_have_several_interfaces_with_distinct_addresses()
     {
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(), "c1");
-        var second = await _cni.Added(
-            _cni.Conf(keys: ("ipam", CniNode.Object("""{"routes":[]}"""))),
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
+        var second = await _cni.AddOrThrow(
+            _cni.Conf(keys: ("ipam", CniNode.ParseObject("""{"routes":[]}"""))),
             "c1",
             ifName: "net1.5"
         );
@@ -243,14 +243,14 @@ public sealed class AddTests : IAsyncLifetime
     public async Task ADD_fails_without_side_effects_when_the_interface_name_is_taken()
     {
         _cni.Host.Container("c1");
-        var other = _cni.Conf(keys: [("name", "other"), ("ipam", CniNode.Object("""{"subnet":"10.2.0.0/16"}"""))]);
-        await _cni.Added(other, "c1");
+        var other = _cni.Conf(keys: [("name", "other"), ("ipam", CniNode.ParseObject("""{"subnet":"10.2.0.0/16"}"""))]);
+        await _cni.AddOrThrow(other, "c1");
         var before = _cni.Host.Kernel.ToString();
         var (code, text) = (await _cni.Add(_cni.Conf(), "c1")).Error();
         Assert.Equal(100, code);
         Assert.Contains("eth0", text, StringComparison.Ordinal);
         Assert.Single(_cni.Node.View.Endpoints);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
         Assert.Equal(before, _cni.Host.Kernel.ToString());
         // The DEL that follows the failed ADD affects only its own network.
         await _cni.Delete(_cni.Conf(), "c1");
@@ -263,11 +263,13 @@ public sealed class AddTests : IAsyncLifetime
     [InlineData("", """{"runtimeConfig":{"ips":["10.1.0.9/16"]}}""", "10.1.0.9/16")]
     [InlineData("", """{"args":{"cni":{"ips":["10.1.0.9"]}}}""", "10.1.0.9/16")]
     [InlineData("IP=10.1.0.9", """{"runtimeConfig":{"ips":["10.1.0.9"]}}""", "10.1.0.9/16")]
-    public async Task ADD_assigns_a_requested_address(string args, string more, string address)
+    public async Task ADD_assigns_a_requested_address(string args, string extraConfig, string address)
     {
         _cni.Host.Container("c1");
-        var conf = _cni.Conf(keys: more.Length == 0 ? [] : [.. CniNode.Object(more).Select(p => (p.Key, p.Value))]);
-        Assert.Equal(address, (string)(await _cni.Added(conf, "c1", args))["ips"]![0]!["address"]!);
+        var conf = _cni.Conf(
+            keys: extraConfig.Length == 0 ? [] : [.. CniNode.ParseObject(extraConfig).Select(p => (p.Key, p.Value))]
+        );
+        Assert.Equal(address, (string)(await _cni.AddOrThrow(conf, "c1", args))["ips"]![0]!["address"]!);
     }
 
     [Fact]
@@ -276,13 +278,13 @@ public sealed class AddTests : IAsyncLifetime
         _cni.Host.Container("c1");
         const string Ranges =
             """{"ranges":[[{"subnet":"10.1.0.0/16"},{"subnet":"10.2.0.0/16"}],[{"subnet":"2001:db8:1::/64"}]]}""";
-        var result = await _cni.Added(
-            _cni.Conf(keys: ("ipam", CniNode.Object(Ranges))),
+        var result = await _cni.AddOrThrow(
+            _cni.Conf(keys: ("ipam", CniNode.ParseObject(Ranges))),
             "c1",
             "IP=10.2.0.9,2001:db8:1::9"
         );
         Assert.Equal(["10.2.0.9/16", "2001:db8:1::9/64"], result["ips"]!.AsArray().Select(i => (string)i!["address"]!));
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Theory]
@@ -312,8 +314,8 @@ public sealed class AddTests : IAsyncLifetime
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
-        await _cni.Added(_cni.Conf(), "c1");
-        await _cni.Node.Agrees();
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
+        await _cni.Node.WaitUntilConsistent();
         var before = (_cni.Host.Kernel.ToString(), _cni.Node.View.Events);
         var error = (await _cni.Add(_cni.Conf(), "c2", args)).Error();
         Assert.Equal(code, error.Code);
@@ -328,7 +330,7 @@ public sealed class AddTests : IAsyncLifetime
         var conf = _cni.Conf(
             keys: (
                 "prevResult",
-                CniNode.Object(
+                CniNode.ParseObject(
                     """
                     {"cniVersion":"1.1.0","interfaces":[{"name":"lo","sandbox":"/run/netns/c1"}],"ips":[{"address":"127.0.0.1/8","interface":0}],
                      "routes":[{"dst":"127.0.0.0/8"}],"dns":{"nameservers":["10.0.0.53"]}}
@@ -336,7 +338,7 @@ public sealed class AddTests : IAsyncLifetime
                 )
             )
         );
-        var result = await _cni.Added(conf, "c1");
+        var result = await _cni.AddOrThrow(conf, "c1");
         Assert.Equal(["lo", "eth0"], result["interfaces"]!.AsArray().Select(i => (string)i!["name"]!));
         Assert.Equal(
             [("127.0.0.1/8", 0), ("10.1.0.2/16", 1)],
@@ -344,14 +346,14 @@ public sealed class AddTests : IAsyncLifetime
         );
         Assert.Equal(2, result["routes"]!.AsArray().Count);
         Assert.Equal("""{"nameservers":["10.0.0.53"]}""", result["dns"]!.ToJsonString());
-        Assert.Equal(new CniRan(0, ""), await _cni.Check(conf, result, "c1"));
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Check(conf, result, "c1"));
     }
 
     [Fact]
     public async Task ADD_with_a_malformed_prevResult_fails_without_creating_an_endpoint()
     {
         _cni.Host.Container("c1");
-        var conf = _cni.Conf(keys: ("prevResult", CniNode.Object("""{"cniVersion":"1.1.0","interfaces":"lo"}""")));
+        var conf = _cni.Conf(keys: ("prevResult", CniNode.ParseObject("""{"cniVersion":"1.1.0","interfaces":"lo"}""")));
         Assert.Equal((7, "interfaces: must be a list"), (await _cni.Add(conf, "c1")).Error());
         Assert.Empty(_cni.Node.View.Endpoints);
     }
@@ -367,7 +369,7 @@ public sealed class AddTests : IAsyncLifetime
                 ("ipam", null),
                 (
                     "prevResult",
-                    CniNode.Object(
+                    CniNode.ParseObject(
                         """
                         {"cniVersion":"1.1.0","interfaces":[{"name":"eth0"}],"ips":[{"address":"10.1.2.2/24","gateway":"10.1.2.1","interface":0}]}
                         """
@@ -375,13 +377,13 @@ public sealed class AddTests : IAsyncLifetime
                 ),
             ]
         );
-        var result = await _cni.Added(conf, "c1");
+        var result = await _cni.AddOrThrow(conf, "c1");
         Assert.Equal("/run/netns/c1", (string)Assert.Single(result["interfaces"]!.AsArray())!["sandbox"]!);
         Assert.Equal("10.1.2.2/24", (string)Assert.Single(result["ips"]!.AsArray())!["address"]!);
         Assert.Equal("eth0", Assert.Single(_cni.Node.View.Networks).Value.Parent!.Name.Value);
-        Assert.Equal(new CniRan(0, ""), await _cni.Delete(conf, "c1"));
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Delete(conf, "c1"));
 
-        conf["prevResult"]!["interfaces"]!.AsArray().Add(CniNode.Object("""{"name":"eth1"}"""));
+        conf["prevResult"]!["interfaces"]!.AsArray().Add(CniNode.ParseObject("""{"name":"eth1"}"""));
         Assert.Equal(7, (await _cni.Add(conf, "c1")).Error().Code);
     }
 
@@ -389,10 +391,10 @@ public sealed class AddTests : IAsyncLifetime
     public async Task ADD_returns_the_configured_DNS_settings()
     {
         _cni.Host.Container("c1");
-        var dns = CniNode.Object("""{"nameservers":["10.0.0.53"],"search":["pods.local"]}""");
+        var dns = CniNode.ParseObject("""{"nameservers":["10.0.0.53"],"search":["pods.local"]}""");
         Assert.Equal(
             dns.ToJsonString(),
-            (await _cni.Added(_cni.Conf(keys: ("dns", dns)), "c1"))["dns"]!.ToJsonString()
+            (await _cni.AddOrThrow(_cni.Conf(keys: ("dns", dns)), "c1"))["dns"]!.ToJsonString()
         );
     }
 }

@@ -26,8 +26,8 @@ public sealed class BandwidthTests : IAsyncLifetime
     public async Task ADD_applies_the_bandwidth_limits_requested_by_the_runtime(string bandwidth, string? limits)
     {
         _cni.Host.Container("c1");
-        var conf = _cni.Conf(keys: ("runtimeConfig", CniNode.Object($$"""{"bandwidth":{{bandwidth}}}""")));
-        var result = await _cni.Added(conf, "c1");
+        var conf = _cni.Conf(keys: ("runtimeConfig", CniNode.ParseObject($$"""{"bandwidth":{{bandwidth}}}""")));
+        var result = await _cni.AddOrThrow(conf, "c1");
         Assert.Equal(limits, Assert.Single(_cni.Node.View.Endpoints).Value.Bandwidth?.ToString());
         Assert.Equal(0, (await _cni.Check(conf, result, "c1")).Exit);
         if (limits is null)
@@ -48,14 +48,14 @@ public sealed class BandwidthTests : IAsyncLifetime
     )
     {
         _cni.Host.Container("c1");
-        var (told, words) = (
+        var (actualCode, message) = (
             await _cni.Add(
-                _cni.Conf(keys: ("runtimeConfig", CniNode.Object($$"""{"bandwidth":{{bandwidth}}}"""))),
+                _cni.Conf(keys: ("runtimeConfig", CniNode.ParseObject($$"""{"bandwidth":{{bandwidth}}}"""))),
                 "c1"
             )
         ).Error();
-        Assert.Equal(code, told);
-        Assert.Contains(text, words, StringComparison.Ordinal);
+        Assert.Equal(code, actualCode);
+        Assert.Contains(text, message, StringComparison.Ordinal);
         Assert.Empty(_cni.Node.View.Endpoints);
     }
 }

@@ -30,29 +30,29 @@ internal sealed class CniNode : IAsyncDisposable
     public string Socket { get; }
 
     /// <summary>The directory passed as CNI_PATH.</summary>
-    public string Plugins => _folder;
+    public string PluginDirectory => _folder;
 
-    public string Notes => Socket + ".removed";
+    public string PendingRemovalsDirectory => Socket + ".removed";
 
     public static async Task<CniNode> Start()
     {
         var node = new CniNode();
-        await node.Up();
+        await node.StartNode();
         return node;
     }
 
-    public async Task Up()
+    public async Task StartNode()
     {
         Node = await Host.Start();
         var settings = DaemonSettings.Read(HoconFiles.Load(null, new Dictionary<string, string>()), _folder, Socket);
-        var removals = new IpvlanActors.Daemon.Cni.DeferredCniRemovals(Socket, Node.Behind.Commands);
+        var removals = new IpvlanActors.Daemon.Cni.DeferredCniRemovals(Socket, Node.DaemonNode.Commands);
         await removals.Apply();
-        _api = await ApiServer.Start(new(Node.Behind, settings, Stopwatch.GetTimestamp(), DateTimeOffset.UtcNow));
+        _api = await ApiServer.Start(new(Node.DaemonNode, settings, Stopwatch.GetTimestamp(), DateTimeOffset.UtcNow));
         await removals.Apply();
     }
 
     /// <summary>Simulates kill -9: unjournaled state is lost, while containers and kernel state remain.</summary>
-    public async Task Down()
+    public async Task KillNode()
     {
         if (_api is not null)
             await _api.DisposeAsync();
@@ -84,26 +84,30 @@ internal sealed class CniNode : IAsyncDisposable
         return conf;
     }
 
-    public static JsonObject Object(string json) => JsonNode.Parse(json)!.AsObject();
+    public static JsonObject ParseObject(string json) => JsonNode.Parse(json)!.AsObject();
 
-    public Task<CniRan> Add(JsonObject conf, string container, string args = "", string ifName = "eth0") =>
+    public Task<CniRunResult> Add(JsonObject conf, string container, string args = "", string ifName = "eth0") =>
         Run("ADD", conf, container, args, ifName);
 
     /// <summary>Runs ADD and returns its result. Throws if it fails.</summary>
-    public async Task<JsonNode> Added(JsonObject conf, string container, string args = "", string ifName = "eth0") =>
-        (await Add(conf, container, args, ifName)).Result();
+    public async Task<JsonNode> AddOrThrow(
+        JsonObject conf,
+        string container,
+        string args = "",
+        string ifName = "eth0"
+    ) => (await Add(conf, container, args, ifName)).Result();
 
-    public Task<CniRan> Delete(JsonObject conf, string container, string ifName = "eth0") =>
+    public Task<CniRunResult> Delete(JsonObject conf, string container, string ifName = "eth0") =>
         Run("DEL", conf, container, "", ifName);
 
-    public Task<CniRan> Check(JsonObject conf, JsonNode result, string container, string ifName = "eth0")
+    public Task<CniRunResult> Check(JsonObject conf, JsonNode result, string container, string ifName = "eth0")
     {
-        var with = conf.DeepClone().AsObject();
-        with["prevResult"] = result.DeepClone();
-        return Run("CHECK", with, container, "", ifName);
+        var checkConfig = conf.DeepClone().AsObject();
+        checkConfig["prevResult"] = result.DeepClone();
+        return Run("CHECK", checkConfig, container, "", ifName);
     }
 
-    public Task<CniRan> Run(
+    public Task<CniRunResult> Run(
         string command,
         JsonObject conf,
         string container = "",
@@ -118,24 +122,24 @@ internal sealed class CniNode : IAsyncDisposable
                 ["CNI_NETNS"] = container.Length > 0 ? $"/run/netns/{container}" : "",
                 ["CNI_IFNAME"] = container.Length > 0 ? ifName : "",
                 ["CNI_ARGS"] = args,
-                ["CNI_PATH"] = Plugins,
+                ["CNI_PATH"] = PluginDirectory,
             },
             conf.ToJsonString()
         );
 
     /// <summary>Runs the plugin on a dedicated thread, because it blocks while waiting for the node.</summary>
-    public static Task<CniRan> Run(Dictionary<string, string> variables, string input) =>
+    public static Task<CniRunResult> Run(Dictionary<string, string> variables, string input) =>
         Task.Factory.StartNew(
             () =>
             {
                 using var output = new MemoryStream();
-                var around = new CniEnvironment(
+                var environment = new CniEnvironment(
                     new MemoryStream(Encoding.UTF8.GetBytes(input)),
                     output,
                     variables.GetValueOrDefault
                 );
-                var code = Plugin.Run(around);
-                return new CniRan(code, Encoding.UTF8.GetString(output.ToArray()));
+                var code = Plugin.Run(environment);
+                return new CniRunResult(code, Encoding.UTF8.GetString(output.ToArray()));
             },
             CancellationToken.None,
             TaskCreationOptions.LongRunning,
@@ -144,29 +148,30 @@ internal sealed class CniNode : IAsyncDisposable
 
     /// <summary>Installs a shell IPAM plugin that logs each call and then runs the script.</summary>
     /// <param name="script">Shell code that can read $CNI_COMMAND and the configuration in $conf.</param>
-    public void Install(string name, string script)
+    public void InstallPlugin(string name, string script)
     {
-        var file = Path.Combine(Plugins, name);
+        var file = Path.Combine(PluginDirectory, name);
         File.WriteAllText(
             file,
-            $"#!/bin/sh\nconf=$(cat)\necho \"$CNI_COMMAND $CNI_CONTAINERID\" >> {Plugins}/{name}.log\n{script}\n"
+            "#!/bin/sh\nconf=$(cat)\necho \"$CNI_COMMAND $CNI_CONTAINERID\" >> "
+                + $"{PluginDirectory}/{name}.log\n{script}\n"
         );
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
-    public string[] AskedOf(string plugin) =>
-        File.Exists($"{Plugins}/{plugin}.log") ? File.ReadAllLines($"{Plugins}/{plugin}.log") : [];
+    public string[] GetPluginCalls(string plugin) =>
+        File.Exists($"{PluginDirectory}/{plugin}.log") ? File.ReadAllLines($"{PluginDirectory}/{plugin}.log") : [];
 
     public async ValueTask DisposeAsync()
     {
-        await Down();
+        await KillNode();
         await Host.DisposeAsync();
         Directory.Delete(_folder, recursive: true);
     }
 }
 
 /// <summary>The plugin's exit code and output.</summary>
-internal sealed record CniRan(int Exit, string Out)
+internal sealed record CniRunResult(int Exit, string Out)
 {
     public JsonNode Result() =>
         Exit == 0 && Out.Length > 0 ? JsonNode.Parse(Out)! : throw new InvalidOperationException(ToString());

@@ -43,7 +43,7 @@ public class ContractTests
         string ifName,
         int code,
         string text
-    ) => await Fails(command, container, netns, ifName, Conf, code, text);
+    ) => await AssertFails(command, container, netns, ifName, Conf, code, text);
 
     [Theory]
     [InlineData("", 6, "is not valid JSON")]
@@ -150,7 +150,7 @@ public class ContractTests
     )]
     [InlineData("""{"cniVersion":"1.0.0","name":"n","ipam":{"type":"../x"}}""", 7, "must be a plugin name, not a path")]
     public async Task Invalid_configuration_fails_with_the_expected_error(string conf, int code, string text) =>
-        await Fails("ADD", "c1", "/x", "eth0", conf, code, text);
+        await AssertFails("ADD", "c1", "/x", "eth0", conf, code, text);
 
     [Theory]
     [InlineData("pods", "eth0", "c1", "cni.eth0.c1")]
@@ -182,7 +182,7 @@ public class ContractTests
             },
             conf.ToJsonString()
         );
-        Assert.Equal($"DELETE /v1/endpoints/{endpoint}?network=pods", Assert.Single(node.Asked).Request);
+        Assert.Equal($"DELETE /v1/endpoints/{endpoint}?network=pods", Assert.Single(node.Requests).Request);
     }
 
     [Theory]
@@ -192,7 +192,7 @@ public class ContractTests
     public async Task Network_name_is_escaped_in_the_request_URL(string command, string request)
     {
         await using var node = await Ctl.FakeNode.Start();
-        node.Empty("POST /v1/networks/my%20net%26/check");
+        node.OnNoContent("POST /v1/networks/my%20net%26/check");
         var conf = new JsonObject
         {
             ["cniVersion"] = "1.1.0",
@@ -201,8 +201,11 @@ public class ContractTests
             ["socket"] = node.Socket,
             ["cni.dev/valid-attachments"] = new JsonArray(),
         };
-        Assert.Equal(new CniRan(0, ""), await CniNode.Run(Variables(command, "c1", "", "eth0"), conf.ToJsonString()));
-        Assert.Equal(request, Assert.Single(node.Asked).Request);
+        Assert.Equal(
+            new CniRunResult(0, ""),
+            await CniNode.Run(Variables(command, "c1", "", "eth0"), conf.ToJsonString())
+        );
+        Assert.Equal(request, Assert.Single(node.Requests).Request);
     }
 
     /// <summary>A malformed list must not be treated as empty, because GC would then remove every attachment.</summary>
@@ -211,28 +214,36 @@ public class ContractTests
     {
         var conf = JsonNode.Parse(Conf.Replace("1.0.0", "1.1.0", StringComparison.Ordinal))!.AsObject();
         conf["cni.dev/valid-attachments"] = new JsonArray("c1");
-        await Fails("GC", "", "", "", conf.ToJsonString(), 7, "cni.dev/valid-attachments: must be a list of objects");
+        await AssertFails(
+            "GC",
+            "",
+            "",
+            "",
+            conf.ToJsonString(),
+            7,
+            "cni.dev/valid-attachments: must be a list of objects"
+        );
     }
 
     [Fact]
     public async Task ADD_fails_and_rolls_back_on_a_truncated_or_malformed_response()
     {
-        foreach (var answer in new[] { "", "{\"id\":", "null", "<html>" })
+        foreach (var response in new[] { "", "{\"id\":", "null", "<html>" })
         {
             await using var node = await Ctl.FakeNode.Start();
-            node.On("POST /v1/endpoints", answer).Empty("DELETE /v1/endpoints/cni.eth0.c1?network=pods");
+            node.On("POST /v1/endpoints", response).OnNoContent("DELETE /v1/endpoints/cni.eth0.c1?network=pods");
             var conf = JsonNode.Parse(Conf)!.AsObject();
             conf["socket"] = node.Socket;
-            var ran = await CniNode.Run(Variables("ADD", "c1", "/x", "eth0"), conf.ToJsonString());
-            Assert.Equal(11, ran.Error().Code);
+            var result = await CniNode.Run(Variables("ADD", "c1", "/x", "eth0"), conf.ToJsonString());
+            Assert.Equal(11, result.Error().Code);
             Assert.Equal(
                 ["POST /v1/endpoints", "DELETE /v1/endpoints/cni.eth0.c1?network=pods"],
-                node.Asked.Select(a => a.Request)
+                node.Requests.Select(a => a.Request)
             );
         }
     }
 
-    private static async Task Fails(
+    private static async Task AssertFails(
         string command,
         string container,
         string netns,
@@ -242,11 +253,11 @@ public class ContractTests
         string text
     )
     {
-        var ran = await CniNode.Run(Variables(command, container, netns, ifName), conf);
-        var error = ran.Error();
+        var result = await CniNode.Run(Variables(command, container, netns, ifName), conf);
+        var error = result.Error();
         Assert.Equal(code, error.Code);
         Assert.Contains(text, error.Text, StringComparison.Ordinal);
-        Assert.Matches("^(0.3.1|0.4.0|1.0.0|1.1.0)$", (string)JsonNode.Parse(ran.Out)!["cniVersion"]!);
+        Assert.Matches("^(0.3.1|0.4.0|1.0.0|1.1.0)$", (string)JsonNode.Parse(result.Out)!["cniVersion"]!);
     }
 
     private static Dictionary<string, string> Variables(

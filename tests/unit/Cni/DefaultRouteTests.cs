@@ -15,10 +15,10 @@ public sealed class DefaultRouteTests : IAsyncLifetime
     public async Task ADD_omits_the_default_route_when_defaultRoute_is_false()
     {
         _cni.Host.Container("c1");
-        var result = await _cni.Added(_cni.Conf(keys: ("defaultRoute", false)), "c1");
+        var result = await _cni.AddOrThrow(_cni.Conf(keys: ("defaultRoute", false)), "c1");
         Assert.Empty(result["routes"]?.AsArray() ?? []);
         var (code, text) = (await _cni.Add(_cni.Conf(keys: ("defaultRoute", "no")), "c2")).Error();
         Assert.Equal((7, "defaultRoute: must be true or false"), (code, text));
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 }

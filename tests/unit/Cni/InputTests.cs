@@ -16,8 +16,8 @@ public class InputTests
     public void Oversized_configuration_is_rejected_without_being_read_in_full()
     {
         using var output = new MemoryStream();
-        using var endless = new Endless(100_000_000);
-        var code = Plugin.Run(new CniEnvironment(endless, output, name => name switch
+        using var input = new WhitespaceStream(100_000_000);
+        var code = Plugin.Run(new CniEnvironment(input, output, name => name switch
                 {
                     "CNI_COMMAND" => "ADD",
                     "CNI_CONTAINERID" => "c1",
@@ -32,21 +32,21 @@ public class InputTests
             (string)error["msg"]!,
             StringComparison.Ordinal
         );
-        Assert.InRange(endless.Position, 4 << 20, 5 << 20);
+        Assert.InRange(input.Position, 4 << 20, 5 << 20);
     }
 
     [Fact]
     public async Task Plugin_retries_when_a_busy_node_sends_Retry_After()
     {
         await using var node = await FakeNode.Start();
-        var asked = 0;
+        var attempts = 0;
         node.On("DELETE /v1/endpoints/cni.eth0.c1?network=pods", async context =>
         {
-            if (++asked < 3)
+            if (++attempts < 3)
                 (context.Response.StatusCode, context.Response.Headers.RetryAfter) = (503, "0");
             await context.Response.WriteAsync("{}");
         });
-        var ran = await CniNode.Run(
+        var result = await CniNode.Run(
             new()
             {
                 ["CNI_COMMAND"] = "DEL",
@@ -55,11 +55,11 @@ public class InputTests
             },
             $$"""{"cniVersion":"1.0.0","name":"pods","type":"ipvland","master":"eth0","socket":"{{node.Socket}}"}"""
         );
-        Assert.Equal((0, 3), (ran.Exit, asked));
+        Assert.Equal((0, 3), (result.Exit, attempts));
     }
 
     /// <summary>A stream of spaces, which are valid leading whitespace in JSON.</summary>
-    private sealed class Endless(long length) : Stream
+    private sealed class WhitespaceStream(long length) : Stream
     {
         public override bool CanRead => true;
 

@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Unit.Cni;
 /// </summary>
 public sealed class IpamTests : IAsyncLifetime
 {
-    private static readonly CniRan Fine = new(0, "");
+    private static readonly CniRunResult Success = new(0, "");
     private CniNode _cni = null!;
 
     public async Task InitializeAsync() => _cni = await CniNode.Start();
@@ -19,24 +19,24 @@ public sealed class IpamTests : IAsyncLifetime
     public async Task Container_gets_exactly_the_addresses_and_routes_from_the_IPAM_plugin()
     {
         _cni.Host.Container("c1");
-        Gives(
+        SetIpamResult(
             """{"ips":[{"address":"10.1.2.5/24","gateway":"10.1.2.1"},{"address":"2001:db8:2::5/64"}],"routes":[{"dst":"10.0.0.0/8"}],"dns":{"nameservers":["10.1.2.53"]}}"""
         );
         var conf = Conf();
-        var result = await _cni.Added(conf, "c1");
+        var result = await _cni.AddOrThrow(conf, "c1");
         Assert.Equal(
             """[{"interface":0,"address":"10.1.2.5/24","gateway":"10.1.2.1"},{"interface":0,"address":"2001:db8:2::5/64"}]""",
             result["ips"]!.ToJsonString()
         );
         Assert.Equal("""[{"dst":"10.0.0.0/8","gw":"10.1.2.1"}]""", result["routes"]!.ToJsonString());
         Assert.Equal("""{"nameservers":["10.1.2.53"]}""", result["dns"]!.ToJsonString());
-        await _cni.Node.Agrees();
-        Assert.Equal(Fine, await _cni.Check(conf, result, "c1"));
-        Assert.Equal(Fine, await _cni.Run("STATUS", conf));
-        Assert.Equal(Fine, await _cni.Delete(conf, "c1"));
+        await _cni.Node.WaitUntilConsistent();
+        Assert.Equal(Success, await _cni.Check(conf, result, "c1"));
+        Assert.Equal(Success, await _cni.Run("STATUS", conf));
+        Assert.Equal(Success, await _cni.Delete(conf, "c1"));
         conf["cni.dev/valid-attachments"] = new JsonArray();
-        Assert.Equal(Fine, await _cni.Run("GC", conf));
-        Assert.Equal(["ADD c1", "CHECK c1", "STATUS ", "DEL c1", "GC "], _cni.AskedOf("their-ipam"));
+        Assert.Equal(Success, await _cni.Run("GC", conf));
+        Assert.Equal(["ADD c1", "CHECK c1", "STATUS ", "DEL c1", "GC "], _cni.GetPluginCalls("their-ipam"));
         Assert.Empty(_cni.Node.View.Endpoints);
     }
 
@@ -44,11 +44,11 @@ public sealed class IpamTests : IAsyncLifetime
     public async Task IPAM_gateway_can_be_outside_the_subnet()
     {
         _cni.Host.Container("c1");
-        Gives("""{"ips":[{"address":"10.1.2.5/24","gateway":"192.0.2.1"}],"routes":[{"dst":"0.0.0.0/0"}]}""");
-        var result = await _cni.Added(Conf(), "c1");
+        SetIpamResult("""{"ips":[{"address":"10.1.2.5/24","gateway":"192.0.2.1"}],"routes":[{"dst":"0.0.0.0/0"}]}""");
+        var result = await _cni.AddOrThrow(Conf(), "c1");
         Assert.Equal("""[{"dst":"0.0.0.0/0","gw":"192.0.2.1"}]""", result["routes"]!.ToJsonString());
         Assert.Contains("default via 192.0.2.1 dev eth0", _cni.Host.Kernel.ToString(), StringComparison.Ordinal);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -57,10 +57,10 @@ public sealed class IpamTests : IAsyncLifetime
         _cni.Host.Container("c1");
         const string Route =
             """{"dst":"10.0.0.0/8","gw":"10.1.2.9","mtu":1400,"advmss":1360,"priority":7,"table":100""";
-        Gives($$"""{"ips":[{"address":"10.1.2.5/24"}],"routes":[{{Route}},"scope":0}]}""");
-        var result = await _cni.Added(Conf(), "c1");
+        SetIpamResult($$"""{"ips":[{"address":"10.1.2.5/24"}],"routes":[{{Route}},"scope":0}]}""");
+        var result = await _cni.AddOrThrow(Conf(), "c1");
         Assert.Equal($"[{Route}}}]", result["routes"]!.ToJsonString());
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Theory]
@@ -70,11 +70,11 @@ public sealed class IpamTests : IAsyncLifetime
     {
         _cni.Host.Container("c1");
         var before = _cni.Host.Kernel.ToString();
-        Gives(
+        SetIpamResult(
             """{"ips":[{"address":"10.1.3.5/24","gateway":"10.1.3.1"},{"address":"10.1.2.5/24","gateway":"10.1.2.1"},{"address":"10.1.2.6/24","gateway":"10.1.2.1"}],"routes":[{"dst":"10.0.0.0/8"}]}"""
         );
         var conf = Conf(("mode", mode));
-        var result = await _cni.Added(conf, "c1");
+        var result = await _cni.AddOrThrow(conf, "c1");
         Assert.Equal(
             ["10.1.3.5/24", "10.1.2.5/24", "10.1.2.6/24"],
             result["ips"]!.AsArray().Select(i => (string)i!["address"]!)
@@ -84,14 +84,14 @@ public sealed class IpamTests : IAsyncLifetime
             result["ips"]!.AsArray().Select(i => (string)i!["gateway"]!)
         );
         Assert.Equal(routes, result["routes"]!.ToJsonString());
-        await _cni.Node.Agrees();
-        await _cni.Down();
-        await _cni.Up();
-        await _cni.Node.Agrees();
-        Assert.Equal(Fine, await _cni.Check(conf, result, "c1"));
-        Assert.Equal(Fine, await _cni.Delete(conf, "c1"));
+        await _cni.Node.WaitUntilConsistent();
+        await _cni.KillNode();
+        await _cni.StartNode();
+        await _cni.Node.WaitUntilConsistent();
+        Assert.Equal(Success, await _cni.Check(conf, result, "c1"));
+        Assert.Equal(Success, await _cni.Delete(conf, "c1"));
         Assert.All(_cni.Node.View.Networks.Values, n => Assert.Empty(n.Holders));
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
         Assert.Equal(
             before,
             string.Join(
@@ -105,18 +105,18 @@ public sealed class IpamTests : IAsyncLifetime
     public async Task L3_mode_adds_a_default_device_route_automatically()
     {
         _cni.Host.Container("c1");
-        Gives("""{"ips":[{"address":"10.1.2.5/24","gateway":"10.1.2.1"}]}""");
-        var result = await _cni.Added(Conf(("mode", "l3")), "c1");
+        SetIpamResult("""{"ips":[{"address":"10.1.2.5/24","gateway":"10.1.2.1"}]}""");
+        var result = await _cni.AddOrThrow(Conf(("mode", "l3")), "c1");
         Assert.Equal("""[{"dst":"0.0.0.0/0"}]""", result["routes"]!.ToJsonString());
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
     public async Task L2_mode_adds_no_routes_when_IPAM_returns_none()
     {
         _cni.Host.Container("c1");
-        Gives("""{"ips":[{"address":"10.1.2.5/24","gateway":"10.1.2.1"}]}""");
-        Assert.Equal("[]", (await _cni.Added(Conf(), "c1"))["routes"]!.ToJsonString());
+        SetIpamResult("""{"ips":[{"address":"10.1.2.5/24","gateway":"10.1.2.1"}]}""");
+        Assert.Equal("[]", (await _cni.AddOrThrow(Conf(), "c1"))["routes"]!.ToJsonString());
         Assert.DoesNotContain("default", _cni.Host.Kernel.ToString(), StringComparison.Ordinal);
     }
 
@@ -125,14 +125,14 @@ public sealed class IpamTests : IAsyncLifetime
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
-        Gives("""{"ips":[{"address":"10.1.2.5/24"}]}""");
-        await _cni.Added(Conf(), "c1");
-        await _cni.Node.Agrees();
+        SetIpamResult("""{"ips":[{"address":"10.1.2.5/24"}]}""");
+        await _cni.AddOrThrow(Conf(), "c1");
+        await _cni.Node.WaitUntilConsistent();
         var before = _cni.Host.Kernel.ToString();
         var (code, text) = (await _cni.Add(Conf(), "c2")).Error();
         Assert.Equal(100, code);
         Assert.Contains("Address already in use: 10.1.2.5", text, StringComparison.Ordinal);
-        Assert.Equal(["ADD c1", "ADD c2", "DEL c2"], _cni.AskedOf("their-ipam"));
+        Assert.Equal(["ADD c1", "ADD c2", "DEL c2"], _cni.GetPluginCalls("their-ipam"));
         Assert.Single(_cni.Node.View.Endpoints);
         Assert.Equal(before, _cni.Host.Kernel.ToString());
     }
@@ -157,15 +157,15 @@ public sealed class IpamTests : IAsyncLifetime
     [InlineData("""{"ips":[{"address":"10.1.2.5"}]}""", 7, "has no prefix length")]
     [InlineData("""{"ips":["10.1.2.5/24"]}""", 7, "ips: must be a list of objects")]
     [InlineData("""{"ips":[{"address":"10.1.2.0/24"}]}""", 100, "is the network address")]
-    public async Task Unusable_IPAM_result_is_rolled_back(string answer, int code, string text)
+    public async Task Unusable_IPAM_result_is_rolled_back(string response, int code, string text)
     {
         _cni.Host.Container("c1");
         var before = _cni.Host.Kernel.ToString();
-        Gives(answer);
+        SetIpamResult(response);
         var error = (await _cni.Add(Conf(), "c1")).Error();
-        Assert.Equal(["ADD c1", "DEL c1"], _cni.AskedOf("their-ipam"));
+        Assert.Equal(["ADD c1", "DEL c1"], _cni.GetPluginCalls("their-ipam"));
         Assert.Empty(_cni.Node.View.Endpoints);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
         Assert.Equal(before, _cni.Host.Kernel.ToString());
         Assert.Equal(code, error.Code);
         Assert.Contains(text, error.Text, StringComparison.Ordinal);
@@ -177,7 +177,7 @@ public sealed class IpamTests : IAsyncLifetime
     [Fact]
     public async Task Host_local_IPAM_can_advance_to_the_next_subnet_of_a_range_set()
     {
-        var ipam = CniNode.Object(
+        var ipam = CniNode.ParseObject(
             """{"type":"host-local","ranges":[[{"subnet":"10.1.0.0/24"},{"subnet":"10.2.0.0/24","gateway":"10.2.0.254"}],[{"subnet":"2001:DB8:0::/64"}]]}"""
         );
         var conf = _cni.Conf(keys: ("ipam", ipam));
@@ -190,26 +190,26 @@ public sealed class IpamTests : IAsyncLifetime
         )
         {
             _cni.Host.Container(container);
-            _cni.Install(
+            _cni.InstallPlugin(
                 "host-local",
                 $$"""[ $CNI_COMMAND != ADD ] || echo '{"ips":[{"address":"{{address}}","gateway":"{{gateway}}"},{"address":"2001:db8::{{container}}/64","gateway":"2001:db8::1"}]}'"""
             );
-            Assert.Equal(address, (string)(await _cni.Added(conf, container))["ips"]![0]!["address"]!);
+            Assert.Equal(address, (string)(await _cni.AddOrThrow(conf, container))["ips"]![0]!["address"]!);
         }
 
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
     public async Task IPAM_errors_are_propagated_without_creating_a_network()
     {
         _cni.Host.Container("c1");
-        _cni.Install("their-ipam", """echo '{"code":11,"msg":"no lease"}'; exit 1""");
+        _cni.InstallPlugin("their-ipam", """echo '{"code":11,"msg":"no lease"}'; exit 1""");
         Assert.Equal((11, "their-ipam ADD: no lease"), (await _cni.Add(Conf(), "c1")).Error());
         Assert.Equal((11, "their-ipam DEL: no lease"), (await _cni.Delete(Conf(), "c1")).Error());
-        _cni.Install("their-ipam", "exit 3");
+        _cni.InstallPlugin("their-ipam", "exit 3");
         Assert.Equal((103, "their-ipam ADD failed with exit code 3"), (await _cni.Add(Conf(), "c1")).Error());
-        _cni.Install("their-ipam", "echo nonsense");
+        _cni.InstallPlugin("their-ipam", "echo nonsense");
         Assert.Equal(6, (await _cni.Add(Conf(), "c1")).Error().Code);
         Assert.Empty(_cni.Node.View.Networks);
     }
@@ -221,41 +221,46 @@ public sealed class IpamTests : IAsyncLifetime
     public async Task Failed_IPAM_ADD_is_always_followed_by_DEL(string script)
     {
         _cni.Host.Container("c1");
-        _cni.Install("their-ipam", script);
+        _cni.InstallPlugin("their-ipam", script);
         Assert.NotEqual(0, (await _cni.Add(Conf(), "c1")).Exit);
-        Assert.Equal(["ADD c1", "DEL c1"], _cni.AskedOf("their-ipam"));
+        Assert.Equal(["ADD c1", "DEL c1"], _cni.GetPluginCalls("their-ipam"));
     }
 
     [Fact]
     public async Task GC_is_delegated_to_IPAM_even_when_the_node_is_down()
     {
-        Gives("""{"ips":[{"address":"10.1.2.5/24"}]}""");
-        await _cni.Down();
+        SetIpamResult("""{"ips":[{"address":"10.1.2.5/24"}]}""");
+        await _cni.KillNode();
         var conf = Conf();
         conf["cni.dev/valid-attachments"] = null;
         Assert.Equal(11, (await _cni.Run("GC", conf)).Error().Code);
-        Assert.Equal(["GC "], _cni.AskedOf("their-ipam"));
+        Assert.Equal(["GC "], _cni.GetPluginCalls("their-ipam"));
     }
 
     [Fact]
     public async Task IPAM_address_is_released_and_DEL_is_deferred_when_the_node_is_down()
     {
         _cni.Host.Container("c1");
-        Gives("""{"ips":[{"address":"10.1.2.5/24"}]}""");
-        await _cni.Added(Conf(), "c1");
-        await _cni.Down();
+        SetIpamResult("""{"ips":[{"address":"10.1.2.5/24"}]}""");
+        await _cni.AddOrThrow(Conf(), "c1");
+        await _cni.KillNode();
         Assert.Equal(11, (await _cni.Add(Conf(), "c2")).Error().Code);
-        Assert.Equal(Fine, await _cni.Delete(Conf(), "c1"));
-        Assert.Equal(["ADD c1", "ADD c2", "DEL c2", "DEL c1"], _cni.AskedOf("their-ipam"));
-        await _cni.Up();
+        Assert.Equal(Success, await _cni.Delete(Conf(), "c1"));
+        Assert.Equal(["ADD c1", "ADD c2", "DEL c2", "DEL c1"], _cni.GetPluginCalls("their-ipam"));
+        await _cni.StartNode();
         Assert.Empty(_cni.Node.View.Endpoints);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     private JsonObject Conf(params (string Key, JsonNode? Value)[] keys) =>
         _cni.Conf(
-            keys: [("ipam", CniNode.Object("""{"type":"their-ipam","subnet":"10.1.2.0/24","whatever":1}""")), .. keys]
+            keys:
+            [
+                ("ipam", CniNode.ParseObject("""{"type":"their-ipam","subnet":"10.1.2.0/24","whatever":1}""")),
+                .. keys,
+            ]
         );
 
-    private void Gives(string answer) => _cni.Install("their-ipam", $"[ $CNI_COMMAND != ADD ] || echo '{answer}'");
+    private void SetIpamResult(string response) =>
+        _cni.InstallPlugin("their-ipam", $"[ $CNI_COMMAND != ADD ] || echo '{response}'");
 }

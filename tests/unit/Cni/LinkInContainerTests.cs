@@ -11,7 +11,7 @@ namespace IpvlanActors.Tests.Unit.Cni;
 /// <summary>Tests <c>linkInContainer</c>, where the master is a link that exists in the container before ADD.</summary>
 public sealed class LinkInContainerTests : IAsyncLifetime
 {
-    private static readonly CniRan Fine = new(0, "");
+    private static readonly CniRunResult Success = new(0, "");
     private CniNode _cni = null!;
 
     public async Task InitializeAsync() => _cni = await CniNode.Start();
@@ -28,7 +28,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
         Container("c1", "vif");
         var before = _cni.Host.Kernel.ToString();
 
-        var result = await _cni.Added(conf, "c1", ifName: "net1");
+        var result = await _cni.AddOrThrow(conf, "c1", ifName: "net1");
 
         var link = Assert.Single(result["interfaces"]!.AsArray())!;
         Assert.Equal(
@@ -46,13 +46,13 @@ public sealed class LinkInContainerTests : IAsyncLifetime
                 + $"{mode} bridge",
             _cni.Host.Kernel.Log
         );
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
 
-        Assert.Equal(Fine, await _cni.Check(conf, result, "c1", "net1"));
-        Assert.Equal(Fine, await _cni.Run("STATUS", conf));
-        Assert.Equal(Fine, await _cni.Delete(conf, "c1", "net1"));
-        Assert.Equal(Fine, await _cni.Delete(conf, "c1", "net1"));
-        await _cni.Node.Agrees();
+        Assert.Equal(Success, await _cni.Check(conf, result, "c1", "net1"));
+        Assert.Equal(Success, await _cni.Run("STATUS", conf));
+        Assert.Equal(Success, await _cni.Delete(conf, "c1", "net1"));
+        Assert.Equal(Success, await _cni.Delete(conf, "c1", "net1"));
+        await _cni.Node.WaitUntilConsistent();
         Assert.Equal(before, _cni.Host.Kernel.ToString());
     }
 
@@ -60,21 +60,25 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     public async Task Master_in_a_container_neither_changes_nor_conflicts_with_host_links()
     {
         Container("c1", "eth0.7");
-        var before = HostPart();
-        await _cni.Added(Conf(("master", "eth0.7"), ("mode", "l3"), ("flag", "private")), "c1", ifName: "net1");
-        Assert.Equal(before, HostPart());
+        var before = GetHostState();
+        await _cni.AddOrThrow(Conf(("master", "eth0.7"), ("mode", "l3"), ("flag", "private")), "c1", ifName: "net1");
+        Assert.Equal(before, GetHostState());
         // Links named eth0 can use different modes on the host and in each container.
         Container("c2", "eth0");
         await _cni.Node.Create("host", "10.7.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"));
-        await _cni.Added(Named("second", "10.2.0.0/16", ("master", "eth0"), ("mode", "l2")), "c2", ifName: "net1");
-        await _cni.Added(
-            Named("third", "10.3.0.0/16", ("master", "eth0"), ("mode", "l3")),
+        await _cni.AddOrThrow(
+            NamedConf("second", "10.2.0.0/16", ("master", "eth0"), ("mode", "l2")),
+            "c2",
+            ifName: "net1"
+        );
+        await _cni.AddOrThrow(
+            NamedConf("third", "10.3.0.0/16", ("master", "eth0"), ("mode", "l3")),
             Container("c3", "eth0"),
             ifName: "net1"
         );
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
 
-        string HostPart() =>
+        string GetHostState() =>
             string.Join(
                 '\n',
                 _cni.Host.Kernel.ToString().Split('\n').Where(l => !l.StartsWith("ip -n", StringComparison.Ordinal))
@@ -93,15 +97,15 @@ public sealed class LinkInContainerTests : IAsyncLifetime
         );
         _cni.Host.Kernel.AddSandboxLink("/run/netns/c1", "other");
         _cni.Host.Kernel.AddSandboxRoute("/run/netns/c1", Route.Default(IpFamily.V6, null, Link("other")));
-        var four = Route.Default(IpFamily.V4, null, Link("vif"));
-        _cni.Host.Kernel.AddSandboxRoute("/run/netns/c1", four);
-        await _cni.Added(conf, "c1", ifName: "net1");
+        var ipv4Route = Route.Default(IpFamily.V4, null, Link("vif"));
+        _cni.Host.Kernel.AddSandboxRoute("/run/netns/c1", ipv4Route);
+        await _cni.AddOrThrow(conf, "c1", ifName: "net1");
         Assert.Equal(Link("vif"), _cni.Node.View.Endpoints.Values.Single().Parent);
 
-        _cni.Host.Kernel.RemoveSandboxRoute("/run/netns/c1", four);
+        _cni.Host.Kernel.RemoveSandboxRoute("/run/netns/c1", ipv4Route);
         _cni.Host.Kernel.RemoveSandboxLink("/run/netns/c1", "net1");
         await _cni.Node.Reconcile();
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
         Assert.Contains("ip -n c1 link add link vif name net1", _cni.Host.Kernel.ToString(), StringComparison.Ordinal);
     }
 
@@ -127,19 +131,19 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     public async Task Master_is_rejected_if_it_is_an_ipvlan_link_or_used_in_another_mode()
     {
         Container("c1", "vif");
-        await _cni.Added(Conf(), "c1", ifName: "net1");
+        await _cni.AddOrThrow(Conf(), "c1", ifName: "net1");
         Assert.Contains(
             "is itself an ipvlan interface",
-            (await _cni.Add(Named("on", "10.2.0.0/16", ("master", "net1")), "c1", ifName: "net2")).Error().Text,
+            (await _cni.Add(NamedConf("on", "10.2.0.0/16", ("master", "net1")), "c1", ifName: "net2")).Error().Text,
             StringComparison.Ordinal
         );
         Assert.Contains(
             "parent vif is in use by network pods in mode l2/bridge",
-            (await _cni.Add(Named("three", "10.3.0.0/16", ("mode", "l3")), "c1", ifName: "net2")).Error().Text,
+            (await _cni.Add(NamedConf("three", "10.3.0.0/16", ("mode", "l3")), "c1", ifName: "net2")).Error().Text,
             StringComparison.Ordinal
         );
-        await _cni.Added(Named("same", "10.4.0.0/16"), "c1", ifName: "net2");
-        await _cni.Node.Agrees();
+        await _cni.AddOrThrow(NamedConf("same", "10.4.0.0/16"), "c1", ifName: "net2");
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -147,8 +151,8 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     {
         var conf = Conf();
         Container("c1", "vif");
-        var result = await _cni.Added(conf, "c1", ifName: "net1");
-        var there = _cni.Host.Kernel.ToString();
+        var result = await _cni.AddOrThrow(conf, "c1", ifName: "net1");
+        var before = _cni.Host.Kernel.ToString();
 
         _cni.Host.Kernel.RemoveSandboxLink("/run/netns/c1", "net1");
         Assert.Contains(
@@ -156,15 +160,15 @@ public sealed class LinkInContainerTests : IAsyncLifetime
             (await _cni.Check(conf, result, "c1", "net1")).Error().Text,
             StringComparison.Ordinal
         );
-        await _cni.Down();
-        await _cni.Up();
+        await _cni.KillNode();
+        await _cni.StartNode();
         await _cni.Node.Reconcile();
-        Assert.Equal(there, _cni.Host.Kernel.ToString());
-        Assert.Equal(Fine, await _cni.Check(conf, result, "c1", "net1"));
+        Assert.Equal(before, _cni.Host.Kernel.ToString());
+        Assert.Equal(Success, await _cni.Check(conf, result, "c1", "net1"));
 
         await _cni.Delete(conf, "c1", "net1");
         await _cni.Node.Reconcile();
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
         Assert.DoesNotContain("net1", _cni.Host.Kernel.ToString(), StringComparison.Ordinal);
     }
 
@@ -172,55 +176,55 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     public async Task Lost_master_is_reported_without_affecting_other_containers()
     {
         var conf = Conf();
-        var result = await _cni.Added(conf, Container("c1", "vif"), ifName: "net1");
+        var result = await _cni.AddOrThrow(conf, Container("c1", "vif"), ifName: "net1");
         _cni.Host.Kernel.SetSandboxLink("/run/netns/c1", "vif", up: false);
         Assert.Contains(
             "parent link vif is down in /run/netns/c1. Run 'ip -n c1 link set vif up'",
-            Problem(await _cni.Node.Reconcile()),
+            AssertSingleProblem(await _cni.Node.Reconcile()),
             StringComparison.Ordinal
         );
         _cni.Host.Kernel.RemoveSandboxLink("/run/netns/c1", "vif");
         Assert.Contains(
             "parent link vif is missing in /run/netns/c1",
-            Problem(await _cni.Node.Reconcile()),
+            AssertSingleProblem(await _cni.Node.Reconcile()),
             StringComparison.Ordinal
         );
         // A host-only pass neither adds nor clears container problems.
-        Problem(await _cni.Node.Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false)));
+        AssertSingleProblem(await _cni.Node.Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false)));
         Assert.Contains(
             "parent vif does not exist in",
             (await _cni.Check(conf, result, "c1", "net1")).Error().Text,
             StringComparison.Ordinal
         );
-        Assert.Equal(Fine, await _cni.Run("STATUS", conf));
-        await _cni.Added(conf, Container("c2", "vif"), ifName: "net1");
+        Assert.Equal(Success, await _cni.Run("STATUS", conf));
+        await _cni.AddOrThrow(conf, Container("c2", "vif"), ifName: "net1");
 
         _cni.Host.Kernel.AddSandboxLink("/run/netns/c1", "vif");
         await _cni.Node.Reconcile();
         Assert.Empty((await _cni.Node.Reconcile()).Problems);
         Assert.Equal(101, (await _cni.Check(conf, result, "c1", "net1")).Error().Code); // the new master has a new MAC
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
     public async Task Configured_routes_are_applied_and_GC_removes_stale_attachments()
     {
-        var conf = Conf(("ipam", CniNode.Object("""{"subnet":"10.1.0.0/16","routes":[{"dst":"10.9.0.0/16"}]}""")));
+        var conf = Conf(("ipam", CniNode.ParseObject("""{"subnet":"10.1.0.0/16","routes":[{"dst":"10.9.0.0/16"}]}""")));
         Assert.Equal(
             """[{"dst":"10.9.0.0/16","gw":"10.1.0.1"}]""",
-            (await _cni.Added(conf, Container("c1", "vif"), ifName: "net1"))["routes"]!.ToJsonString()
+            (await _cni.AddOrThrow(conf, Container("c1", "vif"), ifName: "net1"))["routes"]!.ToJsonString()
         );
-        await _cni.Added(conf, Container("c2", "vif"), ifName: "net1");
+        await _cni.AddOrThrow(conf, Container("c2", "vif"), ifName: "net1");
         conf["cni.dev/valid-attachments"] = JsonNode.Parse("""[{"containerID":"c2","ifname":"net1"}]""");
-        Assert.Equal(Fine, await _cni.Run("GC", conf));
+        Assert.Equal(Success, await _cni.Run("GC", conf));
         Assert.Equal("cni.net1.c2", _cni.Node.View.Endpoints.Values.Single().Name);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
     public async Task Configuration_is_rejected_when_linkInContainer_conflicts_with_the_network()
     {
-        await _cni.Added(Conf(), Container("c1", "vif"), ifName: "net1");
+        await _cni.AddOrThrow(Conf(), Container("c1", "vif"), ifName: "net1");
         Assert.Contains(
             "has parent_in=container, not parent_in=host",
             (await _cni.Add(Conf(("linkInContainer", false)), "c1")).Error().Text,
@@ -228,7 +232,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
         );
     }
 
-    private static string Problem(KernelReport report)
+    private static string AssertSingleProblem(KernelReport report)
     {
         var problem = Assert.Single(report.Problems);
         Assert.NotNull(problem.Endpoint);
@@ -238,8 +242,8 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     private JsonObject Conf(params (string Key, JsonNode? Value)[] keys) =>
         _cni.Conf(keys: [("linkInContainer", true), ("master", "vif"), .. keys]);
 
-    private JsonObject Named(string name, string subnet, params (string Key, JsonNode? Value)[] keys) =>
-        Conf([("name", name), ("ipam", CniNode.Object($$"""{"subnet":"{{subnet}}"}""")), .. keys]);
+    private JsonObject NamedConf(string name, string subnet, params (string Key, JsonNode? Value)[] keys) =>
+        Conf([("name", name), ("ipam", CniNode.ParseObject($$"""{"subnet":"{{subnet}}"}""")), .. keys]);
 
     private string Container(string name, string link)
     {

@@ -22,31 +22,31 @@ public sealed class NodeDownTests : IAsyncLifetime
     public async Task Plugin_returns_a_retryable_error_when_the_node_is_down(string command, int code)
     {
         _cni.Host.Container("c1");
-        await _cni.Down();
+        await _cni.KillNode();
         var conf = _cni.Conf(
             keys:
             [
                 ("cni.dev/valid-attachments", new System.Text.Json.Nodes.JsonArray()),
-                ("prevResult", CniNode.Object("{}")),
+                ("prevResult", CniNode.ParseObject("{}")),
             ]
         );
         var error = (await _cni.Run(command, conf, command is "ADD" or "CHECK" ? "c1" : "")).Error();
         Assert.Equal(code, error.Code);
         Assert.Contains($"unreachable at {_cni.Socket} (no such file)", error.Text, StringComparison.Ordinal);
         Assert.Contains("Start it", error.Text, StringComparison.Ordinal);
-        Assert.False(Directory.Exists(_cni.Notes));
+        Assert.False(Directory.Exists(_cni.PendingRemovalsDirectory));
     }
 
     [Fact]
     public async Task Endpoint_is_released_at_startup_if_its_container_exited_while_the_node_was_down()
     {
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(), "c1");
-        await _cni.Down();
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
+        await _cni.KillNode();
         _cni.Host.EndContainer("c1");
-        await _cni.Up();
+        await _cni.StartNode();
         await Eventually.True(() => _cni.Node.View.Endpoints.IsEmpty, "the endpoint is released");
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -54,35 +54,38 @@ public sealed class NodeDownTests : IAsyncLifetime
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
-        await _cni.Added(_cni.Conf(), "c2");
-        await _cni.Node.Agrees();
+        await _cni.AddOrThrow(_cni.Conf(), "c2");
+        await _cni.Node.WaitUntilConsistent();
         var before = _cni.Host.Kernel.ToString();
-        await _cni.Added(_cni.Conf(), "c1");
-        await _cni.Down();
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
+        await _cni.KillNode();
 
-        Assert.Equal(new CniRan(0, ""), await _cni.Delete(_cni.Conf(), "c1"));
-        Assert.Equal(new CniRan(0, ""), await _cni.Delete(_cni.Conf(), "c1"));
-        Assert.Equal(new CniRan(0, ""), await _cni.Delete(_cni.Conf(), "c9"));
-        Assert.Equal(new CniRan(0, ""), await _cni.Delete(_cni.Conf(keys: ("name", "unknown")), "c1"));
-        Assert.Equal(new CniRan(0, ""), await _cni.Delete(_cni.Conf(keys: ("network", "no/name@all")), "c1"));
-        Assert.Equal(4, Directory.GetFiles(_cni.Notes).Length);
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Delete(_cni.Conf(), "c1"));
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Delete(_cni.Conf(), "c1"));
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Delete(_cni.Conf(), "c9"));
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Delete(_cni.Conf(keys: ("name", "unknown")), "c1"));
+        Assert.Equal(new CniRunResult(0, ""), await _cni.Delete(_cni.Conf(keys: ("network", "no/name@all")), "c1"));
+        Assert.Equal(4, Directory.GetFiles(_cni.PendingRemovalsDirectory).Length);
 
-        await _cni.Up();
+        await _cni.StartNode();
         Assert.Equal("cni.eth0.c2", Assert.Single(_cni.Node.View.Endpoints).Value.Name);
-        Assert.Empty(Directory.GetFiles(_cni.Notes));
-        await _cni.Node.Agrees();
+        Assert.Empty(Directory.GetFiles(_cni.PendingRemovalsDirectory));
+        await _cni.Node.WaitUntilConsistent();
         Assert.Equal(before, _cni.Host.Kernel.ToString());
-        Assert.Equal("10.1.0.3/16", (string)(await _cni.Added(_cni.Conf(), "c1"))["ips"]![0]!["address"]!);
+        Assert.Equal("10.1.0.3/16", (string)(await _cni.AddOrThrow(_cni.Conf(), "c1"))["ips"]![0]!["address"]!);
     }
 
     [Fact]
     public async Task DEL_leaves_no_pending_removal_when_its_retry_reaches_the_node()
     {
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(), "c1");
-        var door = ShutOnce($"{_cni.Socket}.late", _cni.Socket);
-        Assert.Equal(new CniRan(0, ""), await _cni.Delete(_cni.Conf(keys: ("socket", $"{_cni.Socket}.late")), "c1"));
-        await door;
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
+        var proxy = DropFirstConnection($"{_cni.Socket}.late", _cni.Socket);
+        Assert.Equal(
+            new CniRunResult(0, ""),
+            await _cni.Delete(_cni.Conf(keys: ("socket", $"{_cni.Socket}.late")), "c1")
+        );
+        await proxy;
         Assert.Empty(_cni.Node.View.Endpoints);
         Assert.Empty(Directory.GetFiles($"{_cni.Socket}.late.removed"));
     }
@@ -95,18 +98,18 @@ public sealed class NodeDownTests : IAsyncLifetime
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
-        await _cni.Added(_cni.Conf(), "c2");
-        await _cni.Node.Agrees();
+        await _cni.AddOrThrow(_cni.Conf(), "c2");
+        await _cni.Node.WaitUntilConsistent();
         var before = _cni.Host.Kernel.ToString();
         _cni.Node.CrashAt(point);
 
         var adding = _cni.Add(_cni.Conf(), "c1");
-        await _cni.Node.HasCrashed();
-        await _cni.Down();
+        await _cni.Node.WaitForCrash();
+        await _cni.KillNode();
         Assert.True((await adding).Error().Code == 11, (await adding).Out);
 
-        await _cni.Up();
-        await _cni.Node.Agrees();
+        await _cni.StartNode();
+        await _cni.Node.WaitUntilConsistent();
         Assert.Equal("cni.eth0.c2", Assert.Single(_cni.Node.View.Endpoints).Value.Name);
         Assert.Equal(before, _cni.Host.Kernel.ToString());
     }
@@ -115,7 +118,7 @@ public sealed class NodeDownTests : IAsyncLifetime
     public async Task An_ADD_whose_plugin_was_killed_is_undone()
     {
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(), "c1");
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
         await _cni.Delete(_cni.Conf(), "c1");
         using var killed = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         using var joining = new ManualResetEventSlim();
@@ -140,23 +143,23 @@ public sealed class NodeDownTests : IAsyncLifetime
         await Eventually.True(() => joining.IsSet, "the join reaches the kernel");
         await Eventually.True(() => _cni.Node.View.Endpoints.Count == 1, "the endpoint is created");
         await Eventually.True(() => _cni.Node.View.Endpoints.IsEmpty, "the abandoned endpoint is removed");
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     /// <summary>Closes the first connection immediately and proxies the second to the node.</summary>
-    private static async Task ShutOnce(string path, string behind)
+    private static async Task DropFirstConnection(string path, string upstreamPath)
     {
-        using var door = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        door.Bind(new UnixDomainSocketEndPoint(path));
-        door.Listen();
-        (await door.AcceptAsync()).Dispose();
-        using var caller = new NetworkStream(await door.AcceptAsync(), ownsSocket: true);
+        using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        listener.Bind(new UnixDomainSocketEndPoint(path));
+        listener.Listen();
+        (await listener.AcceptAsync()).Dispose();
+        using var caller = new NetworkStream(await listener.AcceptAsync(), ownsSocket: true);
         var node = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        await node.ConnectAsync(new UnixDomainSocketEndPoint(behind));
-        using var inside = new NetworkStream(node, ownsSocket: true);
-        var asking = caller.CopyToAsync(inside);
-        await inside.CopyToAsync(caller);
+        await node.ConnectAsync(new UnixDomainSocketEndPoint(upstreamPath));
+        using var upstream = new NetworkStream(node, ownsSocket: true);
+        var requestCopy = caller.CopyToAsync(upstream);
+        await upstream.CopyToAsync(caller);
         caller.Close();
-        await asking.ContinueWith(static _ => { }, TaskScheduler.Default);
+        await requestCopy.ContinueWith(static _ => { }, TaskScheduler.Default);
     }
 }

@@ -15,7 +15,7 @@ public sealed class NodeJsonTests
 {
     private static readonly Dictionary<string, string> Pairs = new() { ["key"] = "va\"lue", ["é"] = "<x>" };
 
-    private static readonly WantedNetwork Wish = new(
+    private static readonly WantedNetwork SampleNetwork = new(
         new(
             "pods",
             ["10.1.0.0/16", "2001:db8::/64"],
@@ -72,7 +72,7 @@ public sealed class NodeJsonTests
     {
         var join = new JoinEndpointRequest("pods", "/run/netns/x", "name", "10.1.0.2", "2001:db8::2", "eth1")
         {
-            Wish = Wish,
+            Wish = SampleNetwork,
             MustBeNew = true,
             Addresses = ["0.0.0.0/0"],
             Routes = ["10.0.0.0/8 via 10.1.0.1"],
@@ -85,18 +85,21 @@ public sealed class NodeJsonTests
                 EgressBurst = 4,
             },
         };
-        var joined = JsonSerializer.Deserialize(
+        var parsedJoin = JsonSerializer.Deserialize(
             NodeJson.Write(join),
             Contract.ContractJson.Default.JoinEndpointRequest
         )!;
-        Same(
-            JsonSerializer.SerializeToElement(joined, Contract.ContractJson.Default.JoinEndpointRequest),
+        AssertJsonEqual(
+            JsonSerializer.SerializeToElement(parsedJoin, Contract.ContractJson.Default.JoinEndpointRequest),
             NodeJson.Write(join)
         );
-        var check = new CheckRequest("pods") { Wish = Wish, Addresses = ["10.1.0.0/16"] };
-        var checkedBy = JsonSerializer.Deserialize(NodeJson.Write(check), Contract.ContractJson.Default.CheckRequest)!;
-        Same(
-            JsonSerializer.SerializeToElement(checkedBy, Contract.ContractJson.Default.CheckRequest),
+        var check = new CheckRequest("pods") { Wish = SampleNetwork, Addresses = ["10.1.0.0/16"] };
+        var parsedCheck = JsonSerializer.Deserialize(
+            NodeJson.Write(check),
+            Contract.ContractJson.Default.CheckRequest
+        )!;
+        AssertJsonEqual(
+            JsonSerializer.SerializeToElement(parsedCheck, Contract.ContractJson.Default.CheckRequest),
             NodeJson.Write(check)
         );
     }
@@ -114,10 +117,13 @@ public sealed class NodeJsonTests
     [Fact]
     public void Every_response_member_is_parsed()
     {
-        var told = JsonSerializer.SerializeToUtf8Bytes(Endpoint, Contract.ContractJson.Default.EndpointDetail);
+        var json = JsonSerializer.SerializeToUtf8Bytes(Endpoint, Contract.ContractJson.Default.EndpointDetail);
         // Every member of the sample needs a non-default value, or its omission would go undetected.
-        Assert.DoesNotMatch(""":(null|false|0|""|\[\])[,}]""", System.Text.Encoding.UTF8.GetString(told));
-        Same(JsonSerializer.SerializeToElement(NodeJson.ReadEndpoint(told), JsonSerializerOptions.Web), told);
+        Assert.DoesNotMatch(""":(null|false|0|""|\[\])[,}]""", System.Text.Encoding.UTF8.GetString(json));
+        AssertJsonEqual(
+            JsonSerializer.SerializeToElement(NodeJson.ReadEndpoint(json), JsonSerializerOptions.Web),
+            json
+        );
         var problem = new Contract.Problem("title", 400, [new("code", "text"), new("another", "more")]);
         Assert.Equal(
             [new("code", "text"), new("another", "more")],
@@ -138,7 +144,7 @@ public sealed class NodeJsonTests
         Assert.ThrowsAny<JsonException>(() => NodeJson.ReadReasons(System.Text.Encoding.UTF8.GetBytes(body)));
     }
 
-    private static void Same(JsonElement expected, byte[] actual)
+    private static void AssertJsonEqual(JsonElement expected, byte[] actual)
     {
         using var document = JsonDocument.Parse(actual);
         Assert.True(

@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Unit.Cni;
 /// <summary>Tests CHECK, STATUS, GC and VERSION, which the reference plugin implements partly or not at all.</summary>
 public sealed class OperationTests : IAsyncLifetime
 {
-    private static readonly CniRan Fine = new(0, "");
+    private static readonly CniRunResult Success = new(0, "");
     private CniNode _cni = null!;
 
     public async Task InitializeAsync() => _cni = await CniNode.Start();
@@ -18,11 +18,14 @@ public sealed class OperationTests : IAsyncLifetime
     public async Task Journal_attributes_events_to_the_container()
     {
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(), "c1");
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
         await _cni.Delete(_cni.Conf(), "c1");
-        var done = JournalChanges.Load(_cni.Host.Journal, "CNI, container c1").Events.Select(e => e.Name).ToList();
+        var eventNames = JournalChanges
+            .Load(_cni.Host.Journal, "CNI, container c1")
+            .Events.Select(e => e.Name)
+            .ToList();
         Assert.All(["NetworkCreated", "AddressAllocated", "EndpointJoined", "EndpointRemoved"], e =>
-            Assert.Contains(e, done)
+            Assert.Contains(e, eventNames)
         );
     }
 
@@ -31,18 +34,19 @@ public sealed class OperationTests : IAsyncLifetime
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf();
-        var result = await _cni.Added(conf, "c1");
-        Assert.Equal(Fine, await _cni.Check(conf, result, "c1"));
+        var result = await _cni.AddOrThrow(conf, "c1");
+        Assert.Equal(Success, await _cni.Check(conf, result, "c1"));
 
         _cni.Host.Kernel.RemoveLink("eth0");
-        Assert.Equal(7, await Code(result));
+        Assert.Equal(7, await GetCheckErrorCode(result));
         _cni.Host.Kernel.AddLink("eth0", "10.0.0.1/24");
         await _cni.Node.Reconcile();
         Assert.Equal(0, (await _cni.Check(conf, Without(result, "mac"), "c1")).Exit);
         _cni.Host.EndContainer("c1");
         Assert.NotEqual(0, (await _cni.Check(conf, result, "c1")).Exit);
 
-        async Task<int> Code(JsonNode against) => (await _cni.Check(conf, against, "c1")).Error().Code;
+        async Task<int> GetCheckErrorCode(JsonNode previousResult) =>
+            (await _cni.Check(conf, previousResult, "c1")).Error().Code;
     }
 
     [Fact]
@@ -51,7 +55,7 @@ public sealed class OperationTests : IAsyncLifetime
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
         var conf = _cni.Conf();
-        var result = await _cni.Added(conf, "c1");
+        var result = await _cni.AddOrThrow(conf, "c1");
         (string What, string Was, string Is)[] changes =
         [
             ("the address", "10.1.0.2/16", "10.1.0.3/16"),
@@ -79,29 +83,32 @@ public sealed class OperationTests : IAsyncLifetime
     public async Task CHECK_does_not_mistake_the_container_interface_for_an_unspecified_master(string? ipam)
     {
         _cni.Host.Container("c1");
-        var conf = _cni.Conf(keys: [("master", null), ("ipam", ipam is null ? null : CniNode.Object(ipam))]);
-        Assert.Equal(Fine, await _cni.Check(conf, await _cni.Added(conf, "c1"), "c1"));
+        var conf = _cni.Conf(keys: [("master", null), ("ipam", ipam is null ? null : CniNode.ParseObject(ipam))]);
+        Assert.Equal(Success, await _cni.Check(conf, await _cni.AddOrThrow(conf, "c1"), "c1"));
     }
 
     [Fact]
     public async Task STATUS_succeeds_before_and_after_the_network_is_created()
     {
-        Assert.Equal(Fine, await _cni.Run("STATUS", _cni.Conf()));
+        Assert.Equal(Success, await _cni.Run("STATUS", _cni.Conf()));
         Assert.Empty(_cni.Node.View.Networks);
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(), "c1");
-        Assert.Equal(Fine, await _cni.Run("STATUS", _cni.Conf()));
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
+        Assert.Equal(Success, await _cni.Run("STATUS", _cni.Conf()));
     }
 
     [Fact]
     public async Task STATUS_reports_one_exhausted_range_set_among_several_of_a_family()
     {
         var conf = _cni.Conf(
-            keys: ("ipam", CniNode.Object("""{"ranges":[[{"subnet":"10.1.0.0/16"}],[{"subnet":"10.2.0.0/30"}]]}"""))
+            keys: (
+                "ipam",
+                CniNode.ParseObject("""{"ranges":[[{"subnet":"10.1.0.0/16"}],[{"subnet":"10.2.0.0/30"}]]}""")
+            )
         );
         _cni.Host.Container("c1");
-        Assert.Equal(Fine, await _cni.Run("STATUS", conf));
-        await _cni.Added(conf, "c1"); // 10.2.0.1 is the gateway, so this takes the only address, 10.2.0.2
+        Assert.Equal(Success, await _cni.Run("STATUS", conf));
+        await _cni.AddOrThrow(conf, "c1"); // 10.2.0.1 is the gateway, so this takes the only address, 10.2.0.2
         var (code, text) = (await _cni.Run("STATUS", conf)).Error();
         Assert.Equal(50, code);
         Assert.Contains("no free address in 10.2.0.0/30", text, StringComparison.Ordinal);
@@ -113,17 +120,17 @@ public sealed class OperationTests : IAsyncLifetime
         var conf = _cni.Conf(
             keys: (
                 "ipam",
-                CniNode.Object(
+                CniNode.ParseObject(
                     """{"ranges":[[{"subnet":"10.1.0.0/16"}],[{"subnet":"10.2.0.0/30"},{"subnet":"10.2.0.4/30"}]]}"""
                 )
             )
         );
-        Assert.Equal(Fine, await _cni.Run("STATUS", conf));
+        Assert.Equal(Success, await _cni.Run("STATUS", conf));
         foreach (var (container, address) in new[] { ("c1", "10.2.0.2/30"), ("c2", "10.2.0.6/30") })
         {
             _cni.Host.Container(container);
-            Assert.Equal(Fine, await _cni.Run("STATUS", conf));
-            Assert.Equal(address, (string)(await _cni.Added(conf, container))["ips"]![1]!["address"]!);
+            Assert.Equal(Success, await _cni.Run("STATUS", conf));
+            Assert.Equal(address, (string)(await _cni.AddOrThrow(conf, container))["ips"]![1]!["address"]!);
         }
 
         Assert.Contains(
@@ -141,7 +148,7 @@ public sealed class OperationTests : IAsyncLifetime
         Assert.Contains("eth9 was not found", text, StringComparison.Ordinal);
 
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(), "c1");
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
         _cni.Host.Kernel.RemoveLink("eth0");
         await _cni.Node.Reconcile();
         Assert.Equal(51, (await _cni.Run("STATUS", _cni.Conf())).Error().Code);
@@ -150,7 +157,7 @@ public sealed class OperationTests : IAsyncLifetime
     [Fact]
     public async Task STATUS_fails_until_the_kernel_supports_ipvlan()
     {
-        _cni.Host.Kernel.Abilities = new(
+        _cni.Host.Kernel.Features = new(
             Ipvlan: false,
             Vlan: true,
             Dummy: true,
@@ -160,17 +167,17 @@ public sealed class OperationTests : IAsyncLifetime
         Assert.Equal(50, code);
         Assert.Contains("modprobe ipvlan", text, StringComparison.Ordinal);
 
-        _cni.Host.Kernel.Abilities = new(true, true, true, []);
-        Assert.Equal(Fine, await _cni.Run("STATUS", _cni.Conf()));
+        _cni.Host.Kernel.Features = new(true, true, true, []);
+        Assert.Equal(Success, await _cni.Run("STATUS", _cni.Conf()));
     }
 
     [Fact]
     public async Task STATUS_and_ADD_report_address_exhaustion()
     {
-        var conf = _cni.Conf(keys: ("ipam", CniNode.Object("""{"subnet":"10.1.0.0/30"}""")));
+        var conf = _cni.Conf(keys: ("ipam", CniNode.ParseObject("""{"subnet":"10.1.0.0/30"}""")));
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
-        await _cni.Added(conf, "c1");
+        await _cni.AddOrThrow(conf, "c1");
         var (code, text) = (await _cni.Run("STATUS", conf)).Error();
         Assert.Equal(50, code);
         Assert.Contains("no free IPv4 address", text, StringComparison.Ordinal);
@@ -178,7 +185,7 @@ public sealed class OperationTests : IAsyncLifetime
         Assert.Equal(100, error.Code);
         Assert.Contains("no available IPv4 addresses", error.Text, StringComparison.Ordinal);
         await _cni.Delete(conf, "c1");
-        Assert.Equal(Fine, await _cni.Run("STATUS", conf));
+        Assert.Equal(Success, await _cni.Run("STATUS", conf));
     }
 
     [Fact]
@@ -193,10 +200,10 @@ public sealed class OperationTests : IAsyncLifetime
         );
         Assert.NotEqual(0, (await _cni.Run("STATUS", conf)).Exit);
         await _cni.Node.Create("db_net", "10.7.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"), ("mtu", "1400"));
-        Assert.Equal(Fine, await _cni.Run("STATUS", conf));
-        Assert.Equal("10.7.0.2/24", (string)(await _cni.Added(conf, "c1"))["ips"]![0]!["address"]!);
+        Assert.Equal(Success, await _cni.Run("STATUS", conf));
+        Assert.Equal("10.7.0.2/24", (string)(await _cni.AddOrThrow(conf, "c1"))["ips"]![0]!["address"]!);
         Assert.Equal("cni-pods.eth0.c1", Assert.Single(_cni.Node.View.Endpoints).Value.Name);
-        Assert.Equal(Fine, await _cni.Delete(conf, "c1"));
+        Assert.Equal(Success, await _cni.Delete(conf, "c1"));
     }
 
     [Theory]
@@ -218,7 +225,7 @@ public sealed class OperationTests : IAsyncLifetime
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
-        await _cni.Added(_cni.Conf(), "c1");
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
         var (code, text) = (await _cni.Add(_cni.Conf(keys: (key, JsonNode.Parse(value))), "c2")).Error();
         Assert.Equal(7, code);
         Assert.Contains("network pods " + difference, text, StringComparison.Ordinal);
@@ -232,28 +239,28 @@ public sealed class OperationTests : IAsyncLifetime
         foreach (var n in Enumerable.Range(1, 6))
             _cni.Host.Container($"c{n}");
         var conf = _cni.Conf();
-        await _cni.Added(conf, "c1");
-        await _cni.Added(conf, "c2");
-        await _cni.Added(conf, "c3");
+        await _cni.AddOrThrow(conf, "c1");
+        await _cni.AddOrThrow(conf, "c2");
+        await _cni.AddOrThrow(conf, "c3");
         await _cni.Node.Join("pods", "c4", "by-hand");
-        await _cni.Added(_cni.Conf(keys: [("name", "others"), ("network", "pods"), ("ipam", null)]), "c5");
-        await _cni.Added(
-            _cni.Conf(keys: [("name", "more"), ("ipam", CniNode.Object("""{"subnet":"10.2.0.0/16"}"""))]),
+        await _cni.AddOrThrow(_cni.Conf(keys: [("name", "others"), ("network", "pods"), ("ipam", null)]), "c5");
+        await _cni.AddOrThrow(
+            _cni.Conf(keys: [("name", "more"), ("ipam", CniNode.ParseObject("""{"subnet":"10.2.0.0/16"}"""))]),
             "c6"
         );
 
         conf["cni.dev/valid-attachments"] = JsonNode.Parse(
             """[{"containerID":"c2","ifname":"eth0"},{"containerID":"c9","ifname":"eth0"},{"containerID":"c3","ifname":"eth1"}]"""
         );
-        Assert.Equal(Fine, await _cni.Run("GC", conf));
+        Assert.Equal(Success, await _cni.Run("GC", conf));
         Assert.Equal(
             ["by-hand", "cni-others.eth0.c5", "cni.eth0.c2", "cni.eth0.c6"],
             _cni.Node.View.Endpoints.Values.Select(e => e.Name).Order(StringComparer.Ordinal)
         );
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
 
         conf["cni.dev/valid-attachments"] = null; // Go runtimes serialize an empty list as null
-        Assert.Equal(Fine, await _cni.Run("GC", conf));
+        Assert.Equal(Success, await _cni.Run("GC", conf));
         Assert.Equal(3, _cni.Node.View.Endpoints.Count);
         Assert.Equal(7, (await _cni.Run("GC", _cni.Conf())).Error().Code);
         Assert.Equal(3, _cni.Node.View.Endpoints.Count);
@@ -263,16 +270,16 @@ public sealed class OperationTests : IAsyncLifetime
     public async Task GC_ignores_another_configuration_that_shares_its_name_prefix()
     {
         await _cni.Node.Create("blue", "10.7.0.0/24", ("parent", "eth0"));
-        var (a, longer) = (Of("a"), Of("a.b"));
+        var (a, longer) = (CreateConfig("a"), CreateConfig("a.b"));
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
-        await _cni.Added(a, "c1");
-        await _cni.Added(longer, "c2");
+        await _cni.AddOrThrow(a, "c1");
+        await _cni.AddOrThrow(longer, "c2");
         a["cni.dev/valid-attachments"] = new JsonArray();
-        Assert.Equal(Fine, await _cni.Run("GC", a));
+        Assert.Equal(Success, await _cni.Run("GC", a));
         Assert.Equal("cni-a..b.eth0.c2", Assert.Single(_cni.Node.View.Endpoints).Value.Name);
 
-        JsonObject Of(string name) =>
+        JsonObject CreateConfig(string name) =>
             _cni.Conf(keys: [("name", name), ("network", "blue"), ("master", null), ("ipam", null)]);
     }
 
@@ -284,19 +291,19 @@ public sealed class OperationTests : IAsyncLifetime
     public async Task GC_and_DEL_do_not_treat_the_configuration_name_as_a_network_ID_prefix()
     {
         _cni.Host.Container("c1");
-        await _cni.Added(_cni.Conf(), "c1");
+        await _cni.AddOrThrow(_cni.Conf(), "c1");
         var conf = _cni.Conf(keys: ("name", Assert.Single(_cni.Node.View.Networks).Key.Value[..2]));
-        Assert.Equal(Fine, await _cni.Delete(conf, "c1"));
+        Assert.Equal(Success, await _cni.Delete(conf, "c1"));
         Assert.Single(_cni.Node.View.Endpoints);
         conf["cni.dev/valid-attachments"] = new JsonArray();
-        Assert.Equal(Fine, await _cni.Run("GC", conf));
+        Assert.Equal(Success, await _cni.Run("GC", conf));
         Assert.Single(_cni.Node.View.Endpoints);
     }
 
     [Fact]
     public async Task VERSION_needs_neither_node_nor_configuration()
     {
-        await _cni.Down();
+        await _cni.KillNode();
         Assert.Equal(
             """{"cniVersion":"1.1.0","supportedVersions":["0.3.1","0.4.0","1.0.0","1.1.0"]}""" + "\n",
             (await CniNode.Run(new() { ["CNI_COMMAND"] = "VERSION" }, """{"cniVersion":"0.4.0"}""")).Out

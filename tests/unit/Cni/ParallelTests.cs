@@ -35,14 +35,14 @@ public sealed class ParallelTests : IAsyncLifetime
         );
         Assert.Equal(addresses.Count, _cni.Node.View.Endpoints.Count);
         Assert.InRange(addresses.Count, Containers * 3 / 4, Containers);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
 
         await Task.WhenAll(names.Select((n, i) => i % 2 == 0 ? Delete(n) : Task.CompletedTask));
         await Task.WhenAll(names.Select((n, i) => i % 2 == 0 ? _cni.Add(_cni.Conf(), n) : Delete(n)));
         await Task.WhenAll(names.Select(Delete));
         Assert.Empty(_cni.Node.View.Endpoints);
         Assert.All(_cni.Node.View.Networks.Values, n => Assert.Empty(n.Holders));
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
         Assert.Equal(before, _cni.Host.Kernel.ToString());
     }
 

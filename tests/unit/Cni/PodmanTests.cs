@@ -23,7 +23,7 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Setup_then_teardown_leaves_no_state()
     {
-        var network = await Created("""{"subnet":"10.1.0.0/16"}""");
+        var network = await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
         Assert.Equal("""{"driver":"ipvland"}""", network["ipam_options"]!.ToJsonString());
         Assert.False((bool)network["dns_enabled"]!);
         Assert.Equal("""[{"subnet":"10.1.0.0/16","gateway":"10.1.0.1"}]""", network["subnets"]!.ToJsonString());
@@ -31,17 +31,17 @@ public sealed class PodmanTests : IAsyncLifetime
         _cni.Host.Container("c1");
         var before = _cni.Host.Kernel.ToString();
 
-        var said = (await Run(Container(network), "setup", "/run/netns/c1")).Result();
-        var link = said["interfaces"]!["eth0"]!;
+        var response = (await Run(Container(network), "setup", "/run/netns/c1")).Result();
+        var link = response["interfaces"]!["eth0"]!;
         Assert.Equal("""[{"ipnet":"10.1.0.2/16","gateway":"10.1.0.1"}]""", link["subnets"]!.ToJsonString());
         Assert.Matches("^(02:)(00:){4}[0-9a-f]{2}$", (string)link["mac_address"]!);
         Assert.Equal("web.752947ff91f9", Assert.Single(_cni.Node.View.Endpoints).Value.Name);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
 
         // The container was renamed after setup.
         var renamed = Container(network, ("container_name", "shop"));
-        Assert.Equal(new CniRan(0, ""), await Run(renamed, "teardown", "/run/netns/c1"));
-        Assert.Equal(new CniRan(0, ""), await Run(renamed, "teardown", "/run/netns/c1"));
+        Assert.Equal(new CniRunResult(0, ""), await Run(renamed, "teardown", "/run/netns/c1"));
+        Assert.Equal(new CniRunResult(0, ""), await Run(renamed, "teardown", "/run/netns/c1"));
         Assert.Empty(_cni.Node.View.Endpoints);
         Assert.Equal(before, _cni.Host.Kernel.ToString());
     }
@@ -49,9 +49,9 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Enabling_IPv6_without_subnets_allocates_one_subnet_per_family()
     {
-        var wanted = Network("");
-        wanted["ipv6_enabled"] = true;
-        var network = (await Run(wanted, "create")).Result();
+        var request = Network("");
+        request["ipv6_enabled"] = true;
+        var network = (await Run(request, "create")).Result();
         Assert.True((bool)network["ipv6_enabled"]!);
         var subnets = network["subnets"]!.AsArray().Select(s => (string)s!["subnet"]!).ToList();
         Assert.Equal([false, true], subnets.Select(s => s.Contains(':', StringComparison.Ordinal)));
@@ -60,10 +60,10 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Setup_returns_no_gateway_in_L3_mode()
     {
-        var network = await Created("""{"subnet":"10.1.0.0/16"}""", """{"parent":"eth0","ipvlan_mode":"l3"}""");
+        var network = await CreateNetwork("""{"subnet":"10.1.0.0/16"}""", """{"parent":"eth0","ipvlan_mode":"l3"}""");
         _cni.Host.Container("c1");
-        var said = (await Run(Container(network), "setup", "/run/netns/c1")).Result();
-        Assert.Equal("""[{"ipnet":"10.1.0.2/16"}]""", said["interfaces"]!["eth0"]!["subnets"]!.ToJsonString());
+        var response = (await Run(Container(network), "setup", "/run/netns/c1")).Result();
+        Assert.Equal("""[{"ipnet":"10.1.0.2/16"}]""", response["interfaces"]!["eth0"]!["subnets"]!.ToJsonString());
     }
 
     /// <summary>
@@ -73,14 +73,14 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Existing_network_is_reused_unless_its_settings_differ()
     {
-        await Created("""{"subnet":"10.1.0.0/16"}""");
-        await Created("""{"subnet":"10.1.0.0/16"}""");
-        Assert.Equal("10.1.0.0/16", (string)(await Created(""))["subnets"]![0]!["subnet"]!);
+        await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
+        await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
+        Assert.Equal("10.1.0.0/16", (string)(await CreateNetwork(""))["subnets"]![0]!["subnet"]!);
         var other = await Run(Network("""{"subnet":"10.2.0.0/16"}"""), "create");
         Assert.Contains("10.2.0.0/16", Error(other), StringComparison.Ordinal);
         Assert.Single(_cni.Node.View.Networks);
 
-        var named = await Created("", """{"network":"db_net"}""", "blue");
+        var named = await CreateNetwork("", """{"network":"db_net"}""", "blue");
         Assert.Equal("10.1.0.0/16", (string)named["subnets"]![0]!["subnet"]!);
         Assert.Single(_cni.Node.View.Networks);
     }
@@ -88,8 +88,8 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Doctor_reports_a_network_that_Podman_has_removed()
     {
-        await Created("""{"subnet":"10.1.0.0/16"}""");
-        var networks = Path.Combine(_cni.Plugins, "etc/containers/networks");
+        await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
+        var networks = Path.Combine(_cni.PluginDirectory, "etc/containers/networks");
         Directory.CreateDirectory(networks);
         await File.WriteAllTextAsync(networks + "/db_net.json", "{}");
         Assert.Empty(Findings());
@@ -100,8 +100,8 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Doctor_reports_a_configuration_that_hides_the_plugin_from_Podman()
     {
-        Directory.CreateDirectory(_cni.Plugins + "/etc/containers");
-        var file = _cni.Plugins + "/etc/containers/containers.conf";
+        Directory.CreateDirectory(_cni.PluginDirectory + "/etc/containers");
+        var file = _cni.PluginDirectory + "/etc/containers/containers.conf";
         await File.WriteAllTextAsync(file, "[network]\nnetavark_plugin_dirs = [\"/opt/plugins\"]\n");
         Assert.Contains("/usr/lib/netavark", Assert.Single(Findings()).Advice, StringComparison.Ordinal);
         await File.WriteAllTextAsync(file, "[network]\nnetavark_plugin_dirs = [\"/usr/lib/netavark\"]\n");
@@ -111,12 +111,14 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Podman_lease_range_is_converted_back_to_a_prefix()
     {
-        await Created("""{"subnet":"10.1.0.0/16","lease_range":{"start_ip":"10.1.4.1","end_ip":"10.1.4.255"}}""");
+        await CreateNetwork("""{"subnet":"10.1.0.0/16","lease_range":{"start_ip":"10.1.4.1","end_ip":"10.1.4.255"}}""");
         Assert.Equal("10.1.4.0/24", $"{Assert.Single(_cni.Node.View.Networks).Value.Spec!.Subnets[0].Range}");
-        var odd = Network("""{"subnet":"10.2.0.0/16","lease_range":{"start_ip":"10.2.4.7","end_ip":"10.2.4.9"}}""");
+        var unaligned = Network(
+            """{"subnet":"10.2.0.0/16","lease_range":{"start_ip":"10.2.4.7","end_ip":"10.2.4.9"}}"""
+        );
         Assert.Contains(
             "10.2.4.7-10.2.4.9 is not a CIDR prefix",
-            Error(await Run(odd, "create")),
+            Error(await Run(unaligned, "create")),
             StringComparison.Ordinal
         );
     }
@@ -127,7 +129,7 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Reload_restores_addresses_and_accepts_only_the_parent_MAC()
     {
-        var network = await Created("""{"subnet":"10.1.0.0/16"}""");
+        var network = await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
         _cni.Host.Container("c1");
         var first = (await Run(Container(network), "setup", "/run/netns/c1")).Result()["interfaces"]!["eth0"]!;
         await Run(Container(network), "teardown", "/run/netns/c1");
@@ -150,7 +152,7 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Setup_replaces_a_stale_endpoint_and_leaks_nothing_on_failure()
     {
-        var network = await Created("""{"subnet":"10.1.0.0/16"}""");
+        var network = await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
         await Run(Container(network), "setup", "/run/netns/c1");
@@ -164,23 +166,23 @@ public sealed class PodmanTests : IAsyncLifetime
             StringComparison.Ordinal
         );
         Assert.Empty(_cni.Node.View.Endpoints);
-        await _cni.Node.Agrees();
+        await _cni.Node.WaitUntilConsistent();
     }
 
     [Fact]
     public async Task Teardown_succeeds_while_the_node_is_down_and_completes_at_startup()
     {
-        var network = await Created("""{"subnet":"10.1.0.0/16"}""");
+        var network = await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
         _cni.Host.Container("c1");
         await Run(Container(network), "setup", "/run/netns/c1");
-        await _cni.Down();
+        await _cni.KillNode();
         Assert.Contains(
             "Start it",
             Error(await Run(Container(network), "setup", "/run/netns/c1")),
             StringComparison.Ordinal
         );
-        Assert.Equal(new CniRan(0, ""), await Run(Container(network), "teardown", "/run/netns/c1"));
-        await _cni.Up();
+        Assert.Equal(new CniRunResult(0, ""), await Run(Container(network), "teardown", "/run/netns/c1"));
+        await _cni.StartNode();
         Assert.Empty(_cni.Node.View.Endpoints);
     }
 
@@ -189,9 +191,12 @@ public sealed class PodmanTests : IAsyncLifetime
     [InlineData("""{"default_route":"yes"}""", 1)]
     public async Task The_default_route_is_chosen_for_each_network_of_a_container(string options, int routes)
     {
-        var network = await Created("""{"subnet":"10.1.0.0/16"}""", """{"parent":"eth0","default_route":"yes"}""");
+        var network = await CreateNetwork(
+            """{"subnet":"10.1.0.0/16"}""",
+            """{"parent":"eth0","default_route":"yes"}"""
+        );
         _cni.Host.Container("c1");
-        (await Run(With(options), "setup", "/run/netns/c1")).Result();
+        (await Run(WithOptions(options), "setup", "/run/netns/c1")).Result();
         var endpoint = Assert.Single(_cni.Node.View.Endpoints).Value;
         Assert.Equal(
             routes,
@@ -200,16 +205,16 @@ public sealed class PodmanTests : IAsyncLifetime
 
         Assert.Contains(
             "db_net:default_route=maybe: must be yes or no",
-            Error(await Run(With("""{"default_route":"maybe"}"""), "setup", "/run/netns/c1")),
+            Error(await Run(WithOptions("""{"default_route":"maybe"}"""), "setup", "/run/netns/c1")),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "unknown option 'gateway'",
-            Error(await Run(With("""{"gateway":"10.1.0.1"}"""), "setup", "/run/netns/c1")),
+            Error(await Run(WithOptions("""{"gateway":"10.1.0.1"}"""), "setup", "/run/netns/c1")),
             StringComparison.Ordinal
         );
 
-        JsonObject With(string all)
+        JsonObject WithOptions(string all)
         {
             var container = Container(network);
             container["network_options"]!["options"] = JsonNode.Parse(all);
@@ -220,7 +225,7 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Publishing_a_port_warns_that_it_has_no_effect()
     {
-        var network = await Created("""{"subnet":"10.1.0.0/16"}""");
+        var network = await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
         _cni.Host.Container("c1");
         var ports = JsonNode.Parse("""[{"host_port":8080,"container_port":80,"protocol":"tcp","range":1}]""");
         using var warnings = new MemoryStream();
@@ -235,23 +240,23 @@ public sealed class PodmanTests : IAsyncLifetime
     [Fact]
     public async Task Rootless_Podman_is_rejected_with_a_hint_to_use_sudo()
     {
-        var map = Path.Combine(_cni.Plugins, "uid_map");
+        var map = Path.Combine(_cni.PluginDirectory, "uid_map");
         await File.WriteAllTextAsync(map, "         0       1000          1\n         1     100000      65536\n");
-        var ran = await Run(Network(""), ["create"], Stream.Null, map);
-        Assert.Contains("Run Podman with sudo", Error(ran), StringComparison.Ordinal);
+        var result = await Run(Network(""), ["create"], Stream.Null, map);
+        Assert.Contains("Run Podman with sudo", Error(result), StringComparison.Ordinal);
     }
 
     private IEnumerable<DoctorFinding> Findings() =>
-        PodmanChecks.Check(new MachineFiles(_cni.Plugins), _cni.Node.View, Environment.MachineName);
+        PodmanChecks.Check(new MachineFiles(_cni.PluginDirectory), _cni.Node.View, Environment.MachineName);
 
-    private static string Error(CniRan ran)
+    private static string Error(CniRunResult result)
     {
-        Assert.Equal(1, ran.Exit);
-        var said = JsonNode.Parse(ran.Out)!.AsObject();
-        return (string)Assert.Single(said, m => m.Key == "error").Value!;
+        Assert.Equal(1, result.Exit);
+        var response = JsonNode.Parse(result.Out)!.AsObject();
+        return (string)Assert.Single(response, m => m.Key == "error").Value!;
     }
 
-    private async Task<JsonNode> Created(
+    private async Task<JsonNode> CreateNetwork(
         string subnet,
         string options = """{"parent":"eth0"}""",
         string name = "db_net"
@@ -262,7 +267,7 @@ public sealed class PodmanTests : IAsyncLifetime
         string options = """{"parent":"eth0"}""",
         string name = "db_net"
     ) =>
-        CniNode.Object(
+        CniNode.ParseObject(
             $$"""
             {"name":"{{name}}","id":"{{Id}}","driver":"ipvland","created":"2026-01-01T00:00:00Z","ipv6_enabled":false,
              "subnets":[{{subnet}}],"internal":false,"dns_enabled":true,"options":{{options}},"ipam_options":{} }
@@ -271,7 +276,7 @@ public sealed class PodmanTests : IAsyncLifetime
 
     private static JsonObject Container(JsonNode network, params (string Key, JsonNode? Value)[] keys)
     {
-        var container = CniNode.Object(
+        var container = CniNode.ParseObject(
             $$"""
             {"container_id":"{{Id}}","container_name":"web","port_mappings":null,
              "network_options":{"interface_name":"eth0","static_ips":null,"static_mac":null,"aliases":["752947ff91f9"],"options":null} }
@@ -283,15 +288,20 @@ public sealed class PodmanTests : IAsyncLifetime
         return container;
     }
 
-    private Task<CniRan> Run(JsonObject input, params string[] words) => Run(input, words, Stream.Null);
+    private Task<CniRunResult> Run(JsonObject input, params string[] args) => Run(input, args, Stream.Null);
 
     /// <summary>Runs the plugin on a dedicated thread, because it blocks while waiting for the node.</summary>
-    private Task<CniRan> Run(JsonObject input, string[] words, Stream warnings, string uidMap = "/proc/self/uid_map") =>
+    private Task<CniRunResult> Run(
+        JsonObject input,
+        string[] args,
+        Stream warnings,
+        string uidMap = "/proc/self/uid_map"
+    ) =>
         Task.Factory.StartNew(
             () =>
             {
                 using var output = new MemoryStream();
-                var around = new CniEnvironment(
+                var environment = new CniEnvironment(
                     new MemoryStream(Encoding.UTF8.GetBytes(input.ToJsonString())),
                     output,
                     name => name == "IPVLAND_SOCKET" ? _cni.Socket : null
@@ -300,8 +310,8 @@ public sealed class PodmanTests : IAsyncLifetime
                     Warnings = warnings,
                     UidMapPath = uidMap,
                 };
-                var code = NetavarkPlugin.Run(around, words);
-                return new CniRan(code, Encoding.UTF8.GetString(output.ToArray()));
+                var code = NetavarkPlugin.Run(environment, args);
+                return new CniRunResult(code, Encoding.UTF8.GetString(output.ToArray()));
             },
             CancellationToken.None,
             TaskCreationOptions.LongRunning,

@@ -84,7 +84,7 @@ public class BgpTests
                 "Table ipvland4:\n10.1.0.0/26  unreachable [ipvland_blocks4 12:00:00.000] * (10)\n",
         };
         var daemons = new BgpDaemonClient(
-            (program, words) => Task.FromResult(program == "birdc" ? bird[string.Join(' ', words)] : null)
+            (program, args) => Task.FromResult(program == "birdc" ? bird[string.Join(' ', args)] : null)
         );
         var peer = Assert.Single(await daemons.GetPeers());
         Assert.Equal(("192.0.2.254", "BIRD", "Established"), (peer.Router, peer.Daemon, peer.State));
@@ -102,10 +102,10 @@ public class BgpTests
     [InlineData("bgp config bird --as 0 --router 192.0.2.1", "invalid AS number '0'")]
     [InlineData("bgp config bird --as 65001 --router nowhere", "'nowhere' is not a valid IPv4 or global IPv6 address")]
     [InlineData("bgp config quagga --as 65001 --router 192.0.2.1", "quagga")]
-    public async Task Invalid_arguments_are_rejected_before_contacting_the_node(string line, string says)
+    public async Task Invalid_arguments_are_rejected_before_contacting_the_node(string line, string expectedMessage)
     {
-        var ran = await Tool.Run(line, "/nonexistent");
-        Assert.Equal(2, ran.Code);
-        Assert.Contains(says, ran.Error);
+        var result = await Tool.Run(line, "/nonexistent");
+        Assert.Equal(2, result.Code);
+        Assert.Contains(expectedMessage, result.Error);
     }
 }

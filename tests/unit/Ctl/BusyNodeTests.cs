@@ -10,15 +10,15 @@ public class BusyNodeTests
     public async Task Client_retries_when_a_busy_node_sends_Retry_After()
     {
         await using var node = await FakeNode.Start();
-        var asked = 0;
+        var attempts = 0;
         node.On("DELETE /v1/networks/web", context =>
         {
             context.Response.StatusCode = 204;
-            if (++asked < 3)
+            if (++attempts < 3)
                 (context.Response.StatusCode, context.Response.Headers.RetryAfter) = (503, "0");
             return Task.CompletedTask;
         });
-        Assert.Equal((new Ran(0, "web\n", ""), 3), (await Tool.Run(node, "network rm web"), asked));
+        Assert.Equal((new CtlRunResult(0, "web\n", ""), 3), (await Tool.Run(node, "network rm web"), attempts));
     }
 
     [Fact]
@@ -31,13 +31,13 @@ public class BusyNodeTests
         using var first = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await first.ConnectAsync(new UnixDomainSocketEndPoint(path));
 
-        var ran = Tool.Run("network rm web", path);
+        var run = Tool.Run("network rm web", path);
         await Task.Delay(200); // let the client hit the full backlog; otherwise the retry goes untested
         using var accepted = await listener.AcceptAsync();
         using var next = await listener.AcceptAsync();
         await next.ReceiveAsync(new byte[4096]);
         await next.SendAsync("HTTP/1.1 204 No Content\r\n\r\n"u8.ToArray());
-        Assert.Equal(new Ran(0, "web\n", ""), await ran);
+        Assert.Equal(new CtlRunResult(0, "web\n", ""), await run);
         File.Delete(path);
     }
 }

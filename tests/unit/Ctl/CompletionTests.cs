@@ -38,7 +38,7 @@ public sealed class CompletionTests : IAsyncLifetime
         Assert.Equal(
             words,
             string.Concat(
-                (await Tool.Run(["complete", $"{line.Length}", line], _node.Socket, around => around))
+                (await Tool.Run(["complete", $"{line.Length}", line], _node.Socket, environment => environment))
                     .Out.Split('\n', StringSplitOptions.RemoveEmptyEntries)
                     .Where(w => w[0] != '-' && w != "/?")
                     .Select(w => w + "\n")
@@ -50,13 +50,13 @@ public sealed class CompletionTests : IAsyncLifetime
     {
         const string Line = "ipvlanctl network rm w";
         Assert.Equal(
-            new Ran(0, "", ""),
-            await Tool.Run(["complete", $"{Line.Length}", Line], "/nonexistent.sock", around => around)
+            new CtlRunResult(0, "", ""),
+            await Tool.Run(["complete", $"{Line.Length}", Line], "/nonexistent.sock", environment => environment)
         );
         const string Other = "ipvlanctl --socket /nonexistent.sock network rm w";
         Assert.Equal(
-            new Ran(0, "", ""),
-            await Tool.Run(["complete", $"{Other.Length}", Other], _node.Socket, around => around)
+            new CtlRunResult(0, "", ""),
+            await Tool.Run(["complete", $"{Other.Length}", Other], _node.Socket, environment => environment)
         );
     }
 
@@ -87,13 +87,14 @@ public sealed class CompletionTests : IAsyncLifetime
             _ipvlanctl
             printf '%s\n' "${"{COMPREPLY[@]}"}"
             """;
-        if (await Run(shell, script) is { } said) // null if the shell is not installed
+        if (await Run(shell, script) is { } output) // null if the shell is not installed
         {
             Assert.Equal(
                 words,
                 string.Join(
                     ' ',
-                    said.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                    output
+                        .Split('\n', StringSplitOptions.RemoveEmptyEntries)
                         .Where(w => typed.Contains('-', StringComparison.Ordinal) || w[0] is not ('-' or '/'))
                 )
             );
@@ -127,11 +128,11 @@ public sealed class CompletionTests : IAsyncLifetime
         try
         {
             using var process = Process.Start(start)!;
-            var said = process.StandardOutput.ReadToEndAsync();
-            var complained = await process.StandardError.ReadToEndAsync();
+            var output = process.StandardOutput.ReadToEndAsync();
+            var error = await process.StandardError.ReadToEndAsync();
             await process.WaitForExitAsync();
-            Assert.Equal("", complained);
-            return await said;
+            Assert.Equal("", error);
+            return await output;
         }
         catch (System.ComponentModel.Win32Exception)
         {

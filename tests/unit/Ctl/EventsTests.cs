@@ -29,7 +29,7 @@ public class EventsTests
         );
 
         Assert.Equal(
-            new Ran(
+            new CtlRunResult(
                 0,
                 """
                 2026-11-25 12:00:00.500Z      7  EndpointJoined      endpoint 0123456789ab: is to have link eth0
@@ -40,19 +40,19 @@ public class EventsTests
             ),
             await Tool.Run(node, "events")
         );
-        Assert.Equal(new Ran(0, $"{Joined}\n{Started}\n", ""), await Tool.Run(node, "events --format json"));
+        Assert.Equal(new CtlRunResult(0, $"{Joined}\n{Started}\n", ""), await Tool.Run(node, "events --format json"));
     }
 
     [Fact]
     public async Task Follow_resumes_after_the_last_event_when_the_node_returns()
     {
         await using var node = await FakeNode.Start();
-        var asked = new List<string>();
+        var cursors = new List<string>();
         node.On(Follow, async context =>
         {
-            asked.Add(context.Request.Headers["Last-Event-ID"].ToString());
+            cursors.Add(context.Request.Headers["Last-Event-ID"].ToString());
             context.Response.ContentType = "text/event-stream";
-            switch (asked.Count)
+            switch (cursors.Count)
             {
                 case 1:
                     await context.Response.WriteAsync(
@@ -74,16 +74,16 @@ public class EventsTests
             }
         });
 
-        var ran = await Tool.Run(["events", "-f"], node.Socket, around =>
-            around with
+        var result = await Tool.Run(["events", "-f"], node.Socket, environment =>
+            environment with
             {
                 ReconnectDelay = TimeSpan.FromMilliseconds(1),
             }
         );
 
-        Assert.Equal(["", "7-0000abcd", "7-0000abcd", "8-0000abce"], asked);
-        Assert.Equal(2, ran.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
-        Assert.Equal(1, ran.Code);
+        Assert.Equal(["", "7-0000abcd", "7-0000abcd", "8-0000abce"], cursors);
+        Assert.Equal(2, result.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
+        Assert.Equal(1, result.Code);
     }
 
     [Fact]
@@ -100,18 +100,18 @@ public class EventsTests
             );
         });
 
-        var ran = await Tool.Run(node, "events --from 1042 --network a/b --endpoint web");
+        var result = await Tool.Run(node, "events --from 1042 --network a/b --endpoint web");
 
-        Assert.Equal(("1042", 0), (last, ran.Code));
+        Assert.Equal(("1042", 0), (last, result.Code));
         Assert.StartsWith(
             "ipvlanctl: note: cursor not found in this node's journal",
-            ran.Error,
+            result.Error,
             StringComparison.Ordinal
         );
         Assert.Equal(
             (2, "ipvlanctl: --from: 'yesterday' is not a valid event number or cursor [usage]"),
-            await Tool.Run(node, "events --from yesterday") is var wrong
-                ? (wrong.Code, wrong.Error.Split('\n')[0])
+            await Tool.Run(node, "events --from yesterday") is var invalid
+                ? (invalid.Code, invalid.Error.Split('\n')[0])
                 : default
         );
     }
@@ -122,7 +122,7 @@ public class EventsTests
         await using var node = await FakeNode.Start();
         node.Refuse(Follow, 404, new ProblemReason("network-unknown", "no network n"));
         Assert.Equal(
-            new Ran(1, "", "ipvlanctl: no network n [network-unknown]\n"),
+            new CtlRunResult(1, "", "ipvlanctl: no network n [network-unknown]\n"),
             await Tool.Run(node, "events --follow")
         );
         Assert.Equal(3, (await Tool.Run("events --follow", "/nowhere")).Code);
@@ -160,9 +160,9 @@ public class EventsTests
             type: "text/event-stream"
         );
 
-        var ran = await Tool.Run(["top"], node.Socket, around => around with { Terminal = () => null });
+        var result = await Tool.Run(["top"], node.Socket, environment => environment with { Terminal = () => null });
 
-        Assert.Equal((0, ""), (ran.Code, ran.Error));
+        Assert.Equal((0, ""), (result.Code, result.Error));
         foreach (
             var expected in (string[])
                 [
@@ -177,14 +177,14 @@ public class EventsTests
                 ]
         )
         {
-            Assert.Contains(expected, ran.Out, StringComparison.Ordinal);
+            Assert.Contains(expected, result.Out, StringComparison.Ordinal);
         }
 
-        Assert.DoesNotContain("gone", ran.Out, StringComparison.Ordinal);
-        Assert.DoesNotContain('\e', ran.Out);
+        Assert.DoesNotContain("gone", result.Out, StringComparison.Ordinal);
+        Assert.DoesNotContain('\e', result.Out);
         Assert.Equal(
             6,
-            (await Tool.Run(["top", "--format", "json"], node.Socket, around => around))
+            (await Tool.Run(["top", "--format", "json"], node.Socket, environment => environment))
                 .Out.Split('\n', StringSplitOptions.RemoveEmptyEntries)
                 .Length
         );

@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 /// <summary>Tests stderr output and exit codes: 0 success, 1 refused, 2 usage error, 3 node unreachable.</summary>
 public class ExitCodeTests
 {
-    private const string Start =
+    private const string StartHint =
         "Start ipvland with 'systemctl start ipvland' or './host/run', or specify another socket with --socket "
         + "[unreachable]\n";
 
@@ -22,16 +22,16 @@ public class ExitCodeTests
             new("option.unknown", "no option 'parrent'")
         );
 
-        var ran = await Tool.Run(node, "network create --subnet 10.0.0.0/24 -o parrent=eth0 n");
+        var result = await Tool.Run(node, "network create --subnet 10.0.0.0/24 -o parrent=eth0 n");
 
         Assert.Equal(
-            new Ran(
+            new CtlRunResult(
                 1,
                 "",
                 "ipvlanctl: 10.0.0.0/24 overlaps db_net [subnet.overlap]\nipvlanctl: no option 'parrent' "
                     + "[option.unknown]\n"
             ),
-            ran
+            result
         );
     }
 
@@ -42,7 +42,7 @@ public class ExitCodeTests
         node.Refuse("DELETE /v1/networks/b", 404, new ProblemReason("network-unknown", "no network b"));
 
         Assert.Equal(
-            new Ran(1, "", """{"code":"network-unknown","text":"no network b"}""" + "\n"),
+            new CtlRunResult(1, "", """{"code":"network-unknown","text":"no network b"}""" + "\n"),
             await Tool.Run(node, "network rm b --format json")
         );
         Assert.StartsWith(
@@ -56,13 +56,13 @@ public class ExitCodeTests
     public async Task All_names_are_processed_and_any_refusal_exits_with_1()
     {
         await using var node = await FakeNode.Start();
-        node.Empty("DELETE /v1/networks/a")
-            .Empty("DELETE /v1/networks/c")
+        node.OnNoContent("DELETE /v1/networks/a")
+            .OnNoContent("DELETE /v1/networks/c")
             .Refuse("DELETE /v1/networks/b", 404, new ProblemReason("network.unknown", "no network b"));
 
-        var ran = await Tool.Run(node, "network rm a b c");
+        var result = await Tool.Run(node, "network rm a b c");
 
-        Assert.Equal(new Ran(1, "a\nc\n", "ipvlanctl: no network b [network.unknown]\n"), ran);
+        Assert.Equal(new CtlRunResult(1, "a\nc\n", "ipvlanctl: no network b [network.unknown]\n"), result);
     }
 
     [Fact]
@@ -70,16 +70,16 @@ public class ExitCodeTests
     {
         await using var node = await FakeNode.Start();
 
-        var ran = await Tool.Run(node, "status");
+        var result = await Tool.Run(node, "status");
 
         Assert.Equal(
-            new Ran(
+            new CtlRunResult(
                 1,
                 "",
                 "ipvlanctl: GET /v1/status returned HTTP 404. Check that ipvlanctl and ipvland are the same version "
                     + "[http-404]\n"
             ),
-            ran
+            result
         );
     }
 
@@ -94,18 +94,18 @@ public class ExitCodeTests
         await using var node = await FakeNode.Start();
         node.On("GET /v1/networks", reply);
 
-        var ran = await Tool.Run(node, "network ls");
+        var result = await Tool.Run(node, "network ls");
 
-        Assert.Equal((1, ""), (ran.Code, ran.Out));
-        Assert.EndsWith("[reply]\n", ran.Error, StringComparison.Ordinal);
+        Assert.Equal((1, ""), (result.Code, result.Out));
+        Assert.EndsWith("[reply]\n", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Missing_socket_file_is_reported_with_a_fix()
     {
-        var ran = await Tool.Run("network rm a b", socket: "/nowhere/api.sock");
+        var result = await Tool.Run("network rm a b", socket: "/nowhere/api.sock");
 
-        Assert.Equal(new Ran(3, "", $"ipvlanctl: /nowhere/api.sock: no such file. {Start}"), ran);
+        Assert.Equal(new CtlRunResult(3, "", $"ipvlanctl: /nowhere/api.sock: no such file. {StartHint}"), result);
     }
 
     [Fact]
@@ -116,19 +116,22 @@ public class ExitCodeTests
             stale.Bind(new UnixDomainSocketEndPoint(path));
         await File.WriteAllTextAsync(path, "");
 
-        var ran = await Tool.Run("status", path);
+        var result = await Tool.Run("status", path);
 
         File.Delete(path);
-        Assert.Equal(new Ran(3, "", $"ipvlanctl: {path}: connection refused (ipvland is not listening). {Start}"), ran);
+        Assert.Equal(
+            new CtlRunResult(3, "", $"ipvlanctl: {path}: connection refused (ipvland is not listening). {StartHint}"),
+            result
+        );
     }
 
     [Fact]
     public async Task Overlong_socket_path_is_reported()
     {
-        var ran = await Tool.Run("status", "/" + new string('x', 200));
+        var result = await Tool.Run("status", "/" + new string('x', 200));
 
-        Assert.Equal(3, ran.Code);
-        Assert.Contains("maximum 107 bytes", ran.Error, StringComparison.Ordinal);
+        Assert.Equal(3, result.Code);
+        Assert.Contains("maximum 107 bytes", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -141,10 +144,14 @@ public class ExitCodeTests
             return Task.CompletedTask;
         });
 
-        var ran = await Tool.Run(node, "status");
+        var result = await Tool.Run(node, "status");
 
-        Assert.Equal(3, ran.Code);
-        Assert.Contains($"{node.Socket}: connection closed before the response", ran.Error, StringComparison.Ordinal);
+        Assert.Equal(3, result.Code);
+        Assert.Contains(
+            $"{node.Socket}: connection closed before the response",
+            result.Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -153,22 +160,22 @@ public class ExitCodeTests
         await using var node = await FakeNode.Start();
         node.On("GET /v1/status", context => Task.Delay(Timeout.Infinite, context.RequestAborted));
 
-        var ran = await Tool.Run(["status"], node.Socket, around =>
-            around with
+        var result = await Tool.Run(["status"], node.Socket, environment =>
+            environment with
             {
                 RequestTimeout = TimeSpan.FromMilliseconds(300),
             }
         );
 
-        Assert.Equal(3, ran.Code);
-        Assert.Contains("timed out waiting for a response", ran.Error, StringComparison.Ordinal);
+        Assert.Equal(3, result.Code);
+        Assert.Contains("timed out waiting for a response", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Socket_option_overrides_the_environment_variable_in_any_position()
     {
         await using var node = await FakeNode.Start();
-        node.Empty("DELETE /v1/networks/a");
+        node.OnNoContent("DELETE /v1/networks/a");
 
         Assert.Equal(0, (await Tool.Run($"network rm a --socket {node.Socket}", "/nowhere")).Code);
         Assert.Equal(0, (await Tool.Run($"--socket={node.Socket} network rm a", "/nowhere")).Code);
@@ -223,8 +230,8 @@ public class ExitCodeTests
     [InlineData("journal show x --from ten", "--from: 'ten' is not a number", "ipvlanctl journal show")]
     public async Task Usage_error_prints_one_line_and_a_help_hint(string line, string text, string help)
     {
-        var ran = await Tool.Run(line, "/nowhere");
+        var result = await Tool.Run(line, "/nowhere");
 
-        Assert.Equal(new Ran(2, "", $"ipvlanctl: {text} [usage]\nsee '{help} --help'\n"), ran);
+        Assert.Equal(new CtlRunResult(2, "", $"ipvlanctl: {text} [usage]\nsee '{help} --help'\n"), result);
     }
 }

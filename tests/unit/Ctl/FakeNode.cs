@@ -15,15 +15,15 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 internal sealed class FakeNode : IAsyncDisposable
 {
     private readonly WebApplication _http;
-    private readonly ConcurrentQueue<(string Request, string Body)> _asked = new();
-    private readonly Dictionary<string, RequestDelegate> _answers = [];
+    private readonly ConcurrentQueue<(string Request, string Body)> _requests = new();
+    private readonly Dictionary<string, RequestDelegate> _handlers = [];
 
     private FakeNode(WebApplication http) => _http = http;
 
     public string Socket { get; private init; } = "";
 
     /// <summary>The method, raw target and body of each request received.</summary>
-    public IReadOnlyList<(string Request, string Body)> Asked => [.. _asked];
+    public IReadOnlyList<(string Request, string Body)> Requests => [.. _requests];
 
     public static async Task<FakeNode> Start()
     {
@@ -34,14 +34,14 @@ internal sealed class FakeNode : IAsyncDisposable
             kestrel.ListenUnixSocket(socket, l => l.Protocols = HttpProtocols.Http1)
         );
         var node = new FakeNode(builder.Build()) { Socket = socket };
-        node._http.Run(node.Answer);
+        node._http.Run(node.HandleRequest);
         await node._http.StartAsync();
         return node;
     }
 
-    public FakeNode On(string request, RequestDelegate answer)
+    public FakeNode On(string request, RequestDelegate handler)
     {
-        _answers[request] = answer;
+        _handlers[request] = handler;
         return this;
     }
 
@@ -56,7 +56,7 @@ internal sealed class FakeNode : IAsyncDisposable
     public FakeNode On<T>(string request, T body, Func<ContractJson, JsonTypeInfo<T>> type) =>
         On(request, JsonSerializer.Serialize(body, type(ContractJson.Default)));
 
-    public FakeNode Empty(string request) => On(request, context =>
+    public FakeNode OnNoContent(string request) => On(request, context =>
         {
             context.Response.StatusCode = StatusCodes.Status204NoContent;
             return Task.CompletedTask;
@@ -72,13 +72,13 @@ internal sealed class FakeNode : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await _http.DisposeAsync();
 
-    private async Task Answer(HttpContext context)
+    private async Task HandleRequest(HttpContext context)
     {
         using var reader = new StreamReader(context.Request.Body);
         var request = $"{context.Request.Method} {context.Features.Get<IHttpRequestFeature>()!.RawTarget}";
-        _asked.Enqueue((request, await reader.ReadToEndAsync()));
-        if (_answers.TryGetValue(request, out var answer))
-            await answer(context);
+        _requests.Enqueue((request, await reader.ReadToEndAsync()));
+        if (_handlers.TryGetValue(request, out var handler))
+            await handler(context);
         else
             context.Response.StatusCode = StatusCodes.Status404NotFound;
     }

@@ -11,29 +11,34 @@ public class HelpTests
 {
     private static readonly Verb Root = CommandLine.Build(new CliEnvironment(TextWriter.Null, TextWriter.Null));
 
-    public static TheoryData<string> Commands => [.. Tree(Root).Select(v => Usage.GetCommandPath(v))];
+    public static TheoryData<string> Commands => [.. GetCommandTree(Root).Select(v => Usage.GetCommandPath(v))];
 
     public static TheoryData<string> Examples =>
-        [.. Tree(Root).SelectMany(v => v.Examples).Where(e => !e.Contains('(', StringComparison.Ordinal)).Distinct()];
+        [
+            .. GetCommandTree(Root)
+                .SelectMany(v => v.Examples)
+                .Where(e => !e.Contains('(', StringComparison.Ordinal))
+                .Distinct(),
+        ];
 
     [Theory]
     [MemberData(nameof(Commands))]
     public async Task Every_command_has_a_description_and_an_example(string command)
     {
-        var ran = await Tool.Run($"{command["ipvlanctl".Length..]} --help", "/nowhere");
+        var result = await Tool.Run($"{command["ipvlanctl".Length..]} --help", "/nowhere");
 
-        Assert.Equal((0, ""), (ran.Code, ran.Error));
-        Assert.StartsWith("Description:\n  ", ran.Out, StringComparison.Ordinal);
-        Assert.Contains($"\n  {command} ", ran.Out, StringComparison.Ordinal);
-        Assert.DoesNotContain("additional arguments", ran.Out, StringComparison.Ordinal);
-        Assert.Matches(@"\nExamples:\n  .*ipvlanctl ", ran.Out);
+        Assert.Equal((0, ""), (result.Code, result.Error));
+        Assert.StartsWith("Description:\n  ", result.Out, StringComparison.Ordinal);
+        Assert.Contains($"\n  {command} ", result.Out, StringComparison.Ordinal);
+        Assert.DoesNotContain("additional arguments", result.Out, StringComparison.Ordinal);
+        Assert.Matches(@"\nExamples:\n  .*ipvlanctl ", result.Out);
     }
 
     [Theory]
     [MemberData(nameof(Examples))]
     public void Every_example_parses_without_errors(string example)
     {
-        var (words, errors) = ArgumentNormalizer.Normalize([.. Tool.Words(example).Skip(1)], Root);
+        var (words, errors) = ArgumentNormalizer.Normalize([.. Tool.SplitArguments(example).Skip(1)], Root);
 
         Assert.Empty(errors);
         Assert.Empty(Usage.GetErrors(Root.Parse(words)));
@@ -64,8 +69,8 @@ public class HelpTests
     [InlineData("ipvlanctl network create -o parent=eth0 ", "")]
     public async Task Partial_command_line_is_completed(string line, string words) =>
         Assert.Equal(
-            new Ran(0, words, ""),
-            await Tool.Run(["complete", $"{line.Length}", line], null, around => around)
+            new CtlRunResult(0, words, ""),
+            await Tool.Run(["complete", $"{line.Length}", line], null, environment => environment)
         );
 
     [Theory]
@@ -78,6 +83,6 @@ public class HelpTests
             StringComparison.Ordinal
         );
 
-    private static IEnumerable<Verb> Tree(Verb verb) =>
-        verb.Subcommands.Cast<Verb>().Where(v => !v.Hidden).SelectMany(Tree).Prepend(verb);
+    private static IEnumerable<Verb> GetCommandTree(Verb verb) =>
+        verb.Subcommands.Cast<Verb>().Where(v => !v.Hidden).SelectMany(GetCommandTree).Prepend(verb);
 }

@@ -25,22 +25,25 @@ public sealed class JournalTests : IDisposable
     [InlineData("uninstall --dry-run --data /d --socket /s", "uninstall --dry-run true --data /d")]
     [InlineData("doctor --format json --data /d", "doctor --format json --data /d")]
     [InlineData("journal backup /tmp/copy --some-day x", "journal backup /tmp/copy --some-day x")]
-    public async Task Arguments_are_forwarded_without_the_socket_option(string line, string handedOn)
+    public async Task Arguments_are_forwarded_without_the_socket_option(string line, string expectedArgs)
     {
         await File.WriteAllTextAsync(Path.Combine(_home, "ipvland"), "");
-        (string Program, string Words) became = default;
+        (string Program, string Words) executed = default;
 
-        var ran = await Tool.Run(Tool.Words(line), "/nowhere", around => around with { BinaryDirectory = _home, Exec = (
-                    program,
-                    words
-                ) =>
+        var result = await Tool.Run(Tool.SplitArguments(line), "/nowhere", environment =>
+            environment with
+            {
+                BinaryDirectory = _home,
+                Exec = (program, args) =>
                 {
-                    became = (program, string.Join(' ', words));
+                    executed = (program, string.Join(' ', args));
                     return 0;
-                } });
+                },
+            }
+        );
 
-        Assert.Equal(new Ran(0, "", ""), ran);
-        Assert.Equal((Path.Combine(_home, "ipvland"), handedOn), became);
+        Assert.Equal(new CtlRunResult(0, "", ""), result);
+        Assert.Equal((Path.Combine(_home, "ipvland"), expectedArgs), executed);
     }
 
     [Theory]
@@ -55,7 +58,7 @@ public sealed class JournalTests : IDisposable
         node.On("GET /v1/status", status, c => c.NodeStatus);
         var actual = "";
 
-        await Tool.Run(Tool.Words($"--socket {node.Socket} {line}"), null, a =>
+        await Tool.Run(Tool.SplitArguments($"--socket {node.Socket} {line}"), null, a =>
             a with
             {
                 BinaryDirectory = _home,
@@ -65,9 +68,9 @@ public sealed class JournalTests : IDisposable
 
         Assert.Equal(expected, actual);
 
-        int Exec(string program, IReadOnlyList<string> words)
+        int Exec(string program, IReadOnlyList<string> args)
         {
-            actual = string.Join(' ', words);
+            actual = string.Join(' ', args);
             return 0;
         }
     }
@@ -77,20 +80,25 @@ public sealed class JournalTests : IDisposable
     [InlineData("restore")]
     public async Task Backup_and_restore_require_the_data_option_when_the_node_is_unreachable(string command)
     {
-        var ran = await Tool.Run($"--socket {_home}/missing.sock journal {command} b.db");
-        Assert.Equal(3, ran.Code);
-        Assert.Contains("--data DIR", ran.Error, StringComparison.Ordinal);
+        var result = await Tool.Run($"--socket {_home}/missing.sock journal {command} b.db");
+        Assert.Equal(3, result.Code);
+        Assert.Contains("--data DIR", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Missing_daemon_binary_error_lists_the_locations_searched()
     {
-        var ran = await Tool.Run(["journal", "ls"], null, around => around with { BinaryDirectory = _home });
+        var result = await Tool.Run(["journal", "ls"], null, environment =>
+            environment with
+            {
+                BinaryDirectory = _home,
+            }
+        );
 
-        Assert.Equal((1, ""), (ran.Code, ran.Out));
+        Assert.Equal((1, ""), (result.Code, result.Out));
         Assert.StartsWith(
             $"ipvlanctl: this command requires ipvland, which was not found in {_home} or PATH",
-            ran.Error,
+            result.Error,
             StringComparison.Ordinal
         );
     }
@@ -99,7 +107,7 @@ public sealed class JournalTests : IDisposable
     public async Task Doctor_exits_as_unreachable_without_a_node_or_daemon_binary() =>
         Assert.Equal(
             3,
-            (await Tool.Run(["doctor"], "/nowhere", around => around with { BinaryDirectory = _home })).Code
+            (await Tool.Run(["doctor"], "/nowhere", environment => environment with { BinaryDirectory = _home })).Code
         );
 
     [Fact]
@@ -107,15 +115,15 @@ public sealed class JournalTests : IDisposable
     {
         await File.WriteAllTextAsync(Path.Combine(_home, "ipvland"), "not executable");
 
-        var ran = await Tool.Run(["journal", "ls"], null, around =>
-            around with
+        var result = await Tool.Run(["journal", "ls"], null, environment =>
+            environment with
             {
                 BinaryDirectory = _home,
                 Exec = DaemonProgram.Exec,
             }
         );
 
-        Assert.Equal(new Ran(1, "", $"ipvlanctl: {_home}/ipvland: Permission denied [no-ipvland]\n"), ran);
+        Assert.Equal(new CtlRunResult(1, "", $"ipvlanctl: {_home}/ipvland: Permission denied [no-ipvland]\n"), result);
     }
 
     [Fact]

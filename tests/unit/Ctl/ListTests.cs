@@ -77,8 +77,8 @@ public sealed class ListTests : IAsyncLifetime
     public async Task A_list_is_filtered_by_its_fields(string filter, string names) =>
         Assert.Equal(
             (0, names),
-            await Tool.Run(_node, $"network ls --filter {filter} --format '{{{{.Name}}}}'") is var ran
-                ? (ran.Code, ran.Out.TrimEnd('\n').Replace('\n', ' '))
+            await Tool.Run(_node, $"network ls --filter {filter} --format '{{{{.Name}}}}'") is var result
+                ? (result.Code, result.Out.TrimEnd('\n').Replace('\n', ' '))
                 : default
         );
 
@@ -103,12 +103,13 @@ public sealed class ListTests : IAsyncLifetime
     [InlineData("cluster status --format '{{.Registry}}'", "h1")]
     public async Task Format_template_and_quiet_option_control_the_output(string line, string first)
     {
-        var ran = await Tool.Run(_node, line);
+        var result = await Tool.Run(_node, line);
 
-        Assert.Equal((0, ""), (ran.Code, ran.Error));
+        Assert.Equal((0, ""), (result.Code, result.Error));
         Assert.Equal(
             first,
-            ran.Out.Split('\n')[0]
+            result
+                .Out.Split('\n')[0]
                 .Replace(Id, "ID", StringComparison.Ordinal)
                 .Replace(new string('c', 64), "cc", StringComparison.Ordinal)
         );
@@ -135,11 +136,16 @@ public sealed class ListTests : IAsyncLifetime
     [InlineData("route ls --watch", "--watch requires a terminal")]
     public async Task Invalid_options_are_rejected_before_contacting_the_node(string line, string text)
     {
-        var ran = await Tool.Run(Tool.Words(line), _node.Socket, around => around with { Terminal = () => null });
+        var result = await Tool.Run(Tool.SplitArguments(line), _node.Socket, environment =>
+            environment with
+            {
+                Terminal = () => null,
+            }
+        );
 
-        Assert.Equal((2, ""), (ran.Code, ran.Out));
-        Assert.Contains(text, ran.Error, StringComparison.Ordinal);
-        Assert.Empty(_node.Asked);
+        Assert.Equal((2, ""), (result.Code, result.Out));
+        Assert.Contains(text, result.Error, StringComparison.Ordinal);
+        Assert.Empty(_node.Requests);
     }
 
     [Fact]
@@ -198,12 +204,12 @@ public sealed class ListTests : IAsyncLifetime
     )]
     public async Task A_table_is_no_wider_than_the_terminal(string line, int width, string expected)
     {
-        var ran = await At(width, line, noColour: true);
-        Assert.Equal(expected, ran.Out);
+        var result = await RunAtWidth(width, line, noColour: true);
+        Assert.Equal(expected, result.Out);
 
-        var whole = (await At(width, $"{line} --no-trunc", noColour: true)).Out;
-        Assert.Contains(whole.Split('\n'), l => l.Length > width);
-        Assert.DoesNotContain('…', whole);
+        var untruncated = (await RunAtWidth(width, $"{line} --no-trunc", noColour: true)).Out;
+        Assert.Contains(untruncated.Split('\n'), l => l.Length > width);
+        Assert.DoesNotContain('…', untruncated);
     }
 
     [Fact]
@@ -211,54 +217,59 @@ public sealed class ListTests : IAsyncLifetime
     {
         Assert.Contains(
             "   \e[32mready\e[0m\n",
-            (await At(120, "network ls", noColour: false)).Out,
+            (await RunAtWidth(120, "network ls", noColour: false)).Out,
             StringComparison.Ordinal
         );
-        Assert.DoesNotContain('\e', (await At(120, "network ls", noColour: true)).Out);
+        Assert.DoesNotContain('\e', (await RunAtWidth(120, "network ls", noColour: true)).Out);
         Assert.DoesNotContain('\e', (await Tool.Run(_node, "network ls")).Out);
     }
 
     [Fact]
     public async Task Watch_redraws_the_list_and_restores_the_terminal()
     {
-        var asked = 0;
+        var requestCount = 0;
         var stop = () => { };
         _node.On("GET /v1/networks", context =>
         {
-            if (++asked == 3)
+            if (++requestCount == 3)
                 stop();
-            context.Response.StatusCode = asked == 2 ? 500 : 200;
+            context.Response.StatusCode = requestCount == 2 ? 500 : 200;
             return context.Response.WriteAsync(
-                $$"""[{"id":"1f","name":"n{{asked}}","mode":"l2","parent":"","subnets":[],"endpoints":0,"state":"ready"}]"""
+                $$"""[{"id":"1f","name":"n{{requestCount}}","mode":"l2","parent":"","subnets":[],"endpoints":0,"state":"ready"}]"""
             );
         });
 
-        var ran = await Tool.Run(["network", "ls", "--watch"], _node.Socket, around =>
-            around with
+        var result = await Tool.Run(["network", "ls", "--watch"], _node.Socket, environment =>
+            environment with
             {
                 Terminal = () => (80, 24),
                 WatchInterval = TimeSpan.FromMilliseconds(1),
-                RegisterInterruptHandler = then =>
+                RegisterInterruptHandler = handler =>
                 {
-                    stop = then;
+                    stop = handler;
                     return new MemoryStream();
                 },
             }
         );
 
-        Assert.Equal((0, ""), (ran.Code, ran.Error));
-        Assert.StartsWith("\e[?1049h\e[?25l", ran.Out, StringComparison.Ordinal);
-        Assert.EndsWith("\e[?25h\e[?1049l", ran.Out, StringComparison.Ordinal);
-        Assert.Equal(2, ran.Out.Split("1f           n1").Length - 1);
-        Assert.Contains("Last known state:", ran.Out, StringComparison.Ordinal);
+        Assert.Equal((0, ""), (result.Code, result.Error));
+        Assert.StartsWith("\e[?1049h\e[?25l", result.Out, StringComparison.Ordinal);
+        Assert.EndsWith("\e[?25h\e[?1049l", result.Out, StringComparison.Ordinal);
+        Assert.Equal(2, result.Out.Split("1f           n1").Length - 1);
+        Assert.Contains("Last known state:", result.Out, StringComparison.Ordinal);
     }
 
-    private Task<Ran> At(int width, string line, bool noColour) =>
-        Tool.Run(Tool.Words(line), _node.Socket, around => around with { Terminal = () => (width, 24), GetVariable =
-                    name =>
-                        name == "IPVLAND_SOCKET" ? _node.Socket
-                        : name == "NO_COLOR" && noColour ? "1"
-                        : null });
+    private Task<CtlRunResult> RunAtWidth(int width, string line, bool noColour) =>
+        Tool.Run(Tool.SplitArguments(line), _node.Socket, environment =>
+            environment with
+            {
+                Terminal = () => (width, 24),
+                GetVariable = name =>
+                    name == "IPVLAND_SOCKET" ? _node.Socket
+                    : name == "NO_COLOR" && noColour ? "1"
+                    : null,
+            }
+        );
 
     private static MemberDetail Member(string host, bool reachable) =>
         new(host, Id, "10.0.0.1:4053", "Up", reachable, true, 1, 2);

@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 public class NetworkCreateTests
 {
     /// <summary>Commands copied from Docker's ipvlan documentation, without the leading <c>docker</c>.</summary>
-    public static TheoryData<string, string> Document =>
+    public static TheoryData<string, string> DockerExamples =>
         new()
         {
             {
@@ -94,13 +94,13 @@ public class NetworkCreateTests
         };
 
     [Theory]
-    [MemberData(nameof(Document))]
-    public async Task Docker_documentation_examples_produce_the_expected_request(string line, string told)
+    [MemberData(nameof(DockerExamples))]
+    public async Task Docker_documentation_examples_produce_the_expected_request(string line, string expected)
     {
-        var (ran, request) = await Create(line);
+        var (result, request) = await Create(line);
 
-        Assert.Equal(new Ran(0, "abc123\n", ""), ran);
-        Assert.Equal(told, Told(request!));
+        Assert.Equal(new CtlRunResult(0, "abc123\n", ""), result);
+        Assert.Equal(expected, FormatRequest(request!));
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public class NetworkCreateTests
                 {"name":"n","subnets":["10.0.0.0/16"],"gateways":[],"ipRanges":["10.0.8.0/24"],"auxAddresses":{"a":"10.0.0.5"},"internal":true,"ipv4":false,"options":{"mtu":"1400"},"labels":{"k":"v=w","bare":""}}
                 """
             ),
-            Assert.Single(node.Asked)
+            Assert.Single(node.Requests)
         );
     }
 
@@ -136,12 +136,12 @@ public class NetworkCreateTests
     [InlineData("-o parent= n", "n: subnets ; gateways ; options parent=")]
     [InlineData("--ipv6 --subnet fd00::/64 --driver=ipvland n", "n: subnets fd00::/64; gateways ; options ")]
     [InlineData("@n", "@n: subnets ; gateways ; options ")]
-    public async Task Flags_are_parsed_as_in_Docker(string flags, string told)
+    public async Task Flags_are_parsed_as_in_Docker(string flags, string expected)
     {
-        var (ran, request) = await Create($"network create {flags}");
+        var (result, request) = await Create($"network create {flags}");
 
-        Assert.Equal(new Ran(0, "abc123\n", ""), ran);
-        Assert.Equal(told, Told(request!));
+        Assert.Equal(new CtlRunResult(0, "abc123\n", ""), result);
+        Assert.Equal(expected, FormatRequest(request!));
     }
 
     [Theory]
@@ -167,9 +167,12 @@ public class NetworkCreateTests
     [InlineData("..", "NAME: '..' is not a valid name or ID")]
     public async Task Usage_error_names_the_flag_and_sends_no_request(string flags, string text)
     {
-        var (ran, request) = await Create($"network create {flags}");
+        var (result, request) = await Create($"network create {flags}");
 
-        Assert.Equal(new Ran(2, "", $"ipvlanctl: {text} [usage]\nsee 'ipvlanctl network create --help'\n"), ran);
+        Assert.Equal(
+            new CtlRunResult(2, "", $"ipvlanctl: {text} [usage]\nsee 'ipvlanctl network create --help'\n"),
+            result
+        );
         Assert.Null(request);
     }
 
@@ -179,31 +182,36 @@ public class NetworkCreateTests
     [Fact]
     public async Task Blank_name_error_suggests_checking_for_a_space_after_a_backslash()
     {
-        var ran = await Tool.Run(["network", "create", "--subnet=192.168.1.0/24", " "], "/nowhere", around => around);
+        var result = await Tool.Run(["network", "create", "--subnet=192.168.1.0/24", " "], "/nowhere", environment =>
+            environment
+        );
 
-        Assert.Equal(2, ran.Code);
-        Assert.Contains("a space after a trailing backslash", ran.Error, StringComparison.Ordinal);
+        Assert.Equal(2, result.Code);
+        Assert.Contains("a space after a trailing backslash", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task IPv6_flag_without_a_subnet_requests_a_default_pool()
     {
-        var (ran, request) = await Create("network create --ipv6 n");
+        var (result, request) = await Create("network create --ipv6 n");
 
-        Assert.Equal(new Ran(0, "abc123\n", ""), ran);
+        Assert.Equal(new CtlRunResult(0, "abc123\n", ""), result);
         Assert.True(request is { Ipv6: true, Subnets: null or [] });
     }
 
-    private static async Task<(Ran Ran, CreateNetworkRequest? Request)> Create(string line)
+    private static async Task<(CtlRunResult Ran, CreateNetworkRequest? Request)> Create(string line)
     {
         await using var node = await FakeNode.Start();
         node.On("POST /v1/networks", new NetworkCreatedReply("abc123", "n"), c => c.NetworkCreatedReply);
-        var ran = await Tool.Run(node, line);
-        var body = node.Asked.SingleOrDefault().Body;
-        return (ran, body is null ? null : JsonSerializer.Deserialize(body, ContractJson.Default.CreateNetworkRequest));
+        var result = await Tool.Run(node, line);
+        var body = node.Requests.SingleOrDefault().Body;
+        return (
+            result,
+            body is null ? null : JsonSerializer.Deserialize(body, ContractJson.Default.CreateNetworkRequest)
+        );
     }
 
-    private static string Told(CreateNetworkRequest r) =>
+    private static string FormatRequest(CreateNetworkRequest r) =>
         $"{r.Name}: subnets {string.Join(' ', r.Subnets!)}; gateways {string.Join(' ', r.Gateways!)}; "
         + $"options {string.Join(' ', r.Options!.Select(o => $"{o.Key}={o.Value}"))}{(r.Internal ? "; internal" : "")}";
 }

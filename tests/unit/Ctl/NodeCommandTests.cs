@@ -112,7 +112,7 @@ public class NodeCommandTests
     public async Task Cluster_leave_shows_progress_on_a_terminal(bool atTerminal)
     {
         await using var node = await FakeNode.Start();
-        using var looked = new SemaphoreSlim(0);
+        using var statusPolled = new SemaphoreSlim(0);
         node.On("GET /v1/cluster", async http =>
         {
             await http.Response.WriteAsJsonAsync(
@@ -120,25 +120,25 @@ public class NodeCommandTests
                 ContractJson.Default.ClusterStatus
             );
             await http.Response.CompleteAsync();
-            looked.Release();
+            statusPolled.Release();
         });
         node.On("POST /v1/cluster/leave", async http =>
         {
             if (atTerminal)
-                await looked.WaitAsync();
+                await statusPolled.WaitAsync();
             http.Response.StatusCode = 204;
         });
 
-        var ran = await Tool.Run(["cluster", "leave"], node.Socket, around =>
-            around with
+        var result = await Tool.Run(["cluster", "leave"], node.Socket, environment =>
+            environment with
             {
                 ErrorTerminal = () => atTerminal ? (30, 24) : null,
                 ProgressInterval = TimeSpan.FromMilliseconds(1),
             }
         );
 
-        Assert.Equal((0, "left\n"), (ran.Code, ran.Out));
-        Assert.Matches(atTerminal ? "^(\r\\e\\[Kleaving: 4 blocks and 2 route)+\r\\e\\[K$" : "^$", ran.Error);
+        Assert.Equal((0, "left\n"), (result.Code, result.Out));
+        Assert.Matches(atTerminal ? "^(\r\\e\\[Kleaving: 4 blocks and 2 route)+\r\\e\\[K$" : "^$", result.Error);
     }
 
     [Fact]

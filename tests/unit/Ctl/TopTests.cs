@@ -11,15 +11,15 @@ public class TopTests
     public void Rates_cover_the_last_ten_seconds()
     {
         var now = 100.0;
-        var picture = new TopViewModel(() => now);
+        var model = new TopViewModel(() => now);
         for (var n = 0; n < 20; n++)
-            picture.Apply(Event(n % 2 == 0 ? "EndpointJoined" : "EndpointLeft"));
+            model.Apply(Event(n % 2 == 0 ? "EndpointJoined" : "EndpointLeft"));
         now += 5;
-        picture.Apply(Event("EndpointJoined"));
-        Assert.Equal((2.1, 1.1), (picture.GetRate(), picture.GetRate("EndpointJoined")));
+        model.Apply(Event("EndpointJoined"));
+        Assert.Equal((2.1, 1.1), (model.GetRate(), model.GetRate("EndpointJoined")));
         now += 6;
-        Assert.Equal(0.1, picture.GetRate());
-        Assert.Equal(5, picture.RecentEvents.Count);
+        Assert.Equal(0.1, model.GetRate());
+        Assert.Equal(5, model.RecentEvents.Count);
     }
 
     /// <summary>The output must not exceed the terminal's height or width, regardless of cluster size.</summary>
@@ -29,15 +29,15 @@ public class TopTests
     [InlineData(40, 16)]
     public void A_large_cluster_fits_on_the_screen(int width, int height)
     {
-        var picture = new TopViewModel(() => 0);
-        picture.Apply(
+        var model = new TopViewModel(() => 0);
+        model.Apply(
             State(
                 """{"kind":"node","key":"","node":{"host":"h1","hostId":"1f","incarnation":3,"state":"ready","problems":[]}}"""
             )
         );
         for (var n = 0; n < 200; n++)
         {
-            picture.Apply(
+            model.Apply(
                 State(
                     $$$"""{"kind":"host","key":"h{{{n}}}","host":{"host":"h{{{n}}}","hostId":"2f","address":"10.0.0.{{{n}}}:4053","status":"Up","reachable":true,"registry":false,"blocks":4,"routes":5}}"""
                 )
@@ -46,14 +46,14 @@ public class TopTests
 
         for (var n = 0; n < 1000; n++)
         {
-            picture.Apply(
+            model.Apply(
                 State(
                     $$$"""{"kind":"route","key":"r{{{n}}}","route":{"prefix":"10.{{{n / 256}}}.{{{n % 256}}}.0/26","network":"n{{{n % 40}}}","host":"h{{{n % 200}}}","nextHop":"10.0.0.2","device":"eth0","state":"accepted","kernel":"installed","reason":""}}"""
                 )
             );
         }
 
-        var lines = TopRenderer.Render(picture, width, height, colours: false).TrimEnd('\n').Split('\n');
+        var lines = TopRenderer.Render(model, width, height, colours: false).TrimEnd('\n').Split('\n');
         Assert.All(lines, l => Assert.True(l.TrimEnd().Length <= width, l));
         Assert.Contains(lines, l => l.Contains("more", StringComparison.Ordinal));
         Assert.True(lines.Length <= height || height < 24, $"{lines.Length} lines");

@@ -21,9 +21,9 @@ public class AlertTests
                 RedirectStandardOutput = true,
             }
         )!;
-        var said = tool.StandardOutput.ReadToEnd();
+        var output = tool.StandardOutput.ReadToEnd();
         tool.WaitForExit();
-        Assert.True(tool.ExitCode == 0, said);
+        Assert.True(tool.ExitCode == 0, output);
     }
 
     [AttributeUsage(AttributeTargets.Method)]

@@ -24,17 +24,21 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("ipvland.addresses.rest = 5 bananas", "ipvland.addresses.rest = 5 bananas must be a duration")]
     [InlineData("ipvland.cluster.registry = maybe", "ipvland.cluster.registry = maybe must be auto, true or false")]
     [InlineData("ipvland.docker.auto-create = maybe", "ipvland.docker.auto-create = maybe must be true or false")]
-    public void Invalid_or_ineffective_configuration_is_rejected(string text, string why)
+    public void Invalid_or_ineffective_configuration_is_rejected(string text, string expectedMessage)
     {
         File.WriteAllText(_file, text);
-        Assert.Contains(why, Assert.Throws<ConfigException>(() => Read([])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            expectedMessage,
+            Assert.Throws<ConfigException>(() => Read([])).Message,
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>
     /// Settings exempt from the invalid-value test: free-form strings, a port that applies only with its bind address,
     /// and files that are reported missing before they are read.
     /// </summary>
-    private static readonly string[] TakenAsTheyAre =
+    private static readonly string[] UnvalidatedSettings =
     [
         "ipvland.host.name",
         "ipvland.data",
@@ -46,11 +50,11 @@ public sealed class ConfigurationTests : IDisposable
         "ipvland.security.tls.key",
     ];
 
-    public static TheoryData<string> Judged =>
-        [.. Paths("ipvland", HoconFiles.Reference.GetConfig("ipvland").Root).Except(TakenAsTheyAre)];
+    public static TheoryData<string> ValidatedSettings =>
+        [.. Paths("ipvland", HoconFiles.Reference.GetConfig("ipvland").Root).Except(UnvalidatedSettings)];
 
     [Theory]
-    [MemberData(nameof(Judged))]
+    [MemberData(nameof(ValidatedSettings))]
     public void Invalid_value_error_includes_the_full_setting_name(string setting)
     {
         File.WriteAllText(_file, $"{setting} = \"?\"");
@@ -64,10 +68,14 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("ipvland.docker.socket = \"\"", "ipvland.docker.socket =  is empty")]
     [InlineData("ipvland.cluster.seeds = [\"fd00::1:4053\"]", "invalid seed 'fd00::1:4053'. Use ADDRESS:PORT")]
     [InlineData("ipvland.fabric.between-racks = vpn", "between-racks = vpn must be one of off, tunnel, routed")]
-    public void Invalid_value_error_describes_the_allowed_values(string text, string why)
+    public void Invalid_value_error_describes_the_allowed_values(string text, string expectedMessage)
     {
         File.WriteAllText(_file, text);
-        Assert.Contains(why, Assert.Throws<ConfigException>(() => Read([])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            expectedMessage,
+            Assert.Throws<ConfigException>(() => Read([])).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -99,7 +107,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     /// <summary>Syntax variants from the HOCON specification, and those that editors and other tools produce.</summary>
-    public static TheoryData<string> Spellings =>
+    public static TheoryData<string> SyntaxVariants =>
         [
             "ipvland { host { name = h1 }, docker.enabled = off, cluster.port = 5 }",
             """{"ipvland": {"host": {"name": "h1"}, "docker": {"enabled": "off"}, "cluster": {"port": 5}}}""",
@@ -119,7 +127,7 @@ public sealed class ConfigurationTests : IDisposable
         ];
 
     [Theory]
-    [MemberData(nameof(Spellings))]
+    [MemberData(nameof(SyntaxVariants))]
     public void All_HOCON_syntax_variants_are_accepted(string text)
     {
         File.WriteAllText(_file, text);

@@ -12,7 +12,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 /// <summary>Tests the cluster checks of <c>doctor</c>.</summary>
-public sealed class DoctorClusterTests : DoctorScene
+public sealed class DoctorClusterTests : DoctorTestBase
 {
     [Fact]
     public void Duplicate_host_ID_is_an_error()
@@ -20,7 +20,7 @@ public sealed class DoctorClusterTests : DoctorScene
         var models = Cluster();
         var copy = new ClusterMember(HostB, "10.0.0.9:4053", "Up", true, false, false, OlderDuplicate: "10.0.0.2:4053");
         models.Cluster.Current = models.Cluster.Current with { Members = models.Cluster.Current.Members.Add(copy) };
-        Has(
+        AssertFinding(
             Doctor.CheckNode(models).Where(f => f.Text.Contains("copied", StringComparison.Ordinal)),
             "node",
             "error",
@@ -36,14 +36,14 @@ public sealed class DoctorClusterTests : DoctorScene
         listener.Start();
         var closed = FreePort.Next();
         var findings = await ClusterChecks.CheckSeeds([listener.LocalEndpoint.ToString()!, $"127.0.0.1:{closed}"]);
-        Has(findings, "seeds", "warning", $"127.0.0.1:{closed}", "firewall");
+        AssertFinding(findings, "seeds", "warning", $"127.0.0.1:{closed}", "firewall");
         Assert.Single(findings, f => f.Level == Finding.Ok);
     }
 
     [Fact]
     public void Remote_seeds_with_a_loopback_bind_address_are_an_error()
     {
-        Has(
+        AssertFinding(
             ClusterChecks.CheckListeners(Settings() with { Seeds = ["10.0.0.2:4053"] }, DateTime.Now),
             "bind",
             "error",
@@ -55,7 +55,7 @@ public sealed class DoctorClusterTests : DoctorScene
 
     [Fact]
     public void Unauthenticated_remoting_is_a_warning() =>
-        Has(
+        AssertFinding(
             ClusterChecks.CheckListeners(Settings() with { Bind = IPAddress.Parse("10.0.0.1") }, DateTime.Now),
             "tls",
             "warning",
@@ -69,11 +69,11 @@ public sealed class DoctorClusterTests : DoctorScene
         var settings = Settings() with { Tls = Certificates() };
         var now = DateTime.Now;
         Assert.Equal(Finding.Ok, Assert.Single(ClusterChecks.CheckListeners(settings, now)).Level);
-        Has(ClusterChecks.CheckListeners(settings, now.AddDays(80)), "tls", "warning", "--renew");
+        AssertFinding(ClusterChecks.CheckListeners(settings, now.AddDays(80)), "tls", "warning", "--renew");
         File.SetUnixFileMode(settings.Tls!.Key, UnixFileMode.UserRead | UnixFileMode.OtherRead);
-        Has(ClusterChecks.CheckListeners(settings, now), "tls", "warning", "chmod 600");
+        AssertFinding(ClusterChecks.CheckListeners(settings, now), "tls", "warning", "chmod 600");
         File.Delete(settings.Tls.Key);
-        Has(ClusterChecks.CheckListeners(settings, now), "tls", "error", "Renew the TLS files");
+        AssertFinding(ClusterChecks.CheckListeners(settings, now), "tls", "error", "Renew the TLS files");
     }
 
     [Fact]
@@ -91,15 +91,15 @@ public sealed class DoctorClusterTests : DoctorScene
             ),
         };
         var now = DateTime.Now;
-        Has(ClusterChecks.CheckListeners(settings, now), "api", "ok", "127.0.0.1:7441", "99 days");
-        Has(
+        AssertFinding(ClusterChecks.CheckListeners(settings, now), "api", "ok", "127.0.0.1:7441", "99 days");
+        AssertFinding(
             ClusterChecks.CheckListeners(settings, now.AddDays(80)),
             "api",
             "warning",
             "19 days",
             "ipvland.api.tcp.certificate"
         );
-        Has(ClusterChecks.CheckListeners(settings, now.AddDays(101)), "api", "error", "expired");
+        AssertFinding(ClusterChecks.CheckListeners(settings, now.AddDays(101)), "api", "error", "expired");
     }
 
     [Fact]
@@ -110,18 +110,18 @@ public sealed class DoctorClusterTests : DoctorScene
         {
             Hosts = Scene.Catalogue.Hosts.Add(HostA, new("web", 1)).Add(HostB, new("web", 1)),
         };
-        Has(ClusterChecks.CheckHostNames(models), "names", "warning", "2 hosts are named web", "host.name");
+        AssertFinding(ClusterChecks.CheckHostNames(models), "names", "warning", "2 hosts are named web", "host.name");
     }
 
     [Theory]
     [InlineData(5, "behind that of h2", "warning")]
     [InlineData(-3600 * 24, "24 hours ahead of", "warning")]
     [InlineData(1, "within 1.5 s", "ok")]
-    public void Clock_skew_relative_to_the_registry_host_is_reported(int ahead, string words, string level)
+    public void Clock_skew_relative_to_the_registry_host_is_reported(int ahead, string expectedText, string level)
     {
         var models = Cluster();
         models.Clock.Current = new(new(TimeSpan.FromSeconds(ahead), RoundTrip: TimeSpan.FromSeconds(1)));
-        Has(ClusterChecks.CheckClockSkew(models), "clock", level, words, level == "ok" ? "" : "NTP");
+        AssertFinding(ClusterChecks.CheckClockSkew(models), "clock", level, expectedText, level == "ok" ? "" : "NTP");
         models.Cluster.Current = models.Cluster.Current with { Registry = "10.0.0.1:4053" };
         Assert.Empty(ClusterChecks.CheckClockSkew(models)); // this host runs the registry
     }

@@ -9,16 +9,16 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 /// <summary>Tests the <c>doctor</c> checks of parent links.</summary>
-public sealed class DoctorLinkTests : DoctorScene
+public sealed class DoctorLinkTests : DoctorTestBase
 {
     [Fact]
     public void Path_MTU_below_the_link_MTU_is_an_error()
     {
-        PathProbeTarget[] ends = [.. PathChecks.GetTargets(Cluster())];
+        PathProbeTarget[] targets = [.. PathChecks.GetTargets(Cluster())];
         // h3 is not probed, because the router on its path would report a smaller MTU itself.
-        Assert.Equal([new("h2", I("10.0.0.2"), Link("eth0"), 1500)], ends);
-        Has(
-            PathChecks.Evaluate([(ends[0], 1400)]),
+        Assert.Equal([new("h2", I("10.0.0.2"), Link("eth0"), 1500)], targets);
+        AssertFinding(
+            PathChecks.Evaluate([(targets[0], 1400)]),
             "path-mtu",
             "error",
             "1500",
@@ -26,28 +26,41 @@ public sealed class DoctorLinkTests : DoctorScene
             "1400",
             "ip link set eth0 mtu 1400"
         );
-        Has(PathChecks.Evaluate([(ends[0], 1500)]), "path-mtu", "ok", "1500 bytes reach h2 over eth0");
-        Has(PathChecks.Evaluate([(ends[0], 0)]), "path-mtu", "warning", "does not respond to ping");
+        AssertFinding(PathChecks.Evaluate([(targets[0], 1500)]), "path-mtu", "ok", "1500 bytes reach h2 over eth0");
+        AssertFinding(PathChecks.Evaluate([(targets[0], 0)]), "path-mtu", "warning", "does not respond to ping");
     }
 
     [Fact]
     public void Tunnel_packet_loss_is_reported_with_a_fix()
     {
         var peer = new TunnelPeer("h3", I("10.2.0.3"));
-        IEnumerable<DoctorFinding> Of(TunnelProbeResult carries) =>
-            TunnelChecks.Evaluate([(peer, carries)], 40, new(I("10.1.0.1"), 4055), "eth0");
-        Has(
-            Of(TunnelProbeResult.Everything),
+        IEnumerable<DoctorFinding> Evaluate(TunnelProbeResult result) =>
+            TunnelChecks.Evaluate([(peer, result)], 40, new(I("10.1.0.1"), 4055), "eth0");
+        AssertFinding(
+            Evaluate(TunnelProbeResult.Everything),
             "tunnel",
             "ok",
             "full-size TCP packets pass through the tunnel to h3",
             "1 of 40 tunnels were tested"
         );
         const string Offload = "ethtool -K eth0 tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off";
-        Has(Of(TunnelProbeResult.SmallPackets), "tunnel", "error", "to h3 (10.2.0.3) drops or corrupts", Offload);
-        Has(Of(TunnelProbeResult.PingsOnly), "tunnel", "error", "TCP connections fail", "TCP port 4055", Offload);
-        Has(
-            Of(TunnelProbeResult.Nothing),
+        AssertFinding(
+            Evaluate(TunnelProbeResult.SmallPackets),
+            "tunnel",
+            "error",
+            "to h3 (10.2.0.3) drops or corrupts",
+            Offload
+        );
+        AssertFinding(
+            Evaluate(TunnelProbeResult.PingsOnly),
+            "tunnel",
+            "error",
+            "TCP connections fail",
+            "TCP port 4055",
+            Offload
+        );
+        AssertFinding(
+            Evaluate(TunnelProbeResult.Nothing),
             "tunnel",
             "error",
             "UDP port 4055 in both directions between 10.1.0.1 and 10.2.0.3"
@@ -64,45 +77,48 @@ public sealed class DoctorLinkTests : DoctorScene
         Scene.Kernel.SetMtu("aaa0", 9000);
         Scene.Kernel.SetMtu("eth0", 1450);
         var models = Cluster();
-        models.Routes.Current = models.Routes.Current with { Peers = Scene.Heard(RouteScene.Hop("fe80::2")).Verdicts };
+        models.Routes.Current = models.Routes.Current with
+        {
+            Peers = Scene.CreateTable(RouteScene.Hop("fe80::2")).Verdicts,
+        };
         Assert.Contains(new("h2", I("fe80::2"), Link("eth0"), 1450), PathChecks.GetTargets(models));
     }
 
     [Fact]
     public void Strict_reverse_path_filter_is_reported_for_a_container_in_several_networks()
     {
-        Put("/proc/sys/net/ipv4/conf/all/rp_filter", "0");
-        Put("/proc/sys/net/ipv4/conf/default/rp_filter", "1");
+        WriteFile("/proc/sys/net/ipv4/conf/all/rp_filter", "0");
+        WriteFile("/proc/sys/net/ipv4/conf/default/rp_filter", "1");
         var joined = new EndpointJoined(At(), new("/run/netns/c1", 7, "boot"), Link("eth0"));
-        Domain.Hosts.HostView In(Domain.Hosts.HostView view, char endpoint, char network) =>
+        Domain.Hosts.HostView WithEndpoint(Domain.Hosts.HostView view, char endpoint, char network) =>
             view.Apply(
                     Domain.Deciding.PersistenceIds.Endpoint(Endpoint(endpoint)),
                     new EndpointCreated(At(), Endpoint(endpoint), Network(network), $"web-{endpoint}", [])
                 )
                 .Apply(Domain.Deciding.PersistenceIds.Endpoint(Endpoint(endpoint)), joined);
-        var one = In(Scene.View, 'a', '1');
-        Assert.Empty(MachineChecks.CheckReversePathFilter(Machine, one));
-        Has(
-            MachineChecks.CheckReversePathFilter(Machine, In(one, 'b', '2')),
+        var singleNetwork = WithEndpoint(Scene.View, 'a', '1');
+        Assert.Empty(MachineChecks.CheckReversePathFilter(Machine, singleNetwork));
+        AssertFinding(
+            MachineChecks.CheckReversePathFilter(Machine, WithEndpoint(singleNetwork, 'b', '2')),
             "rp_filter",
             "warning",
             "conf.default.rp_filter = 1",
             "web-a",
             "all.rp_filter=2"
         );
-        Put("/proc/sys/net/ipv4/conf/all/rp_filter", "2");
-        Assert.Empty(MachineChecks.CheckReversePathFilter(Machine, In(one, 'b', '2')));
+        WriteFile("/proc/sys/net/ipv4/conf/all/rp_filter", "2");
+        Assert.Empty(MachineChecks.CheckReversePathFilter(Machine, WithEndpoint(singleNetwork, 'b', '2')));
     }
 
     [Fact]
     public void Parent_that_is_down_missing_or_without_carrier_is_an_error()
     {
         Scene.Kernel.SetCarrier("eth0", running: false);
-        Has(Links(), "parent", "error", "no carrier", "cable");
+        AssertFinding(CheckLinks(), "parent", "error", "no carrier", "cable");
         Scene.Kernel.SetLink("eth0", up: false);
-        Has(Links(), "parent", "error", "is down", "ip link set eth0 up");
+        AssertFinding(CheckLinks(), "parent", "error", "is down", "ip link set eth0 up");
         Scene.Kernel.RemoveLink("eth0");
-        Has(Links(), "parent", "error", "does not exist");
+        AssertFinding(CheckLinks(), "parent", "error", "does not exist");
     }
 
     [Fact]
@@ -122,23 +138,30 @@ public sealed class DoctorLinkTests : DoctorScene
         var eth0 = kernel.Link(Link("eth0"))!;
         var bridge = eth0 with { Index = 77, Name = Link("br0"), Kind = "bridge" };
         kernel = kernel with { Links = [.. kernel.Links.Replace(eth0, eth0 with { MasterIndex = 77 }), bridge] };
-        Has(LinkChecks.Check(Scene.View, kernel, Machine), "parent", "error", "a port of br0", "use br0", "nomaster");
+        AssertFinding(
+            LinkChecks.Check(Scene.View, kernel, Machine),
+            "parent",
+            "error",
+            "a port of br0",
+            "use br0",
+            "nomaster"
+        );
     }
 
     [Theory]
     [InlineData("macvlan", "error", "cannot have both")]
     [InlineData("ipvlan", "warning", "another program's")]
-    public void Other_users_of_the_parent_are_reported(string kind, string level, string word)
+    public void Other_users_of_the_parent_are_reported(string kind, string level, string expectedText)
     {
         var kernel = Scene.Kernel.Observe([]);
         var parent = kernel.Link(Link("eth0"))!;
         var other = parent with { Index = 77, Name = Link("mv0"), Kind = kind, ParentIndex = parent.Index, Alias = "" };
-        Has(
+        AssertFinding(
             LinkChecks.Check(Scene.View, kernel with { Links = kernel.Links.Add(other) }, Machine),
             "parent",
             level,
             "mv0",
-            word
+            expectedText
         );
     }
 
@@ -146,7 +169,7 @@ public sealed class DoctorLinkTests : DoctorScene
     public void Network_MTU_above_the_parent_MTU_is_an_error()
     {
         var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 mtu=9000");
-        Has(LinkChecks.Check(scene.View, scene.Kernel.Observe([]), Machine), "mtu", "error", "9000", "1500");
+        AssertFinding(LinkChecks.Check(scene.View, scene.Kernel.Observe([]), Machine), "mtu", "error", "9000", "1500");
     }
 
     [Theory]
@@ -154,15 +177,15 @@ public sealed class DoctorLinkTests : DoctorScene
     [InlineData("eth0")]
     public void Disabled_IPv6_is_an_error_for_an_IPv6_network(string scope)
     {
-        Put($"/proc/sys/net/ipv6/conf/{scope}/disable_ipv6", "1");
-        Has(Links(), "ipv6", "error", $"conf.{scope}.disable_ipv6=0");
+        WriteFile($"/proc/sys/net/ipv6/conf/{scope}/disable_ipv6", "1");
+        AssertFinding(CheckLinks(), "ipv6", "error", $"conf.{scope}.disable_ipv6=0");
     }
 
     [Fact]
     public void Host_address_inside_a_network_subnet_is_an_error()
     {
         Scene.Kernel.AddLink("eth1", "10.1.9.1/24");
-        Has(Links(), "overlap", "error", "10.1.0.0/16", "10.1.9.0/24", "eth1");
+        AssertFinding(CheckLinks(), "overlap", "error", "10.1.0.0/16", "10.1.9.0/24", "eth1");
     }
 
     [Fact]
@@ -170,7 +193,7 @@ public sealed class DoctorLinkTests : DoctorScene
     {
         Scene.Kernel.AddSlaveLink("ih-1", "eth0", Network('1'), Endpoint('a'));
         Scene.Kernel.AddAddress("ih-1", "10.1.0.4/32");
-        Assert.DoesNotContain(Links(), f => f.Check == "overlap");
+        Assert.DoesNotContain(CheckLinks(), f => f.Check == "overlap");
     }
 
     [Fact]
@@ -178,8 +201,8 @@ public sealed class DoctorLinkTests : DoctorScene
     {
         const string Heading = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT";
         const string Elsewhere = "wan0\t00000000\t0100000A\t0003\t0\t0\t0\t00000000\t0\t0\t0";
-        Put("/proc/net/route", Heading, Elsewhere, "eth0\t0000000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0");
-        Has(Links(), "default-route", "warning", "uses wan0, not eth0", "dev eth0 metric");
+        WriteFile("/proc/net/route", Heading, Elsewhere, "eth0\t0000000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0");
+        AssertFinding(CheckLinks(), "default-route", "warning", "uses wan0, not eth0", "dev eth0 metric");
         Assert.DoesNotContain(
             LinkChecks.Check(
                 new RouteScene("parent=eth0 ipvlan_mode=l3 default_route=no").View,
@@ -188,17 +211,17 @@ public sealed class DoctorLinkTests : DoctorScene
             ),
             f => f.Check == "default-route"
         );
-        Put("/proc/net/route", Heading, Elsewhere, Elsewhere.Replace("wan0", "eth0", StringComparison.Ordinal));
-        Assert.DoesNotContain(Links(), f => f.Check == "default-route");
-        Put("/proc/net/route", Heading); // a host with no default route at all
-        Assert.DoesNotContain(Links(), f => f.Check == "default-route");
+        WriteFile("/proc/net/route", Heading, Elsewhere, Elsewhere.Replace("wan0", "eth0", StringComparison.Ordinal));
+        Assert.DoesNotContain(CheckLinks(), f => f.Check == "default-route");
+        WriteFile("/proc/net/route", Heading); // a host with no default route at all
+        Assert.DoesNotContain(CheckLinks(), f => f.Check == "default-route");
     }
 
     [Fact]
     public void Cloud_address_filtering_is_reported_only_when_a_network_uses_the_link()
     {
-        Put("/sys/class/dmi/id/sys_vendor", "Amazon EC2");
-        Has(MachineChecks.CheckCloud(Machine, Scene.View), "cloud", "warning", "Amazon EC2", "provider");
+        WriteFile("/sys/class/dmi/id/sys_vendor", "Amazon EC2");
+        AssertFinding(MachineChecks.CheckCloud(Machine, Scene.View), "cloud", "warning", "Amazon EC2", "provider");
         Assert.Empty(MachineChecks.CheckCloud(Machine, Domain.Hosts.HostView.Empty));
     }
 }

@@ -6,14 +6,14 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 /// <summary>Tests the machine checks of <c>doctor</c>.</summary>
-public sealed class DoctorTests : DoctorScene
+public sealed class DoctorTests : DoctorTestBase
 {
     [Fact]
     public void Healthy_machine_has_only_ok_findings()
     {
-        Put("/proc/mounts", "/dev/vda1 / ext4 rw 0 0");
-        Put("/proc/net/stat/arp_cache", Arp, ArpLine(entries: 7, overflows: 0));
-        Put("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "1024");
+        WriteFile("/proc/mounts", "/dev/vda1 / ext4 rw 0 0");
+        WriteFile("/proc/net/stat/arp_cache", ArpHeader, ArpLine(entries: 7, overflows: 0));
+        WriteFile("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "1024");
         IEnumerable<DoctorFinding> findings =
         [
             .. MachineChecks.CheckKernelLimits(Machine),
@@ -21,7 +21,7 @@ public sealed class DoctorTests : DoctorScene
             .. MachineChecks.CheckClock(Machine),
             .. MachineChecks.CheckNetworkManagers(Machine),
             .. MachineChecks.CheckCloud(Machine, Scene.View),
-            .. Links(),
+            .. CheckLinks(),
         ];
         Assert.All(findings, f => Assert.Equal((Finding.Ok, ""), (f.Level, f.Advice)));
         Assert.Equal(["journal", "parent"], findings.Select(f => f.Check));
@@ -33,8 +33,8 @@ public sealed class DoctorTests : DoctorScene
     public void Kubernetes_node_gets_a_warning_that_NetworkPolicy_is_not_enforced(string kubelet)
     {
         Assert.Empty(KubernetesChecks.Check(Machine, Scene.View));
-        Put(kubelet + "/config.yaml", "");
-        Has(
+        WriteFile(kubelet + "/config.yaml", "");
+        AssertFinding(
             KubernetesChecks.Check(Machine, Scene.View),
             "kubernetes",
             "warning",
@@ -47,27 +47,43 @@ public sealed class DoctorTests : DoctorScene
     [Theory]
     [InlineData("tmpfs", "error", "the journal and the host's identity are lost on reboot")]
     [InlineData("nfs4", "warning", "locks")]
-    public void Journal_not_on_a_local_disk_is_reported(string type, string level, string word)
+    public void Journal_not_on_a_local_disk_is_reported(string type, string level, string expectedText)
     {
-        Put("/proc/mounts", "/dev/vda1 / ext4 rw 0 0", $"x /var/lib {type} rw 0 0", "tmpfs /var/lib/ipv tmpfs rw 0 0");
-        Has(MachineChecks.CheckFileSystem(Machine, "/var/lib/ipvland"), "journal", level, word, "ipvland.data");
+        WriteFile(
+            "/proc/mounts",
+            "/dev/vda1 / ext4 rw 0 0",
+            $"x /var/lib {type} rw 0 0",
+            "tmpfs /var/lib/ipv tmpfs rw 0 0"
+        );
+        AssertFinding(
+            MachineChecks.CheckFileSystem(Machine, "/var/lib/ipvland"),
+            "journal",
+            level,
+            expectedText,
+            "ipvland.data"
+        );
     }
 
     [Fact]
     public void Networkd_is_a_warning_unless_ManageForeignRoutes_is_off()
     {
-        Put("/run/systemd/netif/state", "");
-        Has(MachineChecks.CheckNetworkManagers(Machine), "systemd-networkd", "warning", "ManageForeignRoutes=no");
-        Put("/etc/systemd/networkd.conf.d/90-ipvland.conf", "[Network]", "ManageForeignRoutes = no");
+        WriteFile("/run/systemd/netif/state", "");
+        AssertFinding(
+            MachineChecks.CheckNetworkManagers(Machine),
+            "systemd-networkd",
+            "warning",
+            "ManageForeignRoutes=no"
+        );
+        WriteFile("/etc/systemd/networkd.conf.d/90-ipvland.conf", "[Network]", "ManageForeignRoutes = no");
         Assert.Equal(Finding.Ok, Assert.Single(MachineChecks.CheckNetworkManagers(Machine)).Level);
     }
 
     [Fact]
     public void NetworkManager_is_a_warning_unless_the_links_are_unmanaged()
     {
-        Put("/run/NetworkManager/no-stub-resolv.conf", "");
-        Has(MachineChecks.CheckNetworkManagers(Machine), "NetworkManager", "warning", "unmanaged-devices");
-        Put(
+        WriteFile("/run/NetworkManager/no-stub-resolv.conf", "");
+        AssertFinding(MachineChecks.CheckNetworkManagers(Machine), "NetworkManager", "warning", "unmanaged-devices");
+        WriteFile(
             "/etc/NetworkManager/conf.d/ipvland.conf",
             "[keyfile]",
             "unmanaged-devices=interface-name:di-*;driver:ipvlan"
@@ -79,17 +95,17 @@ public sealed class DoctorTests : DoctorScene
     public void Unsynchronized_clock_is_a_warning()
     {
         Directory.CreateDirectory(Root + "/run/systemd/timesync");
-        Has(MachineChecks.CheckClock(Machine), "clock", "warning", "timedatectl");
-        Put("/run/systemd/timesync/synchronized", "");
+        AssertFinding(MachineChecks.CheckClock(Machine), "clock", "warning", "timedatectl");
+        WriteFile("/run/systemd/timesync/synchronized", "");
         Assert.Empty(MachineChecks.CheckClock(Machine));
     }
 
     [Fact]
     public void Half_full_neighbour_table_is_a_warning()
     {
-        Put("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "8");
-        Put("/proc/net/stat/arp_cache", Arp, ArpLine(entries: 5, overflows: 0));
-        Has(
+        WriteFile("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "8");
+        WriteFile("/proc/net/stat/arp_cache", ArpHeader, ArpLine(entries: 5, overflows: 0));
+        AssertFinding(
             MachineChecks.CheckKernelLimits(Machine),
             "neighbours",
             "warning",
@@ -101,9 +117,14 @@ public sealed class DoctorTests : DoctorScene
     [Fact]
     public void Neighbour_table_overflow_is_reported_until_the_table_is_enlarged()
     {
-        Put("/proc/sys/net/ipv6/neigh/default/gc_thresh3", "1024");
-        Put("/proc/net/stat/ndisc_cache", Arp, ArpLine(entries: 16, overflows: 0), ArpLine(entries: 16, overflows: 18));
-        Has(
+        WriteFile("/proc/sys/net/ipv6/neigh/default/gc_thresh3", "1024");
+        WriteFile(
+            "/proc/net/stat/ndisc_cache",
+            ArpHeader,
+            ArpLine(entries: 16, overflows: 0),
+            ArpLine(entries: 16, overflows: 18)
+        );
+        AssertFinding(
             MachineChecks.CheckKernelLimits(Machine),
             "neighbours",
             "warning",
@@ -111,46 +132,46 @@ public sealed class DoctorTests : DoctorScene
             "overflowed 18 times",
             "ipv6.neigh"
         );
-        Put("/proc/sys/net/ipv6/neigh/default/gc_thresh3", "8192");
+        WriteFile("/proc/sys/net/ipv6/neigh/default/gc_thresh3", "8192");
         Assert.Empty(MachineChecks.CheckKernelLimits(Machine));
     }
 
     [Fact]
     public void A_disk_that_is_nearly_full_is_an_error()
     {
-        Has(
+        AssertFinding(
             MachineChecks.CheckDisk("/var/lib/ipvland", 99 << 20),
             "disk",
             "error",
             "99 MiB left",
             "all changes are rejected"
         );
-        Has(MachineChecks.CheckDisk("/var/lib/ipvland", 200L << 20), "disk", "ok", "200 MiB");
+        AssertFinding(MachineChecks.CheckDisk("/var/lib/ipvland", 200L << 20), "disk", "ok", "200 MiB");
     }
 
     [Fact]
     public void Missing_ipvlan_support_is_an_error_with_a_fix()
     {
-        Has(
+        AssertFinding(
             Doctor.CheckKernel(new(false, true, true, ["modprobe ipvlan"])),
             "kernel",
             "error",
             "kernel feature is missing",
             "modprobe ipvlan"
         );
-        Has(Doctor.CheckKernel(new(true, true, true, [])), "kernel", "ok", "802.1q");
+        AssertFinding(Doctor.CheckKernel(new(true, true, true, [])), "kernel", "ok", "802.1q");
     }
 
     [Theory]
     [InlineData("6.1.0-32-amd64", true)]
     [InlineData("6.3.0", false)]
     [InlineData("7.0", false)]
-    public void Low_IPv6_route_limit_is_reported_on_kernels_before_6_3(string release, bool told)
+    public void Low_IPv6_route_limit_is_reported_on_kernels_before_6_3(string release, bool isReported)
     {
-        Put("/proc/sys/net/ipv6/route/max_size", "4096");
-        Put("/proc/sys/kernel/osrelease", release);
+        WriteFile("/proc/sys/net/ipv6/route/max_size", "4096");
+        WriteFile("/proc/sys/kernel/osrelease", release);
         Assert.Equal(
-            told,
+            isReported,
             MachineChecks
                 .CheckKernelLimits(Machine)
                 .Any(f => f.Check == "ipv6-routes" && f.Advice.Contains("route.max_size=", StringComparison.Ordinal))
@@ -162,7 +183,7 @@ public sealed class DoctorTests : DoctorScene
     public async Task Doctor_reports_startup_problems_without_a_running_node()
     {
         File.WriteAllText(Root + "/journal.db", "no journal at all, and longer than a header would have to be");
-        Has(
+        AssertFinding(
             (await Doctor.RunOfflineChecks(Settings())).Findings.Where(f => f.Level == "error"),
             "journal",
             "error",

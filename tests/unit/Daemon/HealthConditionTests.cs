@@ -24,7 +24,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
 {
     private readonly TestHost _host = new();
     private TestNode _node = null!;
-    private DaemonContext _facts = null!;
+    private DaemonContext _daemon = null!;
 
     private ReadModels Models => _node.Context.ReadModels;
 
@@ -35,7 +35,15 @@ public sealed class HealthConditionTests : IAsyncLifetime
         _node = await _host.Start();
         var config = HoconFiles.Load(null, new Dictionary<string, string>());
         var settings = DaemonSettings.Read(config, Path.GetDirectoryName(_host.Journal), null);
-        _facts = new(_node.Behind, settings with { Web = new(IPAddress.Loopback, FreePort.Next()) }, 0, Domains.Noon);
+        _daemon = new(
+            _node.DaemonNode,
+            settings with
+            {
+                Web = new(IPAddress.Loopback, FreePort.Next()),
+            },
+            0,
+            Domains.Noon
+        );
     }
 
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
@@ -46,10 +54,10 @@ public sealed class HealthConditionTests : IAsyncLifetime
         const string Code = HealthCodes.JournalUnwritable;
         using var stop = new CancellationTokenSource();
         using var journal = SqliteDatabase.Open(_host.Journal);
-        using var telemetry = new NodeTelemetry(_facts, enableScraping: true);
-        await using var web = await WebServer.Start(_facts, telemetry);
-        using var http = new HttpClient { BaseAddress = new($"http://{_facts.Settings.Web}") };
-        var monitor = HealthMonitor.Run(_facts, stop.Token, TimeSpan.FromMilliseconds(20));
+        using var telemetry = new NodeTelemetry(_daemon, enableScraping: true);
+        await using var web = await WebServer.Start(_daemon, telemetry);
+        using var http = new HttpClient { BaseAddress = new($"http://{_daemon.Settings.Web}") };
+        var monitor = HealthMonitor.Run(_daemon, stop.Token, TimeSpan.FromMilliseconds(20));
         try
         {
             await Execute("PRAGMA max_page_count = 1");
@@ -97,25 +105,28 @@ public sealed class HealthConditionTests : IAsyncLifetime
     [Fact]
     public async Task Unreachable_database_is_reported_although_the_registry_never_connected_to_it()
     {
-        var database = new RegistryJournal("postgresql", $"Host={_facts.Settings.Data};Database=ipvland;Username=test");
-        _facts.Settings = _facts.Settings with { Registry = true, Journal = database };
-        await HealthChecks.RefreshDatabase(_facts);
+        var database = new RegistryJournal(
+            "postgresql",
+            $"Host={_daemon.Settings.Data};Database=ipvland;Username=test"
+        );
+        _daemon.Settings = _daemon.Settings with { Registry = true, Journal = database };
+        await HealthChecks.RefreshDatabase(_daemon);
         Assert.Contains(HealthCodes.Database, Codes);
-        Assert.NotNull(_facts.DatabaseUnreachableSince);
+        Assert.NotNull(_daemon.DatabaseUnreachableSince);
     }
 
     [Fact]
     public void Check_that_throws_is_an_error()
     {
-        _facts.Settings = _facts.Settings with { Data = Path.Combine(_facts.Settings.Data, "missing") };
-        Assert.Empty(HealthChecks.RefreshDisk(_facts));
+        _daemon.Settings = _daemon.Settings with { Data = Path.Combine(_daemon.Settings.Data, "missing") };
+        Assert.Empty(HealthChecks.RefreshDisk(_daemon));
         Assert.Contains(NodeHealth.Evaluate(Models), c => c is { Code: HealthCodes.CheckFailed, IsError: true });
     }
 
     [Fact]
     public async Task Blocked_packet_socket_is_an_error_before_any_probe_is_needed()
     {
-        await KernelFeatureMonitor.Refresh(_facts, () =>
+        await KernelFeatureMonitor.Refresh(_daemon, () =>
             new(true, true, true, []) { PacketSocketFailure = "not permitted" }
         );
         Assert.Contains(Doctor.CheckNode(Models), f => f is { Code: HealthCodes.AddressProbeFailed, Level: "error" });
@@ -136,14 +147,14 @@ public sealed class HealthConditionTests : IAsyncLifetime
     public async Task No_address_is_allocated_while_the_search_for_running_containers_fails()
     {
         await _node.Create("web", "10.1.0.0/16", ("parent", "eth0"));
-        _host.Kernel.SurveyFailure = "/proc cannot be read";
+        _host.Kernel.ScanFailure = "/proc cannot be read";
         _node = await _host.Start();
         await _node.Reconcile();
         Assert.Contains(HealthCodes.SurveyFailed, Codes);
-        var refusal = await _node.IsRefused(TestNode.Joining("web", _host.Container("c1")));
+        var refusal = await _node.AssertRefused(TestNode.BuildJoin("web", _host.Container("c1")));
         Assert.Contains("/proc cannot be read", refusal.Text, StringComparison.Ordinal);
 
-        _host.Kernel.SurveyFailure = null;
+        _host.Kernel.ScanFailure = null;
         await _node.Reconcile();
         await _node.Join("web", "c1");
     }

@@ -29,7 +29,7 @@ public sealed class HealthTests : IAsyncLifetime
 
     [Fact]
     public async Task Host_is_ready_after_it_has_joined_its_cluster() =>
-        await Serving(async http =>
+        await WithWebServer(async http =>
         {
             await Eventually.True(() => _host.View.Host.Cluster is not null, "the host has recorded its cluster");
             Assert.Equal((HttpStatusCode.OK, "Ready to connect containers.\n"), await Get(http, "/readyz"));
@@ -39,7 +39,7 @@ public sealed class HealthTests : IAsyncLifetime
     /// <summary>Liveness must succeed, because a restart does not help a fenced host.</summary>
     [Fact]
     public async Task Fenced_host_is_live_but_not_ready() =>
-        await Serving(async http =>
+        await WithWebServer(async http =>
         {
             _host.ReadModels.Registration.Current = new(new Refusal(RefusalCodes.Fenced, "it is a copy."), 0);
             var (code, text) = await Get(http, "/readyz");
@@ -50,7 +50,7 @@ public sealed class HealthTests : IAsyncLifetime
 
     [Fact]
     public async Task Liveness_fails_after_the_actor_system_terminates() =>
-        await Serving(async http =>
+        await WithWebServer(async http =>
         {
             await _host.Node.System.Terminate();
             Assert.Equal(HttpStatusCode.ServiceUnavailable, (await Get(http, "/livez")).Code);
@@ -58,11 +58,11 @@ public sealed class HealthTests : IAsyncLifetime
 
     private static async Task<(HttpStatusCode Code, string Text)> Get(HttpClient http, string path)
     {
-        using var answer = await http.GetAsync(path);
-        return (answer.StatusCode, await answer.Content.ReadAsStringAsync());
+        using var response = await http.GetAsync(path);
+        return (response.StatusCode, await response.Content.ReadAsStringAsync());
     }
 
-    private async Task Serving(Func<HttpClient, Task> look)
+    private async Task WithWebServer(Func<HttpClient, Task> test)
     {
         var port = FreePort.Next();
         var settings = DaemonSettings.Read(
@@ -73,10 +73,10 @@ public sealed class HealthTests : IAsyncLifetime
         {
             Web = new(IPAddress.Loopback, port),
         };
-        var facts = new DaemonContext(_host.Node, settings, 0, DateTimeOffset.UtcNow);
-        using var telemetry = new NodeTelemetry(facts, enableScraping: true);
-        await using var web = await WebServer.Start(facts, telemetry);
+        var daemon = new DaemonContext(_host.Node, settings, 0, DateTimeOffset.UtcNow);
+        using var telemetry = new NodeTelemetry(daemon, enableScraping: true);
+        await using var web = await WebServer.Start(daemon, telemetry);
         using var http = new HttpClient { BaseAddress = new($"http://127.0.0.1:{port}") };
-        await look(http);
+        await test(http);
     }
 }

@@ -10,7 +10,7 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 /// </summary>
 public sealed partial class InstallTests : IDisposable
 {
-    private const UnixFileMode ForAll = (UnixFileMode)0b111_101_101;
+    private const UnixFileMode Mode755 = (UnixFileMode)0b111_101_101;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-install-").FullName;
 
@@ -30,25 +30,25 @@ public sealed partial class InstallTests : IDisposable
                 ]
         )
         {
-            File.Copy(Path.Combine(Repository.Root, file), Make(file));
+            File.Copy(Path.Combine(Repository.Root, file), PreparePath(file));
         }
 
         foreach (var program in (string[])["ipvland", "ipvlanctl", "cni/ipvland", "netavark/ipvland"])
         {
-            await File.WriteAllTextAsync(Make("out/bin/" + program), "#!/bin/sh\n");
-            File.SetUnixFileMode(In("out/bin/" + program), ForAll);
+            await File.WriteAllTextAsync(PreparePath("out/bin/" + program), "#!/bin/sh\n");
+            File.SetUnixFileMode(GetPath("out/bin/" + program), Mode755);
         }
 
-        string[] theirs = ["host2", "host2/usr", "host2/usr/local", "host2/etc", "host2/opt"];
-        foreach (var folder in theirs)
-            File.SetUnixFileMode(Directory.CreateDirectory(In(folder)).FullName, ForAll);
+        string[] existingDirectories = ["host2", "host2/usr", "host2/usr/local", "host2/etc", "host2/opt"];
+        foreach (var folder in existingDirectories)
+            File.SetUnixFileMode(Directory.CreateDirectory(GetPath(folder)).FullName, Mode755);
 
-        var printed = Printed().Match(await Run("host/install --help")).Value;
+        var printed = StagedInstallCommand().Match(await Run("host/install --help")).Value;
         await Run("umask 077; " + printed.Replace("ssh root@h2 tar -C /", "tar -C host2", StringComparison.Ordinal));
 
-        Assert.All(theirs, folder => Assert.Equal(ForAll, File.GetUnixFileMode(In(folder))));
-        Assert.Equal(ForAll, File.GetUnixFileMode(In("host2/usr/local/lib/ipvland")));
-        Assert.True(File.Exists(In("host2/usr/local/bin/ipvlanctl")));
+        Assert.All(existingDirectories, folder => Assert.Equal(Mode755, File.GetUnixFileMode(GetPath(folder))));
+        Assert.Equal(Mode755, File.GetUnixFileMode(GetPath("host2/usr/local/lib/ipvland")));
+        Assert.True(File.Exists(GetPath("host2/usr/local/bin/ipvlanctl")));
     }
 
     private async Task<string> Run(string commands)
@@ -61,20 +61,20 @@ public sealed partial class InstallTests : IDisposable
         };
         using var process = Process.Start(start)!;
         var error = process.StandardError.ReadToEndAsync();
-        var said = await process.StandardOutput.ReadToEndAsync();
+        var output = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, $"{commands}\n{said}{await error}");
-        return said;
+        Assert.True(process.ExitCode == 0, $"{commands}\n{output}{await error}");
+        return output;
     }
 
-    private string Make(string file)
+    private string PreparePath(string file)
     {
-        Directory.CreateDirectory(Path.GetDirectoryName(In(file))!);
-        return In(file);
+        Directory.CreateDirectory(Path.GetDirectoryName(GetPath(file))!);
+        return GetPath(file);
     }
 
-    private string In(string name) => Path.Combine(_folder, name);
+    private string GetPath(string name) => Path.Combine(_folder, name);
 
     [GeneratedRegex("host/install --into stage && .*")]
-    private static partial Regex Printed();
+    private static partial Regex StagedInstallCommand();
 }

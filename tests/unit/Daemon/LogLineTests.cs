@@ -15,7 +15,7 @@ public class LogLineTests()
     [Fact]
     public void Text_format_keeps_a_multiline_message_and_exception_on_one_line()
     {
-        var line = LogLine.AsText(Fault());
+        var line = LogLine.AsText(LogError());
         Assert.DoesNotContain('\n', line);
         Assert.Contains(
             " error /user/node: endpoint ab12 (web | evil) is fenced | InvalidOperationException: no | really",
@@ -28,14 +28,14 @@ public class LogLineTests()
     [Fact]
     public void JSON_format_is_one_line_with_named_fields()
     {
-        var line = LogLine.AsJson(Fault());
+        var line = LogLine.AsJson(LogError());
         Assert.DoesNotContain('\n', line);
         var json = JsonDocument.Parse(line).RootElement;
-        Assert.Equal(("error", "ab12", "web\nevil"), (Of("level"), Of("endpoint"), Of("name")));
-        Assert.Equal("endpoint {Endpoint} ({Name}) is fenced", Of("template"));
-        Assert.Contains("InvalidOperationException", Of("error"), StringComparison.Ordinal);
+        Assert.Equal(("error", "ab12", "web\nevil"), (GetField("level"), GetField("endpoint"), GetField("name")));
+        Assert.Equal("endpoint {Endpoint} ({Name}) is fenced", GetField("template"));
+        Assert.Contains("InvalidOperationException", GetField("error"), StringComparison.Ordinal);
 
-        string? Of(string name) => json.GetProperty(name).GetString();
+        string? GetField(string name) => json.GetProperty(name).GetString();
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public class LogLineTests()
     }
 
     /// <summary>Logs an error as the daemon's actors do and returns the log event.</summary>
-    private Error Fault()
+    private Error LogError()
     {
         EventFilter.Error().Mute();
         Sys.EventStream.Subscribe(TestActor, typeof(Error));

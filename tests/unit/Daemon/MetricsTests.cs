@@ -51,9 +51,9 @@ public sealed partial class MetricsTests : IAsyncLifetime
         {
             Web = new(IPAddress.Loopback, _port),
         };
-        var facts = new DaemonContext(_host.Node, settings, 0, DateTimeOffset.UtcNow);
-        _telemetry = new(facts, enableScraping: true);
-        _web = await WebServer.Start(facts, _telemetry);
+        var daemon = new DaemonContext(_host.Node, settings, 0, DateTimeOffset.UtcNow);
+        _telemetry = new(daemon, enableScraping: true);
+        _web = await WebServer.Start(daemon, _telemetry);
     }
 
     public async Task DisposeAsync()
@@ -69,7 +69,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     public async Task Scrape_reports_node_state_and_activity()
     {
         Assert.IsType<NetworkReply>(
-            await _host.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+            await _host.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
         await _host.Join("web", "c1");
         Assert.IsType<Refused>(await _host.TryJoin("nowhere", "c2"));
@@ -103,7 +103,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     {
         await _host.TryJoin("nowhere", "c2");
         var scraped = await _http.GetStringAsync("/metrics");
-        var known = Exported();
+        var known = GetExportedNames();
         foreach (
             var name in Lines(scraped)
                 .Select(l => Name().Match(l).Value)
@@ -123,7 +123,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     [InlineData("alerts.yml")]
     public void Metrics_used_by_the_dashboard_and_alerts_exist(string file)
     {
-        var known = Exported();
+        var known = GetExportedNames();
         known.UnionWith([
             "ipvland_network",
             "ipvland_state",
@@ -135,13 +135,13 @@ public sealed partial class MetricsTests : IAsyncLifetime
             "ipvland_journal_kind",
             "ipvland_certificate_left_seconds",
         ]);
-        var asked = Asked()
+        var referenced = MetricReference()
             .Matches(File.ReadAllText(Path.Combine(Repository(), "host", "monitoring", file)))
             .Select(m => m.Value)
             .Distinct()
             .ToList();
-        Assert.True(asked.Count > 10);
-        Assert.All(asked, name => Assert.Contains(name, known));
+        Assert.True(referenced.Count > 10);
+        Assert.All(referenced, name => Assert.Contains(name, known));
     }
 
     [Fact]
@@ -173,7 +173,7 @@ public sealed partial class MetricsTests : IAsyncLifetime
     /// Returns the Prometheus metric names, following "Prometheus and OpenMetrics compatibility" in the OpenTelemetry
     /// specification.
     /// </summary>
-    private HashSet<string> Exported()
+    private HashSet<string> GetExportedNames()
     {
         var names = new HashSet<string>(StringComparer.Ordinal);
         foreach (var instrument in _instruments.Values)
@@ -207,5 +207,5 @@ public sealed partial class MetricsTests : IAsyncLifetime
     private static partial Regex Name();
 
     [GeneratedRegex(@"\bipvland_[a-z_]+")]
-    private static partial Regex Asked();
+    private static partial Regex MetricReference();
 }

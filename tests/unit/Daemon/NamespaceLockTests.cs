@@ -11,35 +11,37 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 /// </summary>
 public class NamespaceLockTests
 {
-    private readonly uint _me = LibC.getuid();
+    private readonly uint _uid = LibC.getuid();
     private readonly string _name = $"ipvland.test-{Guid.NewGuid():N}";
 
     [Fact]
     public void Second_node_is_always_refused_until_the_first_releases_the_lock()
     {
-        using (NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _me))
+        using (NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _uid))
         {
             for (var tries = 0; tries < 1000; tries++)
             {
                 Assert.Contains(
                     "another ipvland is running",
                     Assert
-                        .Throws<InvalidOperationException>(() => NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _me))
+                        .Throws<InvalidOperationException>(() =>
+                            NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _uid)
+                        )
                         .Message,
                     StringComparison.Ordinal
                 );
             }
         }
 
-        NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _me).Dispose();
+        NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _uid).Dispose();
     }
 
     /// <summary>Simulates a restart after kill -9, before the kernel has cleaned up the first process.</summary>
     [Fact]
     public async Task Second_node_waits_for_an_exiting_node()
     {
-        var first = NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _me);
-        var second = Task.Run(() => NamespaceLock.Acquire(TimeSpan.FromSeconds(60), _name, root: _me));
+        var first = NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _uid);
+        var second = Task.Run(() => NamespaceLock.Acquire(TimeSpan.FromSeconds(60), _name, root: _uid));
         await Task.WhenAny(second, Task.Delay(100));
         Assert.False(second.IsCompleted);
         first.Dispose();
@@ -49,8 +51,8 @@ public class NamespaceLockTests
     [Fact]
     public void Lock_name_held_by_another_user_does_not_block_the_node()
     {
-        using var other = NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _me + 1);
-        NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _me + 1).Dispose();
+        using var other = NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _uid + 1);
+        NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _uid + 1).Dispose();
     }
 
     /// <summary>The owner of a socket that is not listening cannot be determined.</summary>
@@ -59,6 +61,6 @@ public class NamespaceLockTests
     {
         using var other = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         other.Bind(new UnixDomainSocketEndPoint("\0" + _name));
-        NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _me).Dispose();
+        NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _uid).Dispose();
     }
 }

@@ -8,9 +8,9 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 
 public sealed class PrivateFilesTests : IDisposable
 {
-    private const UnixFileMode Own = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode OwnFolder = Own | UnixFileMode.UserExecute;
-    private const UnixFileMode Readable = Own | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode OwnerOnlyDirectory = OwnerOnly | UnixFileMode.UserExecute;
+    private const UnixFileMode Readable = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-private-").FullName;
 
@@ -20,24 +20,24 @@ public sealed class PrivateFilesTests : IDisposable
     [Fact]
     public void World_readable_data_directory_is_made_private_at_startup()
     {
-        var data = MakeData();
+        var data = CreateDataDirectory();
         PrivateFiles.Protect(configuration: null, Path.Combine(data, "journal.db"));
-        Assert.Equal(OwnFolder, File.GetUnixFileMode(data));
-        Assert.All(Directory.GetFiles(data), f => Assert.Equal(Own, File.GetUnixFileMode(f)));
+        Assert.Equal(OwnerOnlyDirectory, File.GetUnixFileMode(data));
+        Assert.All(Directory.GetFiles(data), f => Assert.Equal(OwnerOnly, File.GetUnixFileMode(f)));
     }
 
     /// <summary>Examples are /tmp and a home directory that a web server reads.</summary>
     [Fact]
     public void Shared_directory_keeps_its_permissions()
     {
-        var data = MakeData();
-        var theirs = Path.Combine(data, "index.html");
-        File.WriteAllText(theirs, "");
-        File.SetUnixFileMode(theirs, Readable);
+        var data = CreateDataDirectory();
+        var foreignFile = Path.Combine(data, "index.html");
+        File.WriteAllText(foreignFile, "");
+        File.SetUnixFileMode(foreignFile, Readable);
         var before = File.GetUnixFileMode(data);
         PrivateFiles.Protect(configuration: null, Path.Combine(data, "journal.db"));
-        Assert.Equal((before, Readable), (File.GetUnixFileMode(data), File.GetUnixFileMode(theirs)));
-        Assert.Equal(Own, File.GetUnixFileMode(Path.Combine(data, "journal.db")));
+        Assert.Equal((before, Readable), (File.GetUnixFileMode(data), File.GetUnixFileMode(foreignFile)));
+        Assert.Equal(OwnerOnly, File.GetUnixFileMode(Path.Combine(data, "journal.db")));
     }
 
     [Fact]
@@ -49,12 +49,12 @@ public sealed class PrivateFilesTests : IDisposable
         var group = (await id.StandardOutput.ReadToEndAsync()).Trim();
 
         Read(group).GrantAccess(socket);
-        Assert.Equal(Own | UnixFileMode.GroupRead | UnixFileMode.GroupWrite, File.GetUnixFileMode(socket));
+        Assert.Equal(OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.GroupWrite, File.GetUnixFileMode(socket));
         Read("").GrantAccess(socket);
-        Assert.Equal(Own, File.GetUnixFileMode(socket));
+        Assert.Equal(OwnerOnly, File.GetUnixFileMode(socket));
 
-        var why = Assert.Throws<ConfigException>(() => Read("no-such-group")).Message;
-        Assert.Contains("groupadd --system no-such-group", why, StringComparison.Ordinal);
+        var message = Assert.Throws<ConfigException>(() => Read("no-such-group")).Message;
+        Assert.Contains("groupadd --system no-such-group", message, StringComparison.Ordinal);
 
         static SocketGroup Read(string group) =>
             SocketGroup.Read(new(ConfigurationFactory.ParseString($"group = \"{group}\""), "ipvland.api"), "group");
@@ -66,19 +66,19 @@ public sealed class PrivateFilesTests : IDisposable
         var file = Path.Combine(_folder, "password");
         File.WriteAllText(file, "se;cret\n");
         const string Server = "Host=db1;Database=ipvland;Username=ipvland";
-        Assert.Contains("'se;cret'", With(Server, file).Replace('"', '\''), StringComparison.Ordinal);
+        Assert.Contains("'se;cret'", AddPassword(Server, file).Replace('"', '\''), StringComparison.Ordinal);
         Assert.Contains(
             "also contains a password",
-            Assert.Throws<ConfigException>(() => With(Server + ";Password=other", file)).Message,
+            Assert.Throws<ConfigException>(() => AddPassword(Server + ";Password=other", file)).Message,
             StringComparison.Ordinal
         );
         Assert.Contains(
             "/nowhere",
-            Assert.Throws<ConfigException>(() => With(Server, "/nowhere")).Message,
+            Assert.Throws<ConfigException>(() => AddPassword(Server, "/nowhere")).Message,
             StringComparison.Ordinal
         );
 
-        static string With(string connection, string file) =>
+        static string AddPassword(string connection, string file) =>
             DatabasePassword.AddTo(
                 connection,
                 new(ConfigurationFactory.ParseString($"password-file = \"{file}\""), "ipvland.registry")
@@ -100,11 +100,11 @@ public sealed class PrivateFilesTests : IDisposable
             Assert.Single(PrivateFiles.Protect(file, "/nowhere/journal.db")),
             StringComparison.Ordinal
         );
-        Assert.Equal(Own, File.GetUnixFileMode(file));
+        Assert.Equal(OwnerOnly, File.GetUnixFileMode(file));
         Assert.Empty(PrivateFiles.Protect(file, "/nowhere/journal.db"));
     }
 
-    private string MakeData()
+    private string CreateDataDirectory()
     {
         var data = Directory.CreateDirectory(Path.Combine(_folder, "data")).FullName;
         File.SetUnixFileMode(

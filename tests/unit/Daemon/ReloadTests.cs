@@ -13,34 +13,38 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 public sealed class ReloadTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-reload-").FullName;
-    private readonly LogLevel _least = StderrLogger.MinLevel;
+    private readonly LogLevel _originalLogLevel = StderrLogger.MinLevel;
     private readonly TestHost _host = new();
-    private DaemonContext _facts = null!;
+    private DaemonContext _daemon = null!;
 
-    private string Conf => In("ipvland.conf");
+    private string Conf => GetPath("ipvland.conf");
 
     private string Tls =>
         $$"""
             ipvland.host.name = h1
-            ipvland.security.tls { ca = "{{In("ca.pem")}}", certificate = "{{In("h1.pem")}}", key = "{{In("h1.key")}}" }
-            ipvland.api.tcp { bind = "127.0.0.1", port = 0, certificate = "{{In("h1.pem")}}", key = "{{In("h1.key")}}" }
-            ipvland.api.tcp.client-ca = "{{In("ca.pem")}}"
+            ipvland.security.tls { ca = "{{GetPath("ca.pem")}}", certificate = "{{GetPath(
+                "h1.pem"
+            )}}", key = "{{GetPath("h1.key")}}" }
+            ipvland.api.tcp { bind = "127.0.0.1", port = 0, certificate = "{{GetPath("h1.pem")}}", key = "{{GetPath(
+                "h1.key"
+            )}}" }
+            ipvland.api.tcp.client-ca = "{{GetPath("ca.pem")}}"
 
             """;
 
     public async Task InitializeAsync()
     {
-        Certify("h1");
+        IssueCertificates("h1");
         await File.WriteAllTextAsync(Conf, Tls);
         var config = HoconFiles.Load(Conf, new Dictionary<string, string>());
         var settings = DaemonSettings.Read(config, _folder, null);
-        _facts = new DaemonContext((await _host.Start()).Behind, settings, 0, DateTimeOffset.UtcNow);
-        _facts.Reload = new(_facts, config, Conf, _folder, null);
+        _daemon = new DaemonContext((await _host.Start()).DaemonNode, settings, 0, DateTimeOffset.UtcNow);
+        _daemon.Reload = new(_daemon, config, Conf, _folder, null);
     }
 
     public async Task DisposeAsync()
     {
-        StderrLogger.MinLevel = _least;
+        StderrLogger.MinLevel = _originalLogLevel;
         await _host.DisposeAsync();
         Directory.Delete(_folder, recursive: true);
     }
@@ -54,7 +58,7 @@ public sealed class ReloadTests : IAsyncLifetime
         Assert.Equal(["ipvland.log.level = ERROR"], first.Applied);
         Assert.Equal(["ipvland.cluster.port", "ipvland.cluster.seeds"], first.PendingRestart);
         Assert.Equal(LogLevel.ErrorLevel, StderrLogger.MinLevel);
-        Assert.Equal(4053, _facts.Settings.Port);
+        Assert.Equal(4053, _daemon.Settings.Port);
 
         var second = Reload("ipvland.log.level = DEBUG, ipvland.cluster.port = 4099");
         Assert.Empty(second.Applied);
@@ -68,74 +72,74 @@ public sealed class ReloadTests : IAsyncLifetime
     [Fact]
     public void Invalid_configuration_applies_nothing_and_reports_every_error()
     {
-        var before = _facts.Settings;
-        var wrong = Reload("ipvland.log.level = WARNING\nipvland.cluster.prt = 1\nipvland.web.port = none");
+        var before = _daemon.Settings;
+        var invalid = Reload("ipvland.log.level = WARNING\nipvland.cluster.prt = 1\nipvland.web.port = none");
         Assert.Collection(
-            wrong.Problems,
+            invalid.Problems,
             p => Assert.Contains("unknown setting ipvland.cluster.prt", p, StringComparison.Ordinal),
             p => Assert.Contains("ipvland.web.port = none", p, StringComparison.Ordinal)
         );
-        File.WriteAllText(In("h1.pem"), "junk");
+        File.WriteAllText(GetPath("h1.pem"), "junk");
         Assert.Contains(
             "api.tcp.certificate",
             Assert.Single(Reload("ipvland.log.level = WARNING").Problems),
             StringComparison.Ordinal
         );
-        Assert.Same(before, _facts.Settings);
-        Assert.Equal(_least, StderrLogger.MinLevel);
+        Assert.Same(before, _daemon.Settings);
+        Assert.Equal(_originalLogLevel, StderrLogger.MinLevel);
     }
 
     [Fact]
     public async Task Renewed_certificate_is_used_for_new_connections()
     {
-        await using var api = await TcpApi.Open(_facts);
-        var page = new Uri(api!.App!.Urls.Single());
-        var before = await Shown(page);
-        Assert.Equal(before, await Shown(page));
+        await using var api = await TcpApi.Open(_daemon);
+        var uri = new Uri(api!.App!.Urls.Single());
+        var before = await GetServerThumbprint(uri);
+        Assert.Equal(before, await GetServerThumbprint(uri));
 
-        Certify("--renew", "h1");
+        IssueCertificates("--renew", "h1");
         var reload = Reload("");
 
         Assert.Equal(2, reload.Applied.Count);
         Assert.Contains("h1.pem", reload.Applied[0], StringComparison.Ordinal);
         Assert.Contains("ipvland.api.tcp", reload.Applied[1], StringComparison.Ordinal);
-        Assert.NotEqual(before, await Shown(page));
-        Assert.Equal(_facts.Credentials!.Certificate.Thumbprint, await Shown(page));
+        Assert.NotEqual(before, await GetServerThumbprint(uri));
+        Assert.Equal(_daemon.Credentials!.Certificate.Thumbprint, await GetServerThumbprint(uri));
         Assert.Empty(Reload("").Applied);
     }
 
-    private ConfigReloadResult Reload(string more)
+    private ConfigReloadResult Reload(string extraConfig)
     {
-        File.WriteAllText(Conf, Tls + more);
-        return _facts.Reload!.Run();
+        File.WriteAllText(Conf, Tls + extraConfig);
+        return _daemon.Reload!.Run();
     }
 
-    private static async Task<string> Shown(Uri page)
+    private static async Task<string> GetServerThumbprint(Uri uri)
     {
-        var shown = "";
+        var thumbprint = "";
         using var handler = new SocketsHttpHandler();
 #pragma warning disable CA5359 // the test only inspects the server certificate
         handler.SslOptions.RemoteCertificateValidationCallback = (_, certificate, _, _) =>
         {
-            shown = certificate!.GetCertHashString();
+            thumbprint = certificate!.GetCertHashString();
             return true;
         };
 #pragma warning restore CA5359
         using var http = new HttpClient(handler);
         try
         {
-            using var answer = await http.GetAsync(new Uri(page, "v1/status"));
+            using var response = await http.GetAsync(new Uri(uri, "v1/status"));
         }
         catch (HttpRequestException)
         {
             // The server requires a client certificate, which is irrelevant to this test.
         }
 
-        return shown;
+        return thumbprint;
     }
 
-    private void Certify(params string[] words) =>
-        Assert.Equal(0, CertificatesCommand.Run(["--out", _folder, .. words], TextWriter.Null, TextWriter.Null));
+    private void IssueCertificates(params string[] args) =>
+        Assert.Equal(0, CertificatesCommand.Run(["--out", _folder, .. args], TextWriter.Null, TextWriter.Null));
 
-    private string In(string name) => Path.Combine(_folder, name);
+    private string GetPath(string name) => Path.Combine(_folder, name);
 }

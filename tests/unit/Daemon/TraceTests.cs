@@ -11,7 +11,7 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 
 public sealed class TraceTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(20);
     private readonly TestHost _host = new();
     private TestNode _node = null!;
 
@@ -23,9 +23,9 @@ public sealed class TraceTests : IAsyncLifetime
     public async Task Join_is_one_trace_from_the_API_to_the_kernel()
     {
         await _node.Create("web", "10.1.0.0/24", ("parent", "eth0"));
-        var command = TestNode.Joining("web", _host.Container("c1"));
+        var command = TestNode.BuildJoin("web", _host.Container("c1"));
 
-        var spans = await Traced(command);
+        var spans = await RunTraced(command);
 
         Assert.All(spans.Values, s => Assert.Equal(spans["door"].TraceId, s.TraceId));
         Assert.Equal(
@@ -52,7 +52,7 @@ public sealed class TraceTests : IAsyncLifetime
         using var meter = new MeterListener { InstrumentPublished = static (i, l) => Listen(i, l) };
         meter.SetMeasurementEventCallback<double>((_, _, _, _) => measured.Enqueue(Activity.Current?.TraceId));
         meter.Start();
-        var spans = await Traced(TestNode.Joining("nowhere", _host.Container("c1")));
+        var spans = await RunTraced(TestNode.BuildJoin("nowhere", _host.Container("c1")));
         Assert.Contains(spans["door"].TraceId, measured);
 
         static void Listen(Instrument instrument, MeterListener listener)
@@ -65,16 +65,16 @@ public sealed class TraceTests : IAsyncLifetime
     [Fact]
     public async Task Trace_of_a_refused_command_records_the_refusal_code()
     {
-        var spans = await Traced(TestNode.Joining("nowhere", _host.Container("c1")));
+        var spans = await RunTraced(TestNode.BuildJoin("nowhere", _host.Container("c1")));
         Assert.Equal("network-unknown", spans["JoinEndpointCommand"].GetTagItem(Instruments.OutcomeTag));
         Assert.DoesNotContain("kernel", spans.Keys);
     }
 
     /// <summary>Runs a command and returns the spans of its trace, which excludes those of concurrent tests.</summary>
-    private async Task<Dictionary<string, Activity>> Traced(INodeCommand command)
+    private async Task<Dictionary<string, Activity>> RunTraced(INodeCommand command)
     {
         var ended = new ConcurrentQueue<Activity>();
-        using var door = new ActivitySource("test door");
+        using var apiSource = new ActivitySource("test door");
         using var listener = new ActivityListener
         {
             ShouldListenTo = source => source.Name is Spans.SourceName or "test door",
@@ -83,10 +83,10 @@ public sealed class TraceTests : IAsyncLifetime
         };
         ActivitySource.AddActivityListener(listener);
         ActivityTraceId trace;
-        using (var request = door.StartActivity("door")!)
+        using (var request = apiSource.StartActivity("door")!)
         {
             trace = request.TraceId;
-            await new Node(_node.System, _node.Context, _node.Commands, 1).Ask(command, Patience);
+            await new Node(_node.System, _node.Context, _node.Commands, 1).Ask(command, CommandTimeout);
         }
 
         await Eventually.True(

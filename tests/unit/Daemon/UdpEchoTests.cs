@@ -12,26 +12,26 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 /// <summary>Simulates two hosts by binding the same port on 127.0.0.1 and 127.0.0.2.</summary>
 public sealed class UdpEchoTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(20);
 
     private readonly int _port = FreePort.Next();
-    private readonly BlockingCollection<ulong> _answers = [];
-    private readonly UdpEcho _here;
-    private readonly UdpEcho _there;
+    private readonly BlockingCollection<ulong> _replies = [];
+    private readonly UdpEcho _local;
+    private readonly UdpEcho _remote;
 
     public UdpEchoTests()
     {
-        _here = new((IPAddress.Parse("127.0.0.1"), null), _port, _answers.Add);
-        _there = new((IPAddress.Parse("127.0.0.2"), null), _port, _ =>
+        _local = new((IPAddress.Parse("127.0.0.1"), null), _port, _replies.Add);
+        _remote = new((IPAddress.Parse("127.0.0.2"), null), _port, _ =>
             throw new InvalidOperationException("received a reply without sending a probe")
         );
     }
 
     public void Dispose()
     {
-        _here.Dispose();
-        _there.Dispose();
-        _answers.Dispose();
+        _local.Dispose();
+        _remote.Dispose();
+        _replies.Dispose();
     }
 
     [Fact]
@@ -39,42 +39,42 @@ public sealed class UdpEchoTests : IDisposable
     {
         foreach (var number in new[] { 0UL, 0x0123456789abcdefUL, ulong.MaxValue })
         {
-            _here.SendProbe(Ip.Parse("127.0.0.2"), 0, number);
-            Assert.Equal(number, Answer());
+            _local.SendProbe(Ip.Parse("127.0.0.2"), 0, number);
+            Assert.Equal(number, ReceiveReply());
         }
     }
 
     [Fact]
     public void Unanswered_and_unsendable_probes_are_dropped_silently()
     {
-        _here.SendProbe(Ip.Parse("127.0.0.3"), 0, 1);
-        _here.SendProbe(Ip.Parse("fe80::1"), 9999, 2);
-        _here.SendProbe(Ip.Parse("255.255.255.255"), 0, 3);
-        _here.SendProbe(Ip.Parse("127.0.0.2"), 0, 4);
-        Assert.Equal(4UL, Answer());
+        _local.SendProbe(Ip.Parse("127.0.0.3"), 0, 1);
+        _local.SendProbe(Ip.Parse("fe80::1"), 9999, 2);
+        _local.SendProbe(Ip.Parse("255.255.255.255"), 0, 3);
+        _local.SendProbe(Ip.Parse("127.0.0.2"), 0, 4);
+        Assert.Equal(4UL, ReceiveReply());
     }
 
     [Fact]
     public void Packets_from_other_source_ports_are_ignored()
     {
-        using var stranger = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
-        var question = new byte[EchoPacket.Length];
-        EchoPacket.Write(question, EchoKind.Request, 7);
-        stranger.Send(question, new IPEndPoint(IPAddress.Parse("127.0.0.2"), _port));
-        EchoPacket.Write(question, EchoKind.Reply, 8);
-        stranger.Send(question, new IPEndPoint(IPAddress.Loopback, _port));
+        using var otherClient = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
+        var packet = new byte[EchoPacket.Length];
+        EchoPacket.Write(packet, EchoKind.Request, 7);
+        otherClient.Send(packet, new IPEndPoint(IPAddress.Parse("127.0.0.2"), _port));
+        EchoPacket.Write(packet, EchoKind.Reply, 8);
+        otherClient.Send(packet, new IPEndPoint(IPAddress.Loopback, _port));
 
         // A later probe on the same sockets gets a reply, which proves that the earlier packets were dropped.
-        _here.SendProbe(Ip.Parse("127.0.0.2"), 0, 9);
-        Assert.Equal(9UL, Answer());
-        Assert.Equal(0, stranger.Available);
+        _local.SendProbe(Ip.Parse("127.0.0.2"), 0, 9);
+        Assert.Equal(9UL, ReceiveReply());
+        Assert.Equal(0, otherClient.Available);
     }
 
     [Fact]
     public void Malformed_packets_from_the_probe_port_are_ignored()
     {
         using var peer = new UdpClient(new IPEndPoint(IPAddress.Parse("127.0.0.3"), _port));
-        var there = new IPEndPoint(IPAddress.Parse("127.0.0.2"), _port);
+        var remote = new IPEndPoint(IPAddress.Parse("127.0.0.2"), _port);
         var packet = new byte[EchoPacket.Length];
         EchoPacket.Write(packet, EchoKind.Request, 0);
         foreach (
@@ -90,17 +90,17 @@ public sealed class UdpEchoTests : IDisposable
                 ]
         )
         {
-            peer.Send(bad, there);
+            peer.Send(bad, remote);
         }
 
         EchoPacket.Write(packet, EchoKind.Request, 11);
-        peer.Send(packet, there);
+        peer.Send(packet, remote);
 
         IPEndPoint? from = null;
-        peer.Client.ReceiveTimeout = (int)Patience.TotalMilliseconds;
-        var answer = peer.Receive(ref from);
-        Assert.Equal((there, EchoPacket.Length), (from, answer.Length));
-        Assert.True(EchoPacket.TryRead(answer, out var kind, out var number));
+        peer.Client.ReceiveTimeout = (int)ReplyTimeout.TotalMilliseconds;
+        var reply = peer.Receive(ref from);
+        Assert.Equal((remote, EchoPacket.Length), (from, reply.Length));
+        Assert.True(EchoPacket.TryRead(reply, out var kind, out var number));
         Assert.Equal((EchoKind.Reply, 11UL), (kind, number));
     }
 
@@ -126,6 +126,6 @@ public sealed class UdpEchoTests : IDisposable
             );
     }
 
-    private ulong Answer() =>
-        _answers.TryTake(out var number, Patience) ? number : throw new TimeoutException("no probe reply received");
+    private ulong ReceiveReply() =>
+        _replies.TryTake(out var number, ReplyTimeout) ? number : throw new TimeoutException("no probe reply received");
 }

@@ -21,7 +21,7 @@ public class UninstallTests
         {
             kernel.AddSandbox($"/run/docker/netns/{digit}");
             kernel.AddSlaveLink($"iv-{digit}", "eth0", Network('1'), Endpoint(digit));
-            kernel.TakeLink($"iv-{digit}", $"/run/docker/netns/{digit}", "eth0");
+            kernel.MoveLinkToSandbox($"iv-{digit}", $"/run/docker/netns/{digit}", "eth0");
         }
 
         var found = UninstallCommand.ResolveSandboxes(

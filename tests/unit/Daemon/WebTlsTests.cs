@@ -25,38 +25,44 @@ public sealed class WebTlsTests : IDisposable
     [Fact]
     public async Task Web_server_sends_intermediate_certificates()
     {
-        var certificates = new SentCertificates(_folder);
-        File.WriteAllText(In("ca.pem"), File.ReadAllText(In("root.pem")) + File.ReadAllText(In("between.pem")));
-        await Serving(async page => Assert.Contains("CN=between", await certificates.Of(page)));
+        var certificates = new CertificateChainFixture(_folder);
+        File.WriteAllText(
+            GetPath("ca.pem"),
+            File.ReadAllText(GetPath("root.pem")) + File.ReadAllText(GetPath("between.pem"))
+        );
+        await WithWebServer(async page => Assert.Contains("CN=between", await certificates.GetSentSubjects(page)));
     }
 
     [Fact]
     public async Task Web_page_requires_a_currently_valid_certificate_from_the_cluster_CA()
     {
         var (ours, theirs) = (new TestAuthority("our CA"), new TestAuthority("their CA"));
-        var host = ours.Of(CertificateRole.Host, "h1").Certificate;
-        File.WriteAllText(In("ca.pem"), ours.Certificate.ExportCertificatePem());
-        File.WriteAllText(In("h1.pem"), host.ExportCertificatePem());
-        File.WriteAllText(In("h1.key"), host.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
-        await Serving(async page =>
+        var host = ours.IssueForRole(CertificateRole.Host, "h1").Certificate;
+        File.WriteAllText(GetPath("ca.pem"), ours.Certificate.ExportCertificatePem());
+        File.WriteAllText(GetPath("h1.pem"), host.ExportCertificatePem());
+        File.WriteAllText(GetPath("h1.key"), host.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());
+        await WithWebServer(async page =>
         {
-            Assert.Equal(HttpStatusCode.OK, await Ask(page, ours.Of(CertificateRole.Reader, "eve").Certificate));
-            Assert.Equal(HttpStatusCode.OK, await Ask(page, ours.Host("old").Certificate));
-            await IsRefused(page, null);
-            await IsRefused(page, theirs.Of(CertificateRole.Host, "h1").Certificate);
-            await IsRefused(page, ours.Expired("eve").Certificate);
+            Assert.Equal(
+                HttpStatusCode.OK,
+                await GetStatus(page, ours.IssueForRole(CertificateRole.Reader, "eve").Certificate)
+            );
+            Assert.Equal(HttpStatusCode.OK, await GetStatus(page, ours.Host("old").Certificate));
+            await AssertRefused(page, null);
+            await AssertRefused(page, theirs.IssueForRole(CertificateRole.Host, "h1").Certificate);
+            await AssertRefused(page, ours.Expired("eve").Certificate);
 
             Assert.IsType<AccessReply>(await _node.Ask(new ChangeAccessCommand("eve", IsRevoked: true)));
-            var revoked = ours.Of(CertificateRole.Reader, "eve").Certificate;
-            Assert.Equal(HttpStatusCode.Unauthorized, await Ask(page, revoked));
+            var revoked = ours.IssueForRole(CertificateRole.Reader, "eve").Certificate;
+            Assert.Equal(HttpStatusCode.Unauthorized, await GetStatus(page, revoked));
         });
     }
 
     /// <summary>Asserts that the connection is closed without a response.</summary>
-    private static Task IsRefused(Uri page, X509Certificate2? certificate) =>
-        Assert.ThrowsAsync<HttpRequestException>(() => Ask(page, certificate));
+    private static Task AssertRefused(Uri page, X509Certificate2? certificate) =>
+        Assert.ThrowsAsync<HttpRequestException>(() => GetStatus(page, certificate));
 
-    private static async Task<HttpStatusCode> Ask(Uri page, X509Certificate2? certificate)
+    private static async Task<HttpStatusCode> GetStatus(Uri page, X509Certificate2? certificate)
     {
         using var handler = new SocketsHttpHandler();
 #pragma warning disable CA5359 // the server certificate is not under test
@@ -64,11 +70,11 @@ public sealed class WebTlsTests : IDisposable
 #pragma warning restore CA5359
         handler.SslOptions.ClientCertificates = certificate is null ? [] : [certificate];
         using var http = new HttpClient(handler) { BaseAddress = page };
-        using var answer = await http.GetAsync("v1/status");
-        return answer.StatusCode;
+        using var response = await http.GetAsync("v1/status");
+        return response.StatusCode;
     }
 
-    private async Task Serving(Func<Uri, Task> look)
+    private async Task WithWebServer(Func<Uri, Task> test)
     {
         var port = FreePort.Next();
         var settings = DaemonSettings.Read(
@@ -79,9 +85,9 @@ public sealed class WebTlsTests : IDisposable
                     ["IPVLAND_HOST_NAME"] = "h1",
                     ["IPVLAND_WEB_BIND"] = "0.0.0.0",
                     ["IPVLAND_WEB_PORT"] = $"{port}",
-                    ["IPVLAND_SECURITY_TLS_CA"] = In("ca.pem"),
-                    ["IPVLAND_SECURITY_TLS_CERTIFICATE"] = In("h1.pem"),
-                    ["IPVLAND_SECURITY_TLS_KEY"] = In("h1.key"),
+                    ["IPVLAND_SECURITY_TLS_CA"] = GetPath("ca.pem"),
+                    ["IPVLAND_SECURITY_TLS_CERTIFICATE"] = GetPath("h1.pem"),
+                    ["IPVLAND_SECURITY_TLS_KEY"] = GetPath("h1.key"),
                 }
             ),
             _folder,
@@ -89,11 +95,11 @@ public sealed class WebTlsTests : IDisposable
         );
         await using var host = new TestHost();
         _node = await host.Start();
-        var facts = new DaemonContext(_node.Behind, settings, 0, DateTimeOffset.UtcNow);
-        using var telemetry = new NodeTelemetry(facts, enableScraping: true);
-        await using var web = await WebServer.Start(facts, telemetry);
-        await look(new($"https://127.0.0.1:{port}"));
+        var daemon = new DaemonContext(_node.DaemonNode, settings, 0, DateTimeOffset.UtcNow);
+        using var telemetry = new NodeTelemetry(daemon, enableScraping: true);
+        await using var web = await WebServer.Start(daemon, telemetry);
+        await test(new($"https://127.0.0.1:{port}"));
     }
 
-    private string In(string name) => Path.Combine(_folder, name);
+    private string GetPath(string name) => Path.Combine(_folder, name);
 }

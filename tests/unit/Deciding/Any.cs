@@ -72,7 +72,7 @@ internal static class Any
         .Array[0, 2]
         .Select(a => a.Select(i => new InterfaceAddress(i, 28)).ToImmutableArray());
     private static readonly Gen<long> Epoch = Gen.Long[1, 9];
-    private static readonly Gen<long> Seen = Gen.Long[0, 20];
+    private static readonly Gen<long> LastSeenEpoch = Gen.Long[0, 20];
 
     public static readonly Gen<RegistryCommand> RegistryCommand = Gen.OneOf(
         Gen.Select(Stamp, OneOf("h1", "h2"), Epoch, RegistryCommand (s, n, i) => new RegisterHost(s, n, i)),
@@ -87,8 +87,8 @@ internal static class Any
         Gen.Select(Stamp, Network, RegistryCommand (s, n) =>
             new RecoverNetwork(s, n, NetworkId.From(Guid.NewGuid()), 1)
         ),
-        Gen.Select(Stamp, Network, Spec, Block.Array[0, 2], RegistryCommand (s, n, spec, avoid) =>
-            new ReserveNetwork(s, n, spec, [.. avoid])
+        Gen.Select(Stamp, Network, Spec, Block.Array[0, 2], RegistryCommand (s, n, spec, excluded) =>
+            new ReserveNetwork(s, n, spec, [.. excluded])
         ),
         Gen.Select(Stamp, Network, Epoch, RegistryCommand (s, n, e) => new FreeNetworkName(s, n, e))
     );
@@ -115,10 +115,17 @@ internal static class Any
 
     public static readonly Gen<NetworkCommand> NetworkCommand = Gen.OneOf(
         Gen.Select(Stamp, Network, Spec, NetworkCommand (s, n, spec) => new CreateNetwork(s, n, spec)),
-        Gen.Select(Stamp, Subnet, Address, Gen.Bool, Seen, NetworkCommand (s, p, a, some, seen) =>
-            Claim(s, p, some ? a : null, seen)
+        Gen.Select(
+            Stamp,
+            Subnet,
+            Address,
+            Gen.Bool,
+            LastSeenEpoch,
+            NetworkCommand (s, p, a, hasAddress, lastSeenEpoch) => Claim(s, p, hasAddress ? a : null, lastSeenEpoch)
         ),
-        Gen.Select(Stamp, Subnet, Seen, NetworkCommand (s, p, seen) => Claim(s, p, null, seen)),
+        Gen.Select(Stamp, Subnet, LastSeenEpoch, NetworkCommand (s, p, lastSeenEpoch) =>
+            Claim(s, p, null, lastSeenEpoch)
+        ),
         Gen.Select(Stamp, Block, Epoch, NetworkCommand (s, b, e) =>
             new ReleaseBlocks(s, [new(b, e), new(b, e), new(b, e + 1)])
         ),
@@ -159,12 +166,12 @@ internal static class Any
             Address,
             Gen.Int[0, 3],
             Address.Array[0, 2],
-            HostNetworkCommand (s, e, a, which, avoid) =>
+            HostNetworkCommand (s, e, a, variant, excluded) =>
                 new AllocateAddresses(
                     s,
                     e,
                     $"web-{e.Short[..8]}",
-                    which switch
+                    variant switch
                     {
                         0 => RequestedAddresses.OnePerFamily(null, null),
                         1 => RequestedAddresses.OnePerFamily(a.IsV4 ? a : null, a.IsV6 ? a : null),
@@ -175,17 +182,17 @@ internal static class Any
                             RequestedAddresses.ForFamily(a.Family, null),
                         ],
                     },
-                    [.. avoid],
+                    [.. excluded],
                     [],
                     TimeSpan.FromSeconds(30)
                 )
         ),
-        Gen.Select(Stamp, Endpoint, Address, Gen.Bool, HostNetworkCommand (s, e, a, some) =>
+        Gen.Select(Stamp, Endpoint, Address, Gen.Bool, HostNetworkCommand (s, e, a, hasAddress) =>
             new AllocateAddresses(
                 s,
                 e,
                 $"web-{e.Short[..8]}",
-                [RequestedAddresses.ForFamily(a.Family, some ? a : null)],
+                [RequestedAddresses.ForFamily(a.Family, hasAddress ? a : null)],
                 [],
                 [],
                 TimeSpan.FromSeconds(30)
@@ -237,14 +244,14 @@ internal static class Any
     );
 
     public static readonly Gen<EndpointCommand> EndpointCommand = Gen.OneOf(
-        Gen.Select(Stamp, Network, Addresses, Sandbox, Interface, EndpointCommand (s, n, a, box, i) =>
-            new JoinEndpoint(s, Support.Domains.Endpoint('1'), n, "web", a, box, i)
+        Gen.Select(Stamp, Network, Addresses, Sandbox, Interface, EndpointCommand (s, n, a, sandbox, i) =>
+            new JoinEndpoint(s, Support.Domains.Endpoint('1'), n, "web", a, sandbox, i)
         ),
         Gen.Select(Stamp, Network, Addresses, EndpointCommand (s, n, a) =>
             new CreateEndpoint(s, Support.Domains.Endpoint('1'), n, "web", a, null)
         ),
-        Gen.Select(Stamp, Sandbox, Interface, Gen.Bool, EndpointCommand (s, box, i, d) =>
-            new HandOverEndpoint(s, box, i, d)
+        Gen.Select(Stamp, Sandbox, Interface, Gen.Bool, EndpointCommand (s, sandbox, i, d) =>
+            new HandOverEndpoint(s, sandbox, i, d)
         ),
         Stamp.Select(EndpointCommand (s) => new FailJoin(s, "File exists")),
         Stamp.Select(EndpointCommand (s) => new LeaveEndpoint(s, LeaveReason.Asked)),
@@ -255,9 +262,9 @@ internal static class Any
         Gen.Select(Stamp, Network, Addresses, EndpointEvent (s, n, a) =>
             new EndpointCreated(s, Support.Domains.Endpoint('1'), n, "web", a)
         ),
-        Gen.Select(Stamp, Sandbox, Interface, EndpointEvent (s, box, i) => new EndpointJoined(s, box, i)),
-        Gen.Select(Stamp, Sandbox, Interface, Gen.Bool, EndpointEvent (s, box, i, d) =>
-            new EndpointHandedOver(s, box, i, d)
+        Gen.Select(Stamp, Sandbox, Interface, EndpointEvent (s, sandbox, i) => new EndpointJoined(s, sandbox, i)),
+        Gen.Select(Stamp, Sandbox, Interface, Gen.Bool, EndpointEvent (s, sandbox, i, d) =>
+            new EndpointHandedOver(s, sandbox, i, d)
         ),
         Stamp.Select(EndpointEvent (s) => new EndpointJoinFailed(s, "File exists")),
         Stamp.Select(EndpointEvent (s) => new EndpointLeft(s, LeaveReason.Asked)),
@@ -274,8 +281,8 @@ internal static class Any
         Gen.Select(Stamp, Gen.Bool, HostCommand (s, isAllowed) => new AllowRegistry(s, isAllowed))
     );
 
-    private static ClaimBlock Claim(Domain.Deciding.Stamp stamp, Prefix subnet, Ip? wanted, long seen) =>
-        new(stamp, subnet, wanted, TimeSpan.FromSeconds(60), seen);
+    private static ClaimBlock Claim(Domain.Deciding.Stamp stamp, Prefix subnet, Ip? requested, long lastSeenEpoch) =>
+        new(stamp, subnet, requested, TimeSpan.FromSeconds(60), lastSeenEpoch);
 
     public static readonly Gen<HostEvent> HostEvent = Gen.OneOf(
         Stamp.Select(HostEvent (s) => new HostBorn(s, s.Host)),

@@ -20,8 +20,8 @@ public class OwnershipPropertyTests
             steps =>
             {
                 var world = new OwnershipWorld();
-                foreach (var (what, arg) in steps)
-                    world.Step(what, arg);
+                foreach (var (action, arg) in steps)
+                    world.Step(action, arg);
                 world.Settle();
             },
             iter: 300
@@ -36,8 +36,8 @@ public class OwnershipPropertyTests
             steps =>
             {
                 var world = new OwnershipWorld();
-                foreach (var (what, arg) in steps)
-                    world.Step(what, arg);
+                foreach (var (action, arg) in steps)
+                    world.Step(action, arg);
                 (grants, loans, fences) = (grants + world.Grants, loans + world.Loans, fences + world.Fences);
             },
             iter: 300,

@@ -34,27 +34,27 @@ internal sealed partial class OwnershipWorld
             (Entry, Version, Compared) = (null, 0, ComparedBlocks.Empty);
         }
 
-        public void Forgive(double now)
+        public void ExpireClaims(double now)
         {
             foreach (
-                var late in Claims
+                var expired in Claims
                     .Where(c => now - c.Value >= BlockCooldown.ReplyLifetime.TotalSeconds)
                     .Select(c => c.Key)
                     .ToList()
             )
             {
-                Claims.Remove(late);
+                Claims.Remove(expired);
             }
         }
 
-        public HostNetworkEvent[] Do(HostNetworkCommand command)
+        public HostNetworkEvent[] Execute(HostNetworkCommand command)
         {
             var events = Accepted(HostNetworkDecider.Decide(command, State));
             State = events.Aggregate(State, HostNetworkDecider.Evolve);
             return events;
         }
 
-        public bool Try(HostNetworkCommand command)
+        public bool TryExecute(HostNetworkCommand command)
         {
             if (HostNetworkDecider.Decide(command, State) is not Decision<HostNetworkEvent>.Accepted accepted)
                 return false;

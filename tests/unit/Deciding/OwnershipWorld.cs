@@ -17,13 +17,13 @@ namespace IpvlanActors.Tests.Unit.Deciding;
 internal sealed partial class OwnershipWorld
 {
     private static readonly NetworkSpec Spec = Spec("10.1.0.0/28", "parent=eth0 block_size=30", "10.1.0.1");
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(5);
 
     private readonly HostModel[] _hosts = [.. "abc".Select(d => new HostModel(Host(d)))];
-    private readonly List<(HostModel? To, Action Deliver)> _wire = [];
+    private readonly List<(HostModel? To, Action Deliver)> _inFlight = [];
     private readonly HashSet<long> _epochs = [];
     private readonly HashSet<HostId> _registered = [];
-    private readonly Dictionary<long, (ClaimBlock Claim, HostModel Asker, int Id)> _asked = [];
+    private readonly Dictionary<long, (ClaimBlock Claim, HostModel Asker, int Id)> _pendingLoans = [];
     private readonly List<(ClaimBlock Claim, HostModel Asker, int Id)> _decided = [];
     private NetworkState _registry = NetworkDecider.Initial;
     private double _now;
@@ -32,11 +32,11 @@ internal sealed partial class OwnershipWorld
 
     public OwnershipWorld()
     {
-        Registry(new CreateNetwork(At(0), Network('1'), Spec));
+        TryExecuteOnRegistry(new CreateNetwork(At(0), Network('1'), Spec));
         foreach (var host in _hosts)
         {
             _registered.Add(host.Id);
-            host.Do(new AttachNetwork(Stamp(host), Network('1'), Spec, ParentLink.Given(Link("eth0")), Noon));
+            host.Execute(new AttachNetwork(Stamp(host), Network('1'), Spec, ParentLink.Given(Link("eth0")), Noon));
         }
     }
 
@@ -46,19 +46,19 @@ internal sealed partial class OwnershipWorld
 
     public int Fences { get; private set; }
 
-    public void Step(int what, int arg)
+    public void Step(int action, int arg)
     {
         var host = _hosts[arg % _hosts.Length];
-        _now += what % 7 == 0 ? 1 + (arg % 40) : 0.1;
-        switch (what)
+        _now += action % 7 == 0 ? 1 + (arg % 40) : 0.1;
+        switch (action)
         {
             case < 38:
                 for (var n = 0; n < 4; n++)
                     Deliver(arg / 7 * (n + 1), keep: (arg + n) % 5 == 0);
-                Write();
+                Commit();
                 break;
             case < 42:
-                Lose(arg);
+                DropMessage(arg);
                 break;
             case < 62:
                 if (host.Up)
@@ -73,7 +73,7 @@ internal sealed partial class OwnershipWorld
                     Surrender(host);
                 break;
             case < 90:
-                host.Forgive(_now);
+                host.ExpireClaims(_now);
                 if (host.Up)
                     Compare(host);
                 break;
@@ -89,37 +89,37 @@ internal sealed partial class OwnershipWorld
                     Forget(host);
                 break;
             default:
-                Return(host);
+                Restart(host);
                 break;
         }
 
-        Check();
+        AssertExclusiveOwnership();
     }
 
     /// <summary>Stops new requests, delivers messages reliably and asserts that all hosts converge.</summary>
     public void Settle()
     {
-        _wire.Clear();
+        _inFlight.Clear();
         CloseOffersAfterRestart();
         foreach (var host in _hosts)
-            Return(host);
+            Restart(host);
         for (var round = 0; round < 4; round++)
         {
             _now += 100;
             foreach (var host in _hosts)
             {
-                host.Forgive(_now);
+                host.ExpireClaims(_now);
                 (host.Entry, host.Version) = (Catalogue(), _version);
                 Compare(host);
             }
 
-            while (_wire.Count > 0)
+            while (_inFlight.Count > 0)
             {
                 Deliver(0, keep: false);
-                Write();
+                Commit();
             }
 
-            Check();
+            AssertExclusiveOwnership();
         }
 
         foreach (var host in _hosts)
@@ -131,7 +131,7 @@ internal sealed partial class OwnershipWorld
     }
 
     /// <summary>Asserts that no host can allocate an address that another host can allocate or is using.</summary>
-    private void Check()
+    private void AssertExclusiveOwnership()
     {
         var owner = new Dictionary<Ip, HostId>();
         foreach (var host in _hosts.Where(h => !h.Forgotten))
@@ -157,49 +157,49 @@ internal sealed partial class OwnershipWorld
 
     private void Allocate(HostModel host, int arg)
     {
-        host.Forgive(_now);
-        Ip? wanted = arg % 3 == 0 ? I("10.1.0.0").Offset((ulong)(2 + (arg / 3 % 12))) : null;
-        var isScarce = host.Entry is { } entry && FreeBlocks.AreExhausted(Spec.Subnets[0], entry);
+        host.ExpireClaims(_now);
+        Ip? requested = arg % 3 == 0 ? I("10.1.0.0").Offset((ulong)(2 + (arg / 3 % 12))) : null;
+        var isExhausted = host.Entry is { } entry && FreeBlocks.AreExhausted(Spec.Subnets[0], entry);
         var allocate = new AllocateAddresses(
             Stamp(host),
             Endpoint(1 + (arg % 50)),
             $"e{arg % 50}",
-            RequestedAddresses.OnePerFamily(wanted, null),
+            RequestedAddresses.OnePerFamily(requested, null),
             [],
-            isScarce ? [Spec.Subnets[0].Prefix] : [],
-            Rest
+            isExhausted ? [Spec.Subnets[0].Prefix] : [],
+            Cooldown
         )
         {
-            Lendable = isScarce ? LoanCandidates.Find(Spec.Subnets[0], host.Entry!, host.Id, _ => true, arg) : [],
+            Lendable = isExhausted ? LoanCandidates.Find(Spec.Subnets[0], host.Entry!, host.Id, _ => true, arg) : [],
         };
         if (AddressSelector.FindBlockToClaim(allocate, host.State) is not { } need)
         {
-            host.Try(allocate);
+            host.TryExecute(allocate);
             return;
         }
 
         var id = ++_claims;
         host.Claims[id] = _now;
-        var seen = host.State.LastEpoch;
-        Say(null, () => Claim(host, id, need, seen));
+        var lastSeenEpoch = host.State.LastEpoch;
+        Send(null, () => Claim(host, id, need, lastSeenEpoch));
     }
 
-    private void Claim(HostModel host, int id, BlockNeed need, long seen)
+    private void Claim(HostModel host, int id, BlockNeed need, long lastSeenEpoch)
     {
         if (!_registered.Contains(host.Id))
             return;
-        var claim = new ClaimBlock(Stamp(host), need.Subnet, need.RequestedAddress, Rest, seen);
+        var claim = new ClaimBlock(Stamp(host), need.Subnet, need.RequestedAddress, Cooldown, lastSeenEpoch);
         if (_registry.FindLender(claim) is { } lender)
             Offer(claim, host, id, _hosts.Single(h => h.Id == lender));
-        else if (Registry(claim))
+        else if (TryExecuteOnRegistry(claim))
             _decided.Add((claim, host, id));
     }
 
     /// <summary>Commits the pending decisions as one write and responds only after all have been applied.</summary>
-    private void Write()
+    private void Commit()
     {
-        foreach (var (claim, asker, id) in _decided)
-            Grant(claim, asker, id);
+        foreach (var (claim, requester, id) in _decided)
+            Grant(claim, requester, id);
         _decided.Clear();
     }
 
@@ -208,38 +208,38 @@ internal sealed partial class OwnershipWorld
         if (_registry.FindGrant(claim) is not { } granted)
             return;
         Grants++;
-        Say(host, () =>
+        Send(host, () =>
         {
-            host.Forgive(_now);
+            host.ExpireClaims(_now);
             if (!host.Claims.Remove(id))
                 return;
-            host.Do(new ReceiveBlock(Stamp(host), granted.Block, granted.Epoch));
+            host.Execute(new ReceiveBlock(Stamp(host), granted.Block, granted.Epoch));
             Compare(host);
         });
     }
 
-    private void Offer(ClaimBlock claim, HostModel asker, int id, HostModel lender)
+    private void Offer(ClaimBlock claim, HostModel requester, int id, HostModel lender)
     {
-        if (!Registry(new OfferAddress(Stamp(asker), claim)))
+        if (!TryExecuteOnRegistry(new OfferAddress(Stamp(requester), claim)))
             return;
         var loan = _registry.Loans[claim.RequestedAddress!.Value];
-        _asked[loan.Epoch] = (claim, asker, id);
-        Say(lender, () =>
+        _pendingLoans[loan.Epoch] = (claim, requester, id);
+        Send(lender, () =>
         {
-            var agreed = lender.Try(new LendOutAddress(Stamp(lender), loan.Address, loan.To, loan.Epoch, []));
+            var agreed = lender.TryExecute(new LendOutAddress(Stamp(lender), loan.Address, loan.To, loan.Epoch, []));
             Compare(lender);
-            Say(null, () => Answered(loan, agreed));
+            Send(null, () => OnLoanReply(loan, agreed));
         });
     }
 
-    private void Answered(Loan loan, bool agreed)
+    private void OnLoanReply(Loan loan, bool agreed)
     {
-        if (!_asked.Remove(loan.Epoch, out var asked))
+        if (!_pendingLoans.Remove(loan.Epoch, out var pending))
             return; // late or duplicate response
         if (!agreed)
-            Registry(new ReturnAddress(At(_now), loan.Address, loan.Epoch));
-        else if (Registry(new LendAddress(At(_now), loan.Address, loan.Epoch)))
-            _decided.Add(asked);
+            TryExecuteOnRegistry(new ReturnAddress(At(_now), loan.Address, loan.Epoch));
+        else if (TryExecuteOnRegistry(new LendAddress(At(_now), loan.Address, loan.Epoch)))
+            _decided.Add(pending);
         Loans += agreed ? 1 : 0;
     }
 
@@ -247,7 +247,7 @@ internal sealed partial class OwnershipWorld
     {
         if (!host.State.Holders.IsEmpty)
         {
-            host.Do(
+            host.Execute(
                 new ReleaseAddresses(
                     Stamp(host),
                     host.State.Holders.Keys.Order().ElementAt(arg % host.State.Holders.Count)
@@ -258,9 +258,9 @@ internal sealed partial class OwnershipWorld
 
     private void Surrender(HostModel host)
     {
-        ImmutableArray<Prefix> gone =
+        ImmutableArray<Prefix> exhausted =
             host.Entry is { } entry && FreeBlocks.AreExhausted(Spec.Subnets[0], entry) ? [Spec.Subnets[0].Prefix] : [];
-        var surrendered = host.Do(new SurrenderIdle(Stamp(host), [.. host.State.Blocks.Keys], Rest, gone))
+        var surrendered = host.Execute(new SurrenderIdle(Stamp(host), [.. host.State.Blocks.Keys], Cooldown, exhausted))
             .OfType<BlockSurrendered>();
         Release(host, [.. surrendered.Select(s => new Claim(s.Block, s.Epoch))]);
     }
@@ -269,51 +269,51 @@ internal sealed partial class OwnershipWorld
     {
         if (host.Entry is not { } entry)
             return;
-        var doubtful = host.Compared.GetBlocksToCheck(host.State, entry);
-        AssertNothingIsMissed(host, entry, doubtful);
-        host.Compared = ComparedBlocks.Create(host.Id, host.State, entry, doubtful);
-        foreach (var command in BlockCheck.GetCommands(Stamp(host), host.State, entry, doubtful))
-            Fences += host.Do(command).OfType<BlockLost>().Count();
+        var blocksToCheck = host.Compared.GetBlocksToCheck(host.State, entry);
+        AssertNothingIsMissed(host, entry, blocksToCheck);
+        host.Compared = ComparedBlocks.Create(host.Id, host.State, entry, blocksToCheck);
+        foreach (var command in BlockCheck.GetCommands(Stamp(host), host.State, entry, blocksToCheck))
+            Fences += host.Execute(command).OfType<BlockLost>().Count();
         if (host.Claims.Count == 0)
-            Release(host, BlockCheck.FindOrphanedClaims(host.Id, host.State, entry, doubtful));
+            Release(host, BlockCheck.FindOrphanedClaims(host.Id, host.State, entry, blocksToCheck));
     }
 
-    private void AssertNothingIsMissed(HostModel host, CatalogueEntry entry, IEnumerable<Prefix> doubtful)
+    private void AssertNothingIsMissed(HostModel host, CatalogueEntry entry, IEnumerable<Prefix> blocksToCheck)
     {
         var all = host.State.Blocks.Keys.Union(entry.Blocks.Keys).Order().ToList();
         Assert.Equal(
             BlockCheck.GetCommands(Stamp(host), host.State, entry, all).AsEnumerable(),
-            BlockCheck.GetCommands(Stamp(host), host.State, entry, doubtful)
+            BlockCheck.GetCommands(Stamp(host), host.State, entry, blocksToCheck)
         );
         Assert.Equal(
             BlockCheck.FindOrphanedClaims(host.Id, host.State, entry, all).AsEnumerable(),
-            BlockCheck.FindOrphanedClaims(host.Id, host.State, entry, doubtful)
+            BlockCheck.FindOrphanedClaims(host.Id, host.State, entry, blocksToCheck)
         );
     }
 
     private void Release(HostModel host, ImmutableArray<Claim> claims)
     {
         if (!claims.IsEmpty)
-            Say(null, () => Registry(new ReleaseBlocks(Stamp(host), claims)));
+            Send(null, () => TryExecuteOnRegistry(new ReleaseBlocks(Stamp(host), claims)));
     }
 
     private void CloseOffersAfterRestart()
     {
-        _asked.Clear();
-        Registry(new CloseOffers(At(_now)));
+        _pendingLoans.Clear();
+        TryExecuteOnRegistry(new CloseOffers(At(_now)));
     }
 
     private void Forget(HostModel host)
     {
         host.Forgotten = true;
         _registered.Remove(host.Id);
-        Registry(new TakeBlocks(At(_now, Host('f')), host.Id));
+        TryExecuteOnRegistry(new TakeBlocks(At(_now, Host('f')), host.Id));
     }
 
     /// <summary>
     /// Restarts a host. A forgotten host must register first; one that was only down does not need the registry.
     /// </summary>
-    private void Return(HostModel host)
+    private void Restart(HostModel host)
     {
         if (host.Up)
             return;
@@ -328,31 +328,31 @@ internal sealed partial class OwnershipWorld
 
     private void Deliver(int arg, bool keep)
     {
-        if (_wire.Count == 0)
+        if (_inFlight.Count == 0)
             return;
-        var n = arg % _wire.Count;
-        var (to, deliver) = _wire[n];
+        var n = arg % _inFlight.Count;
+        var (to, deliver) = _inFlight[n];
         if (!keep)
-            _wire.RemoveAt(n);
+            _inFlight.RemoveAt(n);
         if (to is null or { Up: true })
             deliver();
     }
 
-    private void Lose(int arg)
+    private void DropMessage(int arg)
     {
-        if (_wire.Count > 0)
-            _wire.RemoveAt(arg % _wire.Count);
+        if (_inFlight.Count > 0)
+            _inFlight.RemoveAt(arg % _inFlight.Count);
     }
 
-    private void Say(HostModel? to, Action deliver) => _wire.Add((to, deliver));
+    private void Send(HostModel? to, Action deliver) => _inFlight.Add((to, deliver));
 
-    private bool Registry(NetworkCommand command)
+    private bool TryExecuteOnRegistry(NetworkCommand command)
     {
         if (NetworkDecider.Decide(command, _registry) is not Decision<NetworkEvent>.Accepted accepted)
             return false;
         foreach (var @event in accepted.Events)
         {
-            Remember(@event);
+            AssertEpochIsNew(@event);
             _registry = NetworkDecider.Evolve(_registry, @event);
             _version++;
         }
@@ -362,7 +362,7 @@ internal sealed partial class OwnershipWorld
         return true;
     }
 
-    private void Remember(NetworkEvent @event)
+    private void AssertEpochIsNew(NetworkEvent @event)
     {
         var epoch = @event switch
         {
@@ -384,7 +384,7 @@ internal sealed partial class OwnershipWorld
         var (entry, version) = (Catalogue(), _version);
         foreach (var host in _hosts.Where((_, n) => (_version + n) % 2 == 0))
         {
-            Say(host, () =>
+            Send(host, () =>
             {
                 if (version < host.Version)
                     return;

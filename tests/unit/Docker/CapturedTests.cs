@@ -42,23 +42,27 @@ public class CapturedTests
         var dockerd = new Dockerd(host, node);
         foreach (var (command, method, body, recorded) in Dockerd.Read(scenario))
         {
-            var answer = await dockerd.Replay(method, body, recorded);
+            var response = await dockerd.Replay(method, body, recorded);
             // Unlike this plugin, the recorded IPAM driver refused the requests that dockerd repeats after a restart.
             var isRefused =
                 (recorded.ContainsKey("Err") || recorded.ContainsKey("Error"))
                 && !command.StartsWith("start dockerd", StringComparison.Ordinal);
-            Assert.True(answer.ContainsKey("Err") == isRefused, $"{command}\n{method} {body}\n{answer.ToJsonString()}");
+            Assert.True(
+                response.ContainsKey("Err") == isRefused,
+                $"{command}\n{method} {body}\n{response.ToJsonString()}"
+            );
         }
 
         Assert.Empty(node.View.Networks);
         Assert.Empty(node.View.Endpoints);
         await Eventually.True(
-            () => Bare(host.Kernel.ToString()) == Bare(before),
+            () => StripHeadings(host.Kernel.ToString()) == StripHeadings(before),
             $"before\n{before}\nafter\n{host.Kernel}"
         );
-        await node.Agrees();
+        await node.WaitUntilConsistent();
     }
 
     /// <summary>Strips the headings of container namespaces, which dockerd removes, but keeps their contents.</summary>
-    private static string Bare(string kernel) => string.Join('\n', kernel.Split('\n').Where(l => !l.StartsWith('#')));
+    private static string StripHeadings(string kernel) =>
+        string.Join('\n', kernel.Split('\n').Where(l => !l.StartsWith('#')));
 }

@@ -27,9 +27,9 @@ public sealed class DockerApiTests : IAsyncLifetime
     [InlineData("1.41", "/v1.41")]
     [InlineData("1.52", "/v1.47")]
     [InlineData(null, "")]
-    public async Task Client_negotiates_a_common_API_version(string? its, string path)
+    public async Task Client_negotiates_a_common_API_version(string? serverVersion, string path)
     {
-        Speaks(its);
+        SetApiVersion(serverVersion);
         _dockerd.On($"GET {path}/networks", """[{"Id":"a","Name":"web","Driver":"ipvland","Labels":null}]""");
         Assert.Equal("web", Assert.Single(await _api.ListNetworks()).Name);
     }
@@ -37,7 +37,7 @@ public sealed class DockerApiTests : IAsyncLifetime
     [Fact]
     public async Task Client_omits_the_API_version_when_dockerd_rejects_it_as_too_old()
     {
-        Speaks("1.90");
+        SetApiVersion("1.90");
         _dockerd.On("GET /v1.47/_ping", context =>
         {
             context.Response.StatusCode = StatusCodes.Status400BadRequest;
@@ -55,12 +55,12 @@ public sealed class DockerApiTests : IAsyncLifetime
     [InlineData("""["bridge","ipvlan","other:latest"]""", "ipvland")]
     public async Task Managed_plugin_uses_the_driver_name_reported_by_dockerd(string drivers, string name)
     {
-        Speaks("1.47");
+        SetApiVersion("1.47");
         _dockerd.On("GET /v1.47/info", $$"""{"Plugins":{"Network":{{drivers}} } }""");
         Assert.Equal(name, await _api.GetDriverName("ipvland"));
     }
 
-    private void Speaks(string? version) => _dockerd.On("GET /_ping", context =>
+    private void SetApiVersion(string? version) => _dockerd.On("GET /_ping", context =>
         {
             if (version is not null)
                 context.Response.Headers["Api-Version"] = version;

@@ -36,8 +36,8 @@ internal sealed class Dockerd(TestHost host, TestNode node)
 
     public async Task<JsonObject> Call(string method, string body)
     {
-        var answer = await _plugin.Handle(method, body);
-        return Assert.IsType<JsonObject>(answer);
+        var response = await _plugin.Handle(method, body);
+        return Assert.IsType<JsonObject>(response);
     }
 
     /// <summary>
@@ -46,15 +46,15 @@ internal sealed class Dockerd(TestHost host, TestNode node)
     /// </summary>
     public async Task<JsonObject> Replay(string method, string body, JsonObject recorded)
     {
-        body = Translated(body);
-        var answer = await Call(method, body);
+        body = TranslateRequest(body);
+        var response = await Call(method, body);
         if (method is not ("IpamDriver.RequestAddress" or "IpamDriver.RequestPool"))
-            Assert.Equal(answer.ToJsonString(), (await Call(method, body)).ToJsonString());
-        Learn(method, body, recorded, answer);
-        return answer;
+            Assert.Equal(response.ToJsonString(), (await Call(method, body)).ToJsonString());
+        ApplyResponse(method, body, recorded, response);
+        return response;
     }
 
-    private string Translated(string body)
+    private string TranslateRequest(string body)
     {
         if (body.Length == 0)
             return body;
@@ -91,43 +91,43 @@ internal sealed class Dockerd(TestHost host, TestNode node)
         return json.ToJsonString();
     }
 
-    private void Learn(string method, string body, JsonObject recorded, JsonObject answer)
+    private void ApplyResponse(string method, string body, JsonObject recorded, JsonObject response)
     {
-        if (answer.ContainsKey("Err"))
+        if (response.ContainsKey("Err"))
             return;
         if (recorded["PoolID"] is { } pool)
         {
-            _pools[pool.GetValue<string>()] = answer["PoolID"]!.GetValue<string>();
-            _addresses[recorded["Pool"]!.GetValue<string>()] = answer["Pool"]!.GetValue<string>();
+            _pools[pool.GetValue<string>()] = response["PoolID"]!.GetValue<string>();
+            _addresses[recorded["Pool"]!.GetValue<string>()] = response["Pool"]!.GetValue<string>();
         }
 
         if (recorded["Address"] is { } address)
-            _addresses[address.GetValue<string>()] = answer["Address"]!.GetValue<string>();
+            _addresses[address.GetValue<string>()] = response["Address"]!.GetValue<string>();
         if (method == "NetworkDriver.Join")
         {
-            Take(JsonNode.Parse(body)!.AsObject(), answer);
+            MoveLinkToSandbox(JsonNode.Parse(body)!.AsObject(), response);
         }
         else if (
             method == "NetworkDriver.Leave"
             && _links.Remove(JsonNode.Parse(body)!["EndpointID"]!.GetValue<string>(), out var link)
         )
         {
-            host.Kernel.GiveBackLink(link.Sandbox, link.Name, link.Link);
+            host.Kernel.MoveLinkToHost(link.Sandbox, link.Name, link.Link);
         }
     }
 
-    private void Take(JsonObject join, JsonObject answer)
+    private void MoveLinkToSandbox(JsonObject join, JsonObject response)
     {
         var (endpoint, sandbox) = (join["EndpointID"]!.GetValue<string>(), join["SandboxKey"]!.GetValue<string>());
-        Joined[endpoint] = answer;
+        Joined[endpoint] = response;
         if (_links.ContainsKey(endpoint))
             return;
         if (host.Kernel.ResolveSandbox(sandbox).Sandbox is null)
             host.Kernel.AddSandbox(sandbox);
-        var link = answer["InterfaceName"]!["SrcName"]!.GetValue<string>();
+        var link = response["InterfaceName"]!["SrcName"]!.GetValue<string>();
         var taken = _links.Values.Where(l => l.Sandbox == sandbox).Select(l => l.Name).ToList();
         var name = Enumerable.Range(0, taken.Count + 1).Select(n => $"eth{n}").First(n => !taken.Contains(n));
-        host.Kernel.TakeLink(link, sandbox, name);
+        host.Kernel.MoveLinkToSandbox(link, sandbox, name);
         _links[endpoint] = (link, sandbox, name);
     }
 }

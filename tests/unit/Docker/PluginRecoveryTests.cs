@@ -9,13 +9,13 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Docker;
 
 /// <summary>Tests recovery after ipvland or dockerd crashes or loses state.</summary>
-public sealed class PluginRecoveryTests : PluginScene
+public sealed class PluginRecoveryTests : DockerPluginTestBase
 {
     [Fact]
     public async Task Docker_endpoints_and_addresses_are_released_after_a_reboot()
     {
-        var pool = await Created('a', "10.1.0.0/24");
-        await Run(pool, 'a', 'b', "10.1.0.2/24");
+        var pool = await CreateNetwork('a', "10.1.0.0/24");
+        await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
         var state = Node.View.Endpoints.Values.Single();
         Assert.True(state is { IsHandedOver: true, IsJoined: true });
         Machine.BootId = "another boot";
@@ -25,24 +25,24 @@ public sealed class PluginRecoveryTests : PluginScene
 
         await Eventually.True(() => Node.View.Endpoints.IsEmpty, "the endpoint is released");
         await Eventually.True(() => Node.View.Networks.Values.Single().Holders.IsEmpty, "its address is free");
-        await Said("NetworkDriver.DeleteEndpoint", Of('a', 'b'));
-        await Run(pool, 'a', 'c', "10.1.0.2/24");
+        await CallOk("NetworkDriver.DeleteEndpoint", IdRequest('a', 'b'));
+        await StartContainer(pool, 'a', 'c', "10.1.0.2/24");
     }
 
     [Fact]
     public async Task Restarted_dockerd_can_reclaim_each_endpoint_address_once()
     {
-        var pool = await Created('a', "10.1.0.0/24");
-        await Run(pool, 'a', 'b', "10.1.0.2/24");
-        await Said("IpamDriver.RequestPool", Pool("10.1.0.0/24"));
-        await Said("IpamDriver.RequestAddress", Gateway(pool));
+        var pool = await CreateNetwork('a', "10.1.0.0/24");
+        await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
+        await CallOk("IpamDriver.RequestPool", Pool("10.1.0.0/24"));
+        await CallOk("IpamDriver.RequestAddress", Gateway(pool));
         Assert.Equal(
             "10.1.0.2/24",
-            Text(await Said("IpamDriver.RequestAddress", Address(pool, "10.1.0.2")), "Address")
+            Text(await CallOk("IpamDriver.RequestAddress", Address(pool, "10.1.0.2")), "Address")
         );
         Assert.Contains(
             "Address already in use: 10.1.0.2",
-            await Refusal("IpamDriver.RequestAddress", Address(pool, "10.1.0.2")),
+            await CallForError("IpamDriver.RequestAddress", Address(pool, "10.1.0.2")),
             StringComparison.Ordinal
         );
         Assert.Single(Node.View.Endpoints);
@@ -70,33 +70,33 @@ public sealed class PluginRecoveryTests : PluginScene
                 },
             }
         );
-        var answer = http.PostAsync("http://plugin/Plugin.Activate", null);
+        var response = http.PostAsync("http://plugin/Plugin.Activate", null);
         await Task.Delay(100);
-        Assert.False(answer.IsCompleted);
+        Assert.False(response.IsCompleted);
         ready.SetResult(new(new(Node.Ask, Node.Context.ReadModels, new(null), static () => { }), Node.System.Log));
-        Assert.Contains("NetworkDriver", await (await answer).Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains("NetworkDriver", await (await response).Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Unused_address_reservation_is_released_after_a_restart()
     {
-        var pool = await Created('a', "10.1.0.0/24");
-        Assert.Equal("10.1.0.2/24", Text(await Said("IpamDriver.RequestAddress", Address(pool, "")), "Address"));
+        var pool = await CreateNetwork('a', "10.1.0.0/24");
+        Assert.Equal("10.1.0.2/24", Text(await CallOk("IpamDriver.RequestAddress", Address(pool, "")), "Address"));
         await Restart();
         await Eventually.True(() => Node.View.Networks.Values.Single().Holders.IsEmpty, "the address is free");
         // The endpoint can still be created as long as the address is free.
-        await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
     }
 
     [Fact]
     public async Task Orphaned_host_link_is_deleted_but_a_link_awaiting_Docker_is_kept()
     {
-        var pool = await Created('a', "10.1.0.0/24");
-        await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
-        var link = Text((await Said("NetworkDriver.Join", Join('a', 'b')))["InterfaceName"]!.AsObject(), "SrcName");
+        var pool = await CreateNetwork('a', "10.1.0.0/24");
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
+        var link = Text((await CallOk("NetworkDriver.Join", Join('a', 'b')))["InterfaceName"]!.AsObject(), "SrcName");
         Assert.Equal(0, (await Node.Reconcile()).Writes);
         Assert.Contains(link, Machine.Kernel.ToString(), StringComparison.Ordinal);
-        await Said("NetworkDriver.DeleteEndpoint", Of('a', 'b'));
+        await CallOk("NetworkDriver.DeleteEndpoint", IdRequest('a', 'b'));
         Assert.DoesNotContain(link, Machine.Kernel.ToString(), StringComparison.Ordinal);
 
         Machine.Kernel.AddSlaveLink(link, "eth0", Node.View.Networks.Keys.Single(), EndpointId.Parse(new('b', 32)));
@@ -109,16 +109,16 @@ public sealed class PluginRecoveryTests : PluginScene
     [Fact]
     public async Task Endpoint_forgotten_by_Docker_is_released_even_if_its_link_is_in_a_container()
     {
-        var pool = await Created('a', "10.1.0.0/24", ("parent", "eth0"));
-        await Run(pool, 'a', 'b', "10.1.0.2/24");
-        var link = Text((await Said("NetworkDriver.Join", Join('a', 'b')))["InterfaceName"]!.AsObject(), "SrcName");
+        var pool = await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"));
+        await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
+        var link = Text((await CallOk("NetworkDriver.Join", Join('a', 'b')))["InterfaceName"]!.AsObject(), "SrcName");
         Machine.Kernel.AddSandbox("/run/docker/netns/b");
-        Machine.Kernel.TakeLink(link, "/run/docker/netns/b", "eth0");
+        Machine.Kernel.MoveLinkToSandbox(link, "/run/docker/netns/b", "eth0");
         var kernel = Machine.Kernel.ToString();
-        await Said("NetworkDriver.Join", Join('a', 'b')); // retry: the link was moved, so none is created
+        await CallOk("NetworkDriver.Join", Join('a', 'b')); // retry: the link was moved, so none is created
         Assert.Equal(kernel, Machine.Kernel.ToString());
 
-        await Node.Granted<EndpointReply>(new ForgetEndpointCommand(EndpointId.Parse(new('b', 32))));
+        await Node.AssertSuccess<EndpointReply>(new ForgetEndpointCommand(EndpointId.Parse(new('b', 32))));
 
         Assert.DoesNotContain("type ipvlan", Machine.Kernel.ToString(), StringComparison.Ordinal);
         Assert.Empty(Node.View.Endpoints);
@@ -127,7 +127,7 @@ public sealed class PluginRecoveryTests : PluginScene
 
     [Fact]
     public async Task Retry_with_an_empty_body_is_refused_so_that_dockerd_rolls_back() =>
-        Assert.Contains("Retry the command", await Refusal("NetworkDriver.Join", ""), StringComparison.Ordinal);
+        Assert.Contains("Retry the command", await CallForError("NetworkDriver.Join", ""), StringComparison.Ordinal);
 
     [Theory]
     [InlineData("endpoint-join.allocated", "NetworkDriver.CreateEndpoint")]
@@ -145,8 +145,8 @@ public sealed class PluginRecoveryTests : PluginScene
             ("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("parent", "eth0.10"))),
             ("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24")),
             ("NetworkDriver.Join", Join('a', 'b')),
-            ("NetworkDriver.DeleteEndpoint", Of('a', 'b')),
-            ("NetworkDriver.DeleteNetwork", Of('a')),
+            ("NetworkDriver.DeleteEndpoint", IdRequest('a', 'b')),
+            ("NetworkDriver.DeleteNetwork", IdRequest('a')),
         ];
         var before = Machine.Kernel.ToString();
         foreach (var (name, body) in calls)
@@ -154,16 +154,16 @@ public sealed class PluginRecoveryTests : PluginScene
             if (name == method)
             {
                 Node.CrashAt(point);
-                var asked = Docker.Call(name, body);
-                await Node.HasCrashed();
+                var interruptedCall = Docker.Call(name, body);
+                await Node.WaitForCrash();
                 await Restart();
             }
 
-            await Said(name, body);
+            await CallOk(name, body);
         }
 
         Assert.Equal((0, 0), (Node.View.Networks.Count, Node.View.Endpoints.Count));
         await Eventually.True(() => before == Machine.Kernel.ToString(), $"{before}\nbut got\n{Machine.Kernel}");
-        await Node.Agrees();
+        await Node.WaitUntilConsistent();
     }
 }

@@ -3,26 +3,26 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Docker;
 
 /// <summary>Tests Docker usage that the recorded scenarios do not cover.</summary>
-public sealed class PluginTests : PluginScene
+public sealed class PluginTests : DockerPluginTestBase
 {
     [Fact]
     public async Task Bound_cluster_network_survives_removal_of_the_Docker_network()
     {
         var blue = await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"));
-        var pool = await Said("IpamDriver.RequestPool", Pool("", "blue"));
+        var pool = await CallOk("IpamDriver.RequestPool", Pool("", "blue"));
         Assert.Equal("10.1.0.0/24", Text(pool, "Pool"));
-        Assert.Equal("10.1.0.1/24", Text(await Said("IpamDriver.RequestAddress", Gateway(pool)), "Address"));
-        await Said("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("network", "blue")));
+        Assert.Equal("10.1.0.1/24", Text(await CallOk("IpamDriver.RequestAddress", Gateway(pool)), "Address"));
+        await CallOk("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("network", "blue")));
 
-        var endpoint = await Run(pool, 'a', 'b', "10.1.0.2/24");
+        var endpoint = await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
         Assert.Equal(
             """[{"Destination":"0.0.0.0/0","RouteType":1,"NextHop":""}]""",
             endpoint["StaticRoutes"]!.ToJsonString()
         );
         Assert.Null(endpoint["Gateway"]);
-        await End(pool, 'a', 'b', "10.1.0.2");
+        await StopContainer(pool, 'a', 'b', "10.1.0.2");
 
-        await Said("NetworkDriver.DeleteNetwork", Of('a'));
+        await CallOk("NetworkDriver.DeleteNetwork", IdRequest('a'));
         Assert.Equal([blue], Node.View.Networks.Keys);
         Assert.Null(Node.View.Networks[blue].Binding);
     }
@@ -31,10 +31,10 @@ public sealed class PluginTests : PluginScene
     public async Task Network_named_only_in_the_IPAM_options_is_refused_with_a_hint()
     {
         await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"));
-        await Said("IpamDriver.RequestPool", Pool("10.1.0.0/24", "blue"));
+        await CallOk("IpamDriver.RequestPool", Pool("10.1.0.0/24", "blue"));
         Assert.Contains(
             "also pass '-o network=NAME'",
-            await Refusal("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", "ipvland")),
+            await CallForError("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", "ipvland")),
             StringComparison.Ordinal
         );
     }
@@ -42,14 +42,14 @@ public sealed class PluginTests : PluginScene
     [Theory]
     [InlineData("false")]
     [InlineData("No")]
-    public async Task Default_route_option_must_be_yes_or_no(string wish)
+    public async Task Default_route_option_must_be_yes_or_no(string value)
     {
-        await Created('a', "10.1.0.0/24");
+        await CreateNetwork('a', "10.1.0.0/24");
         Assert.Contains(
-            $"default_route={wish} must be yes or no",
-            await Refusal(
+            $"default_route={value} must be yes or no",
+            await CallForError(
                 "NetworkDriver.CreateEndpoint",
-                Endpoint('a', 'b', "10.1.0.2/24", options: $$"""{"default_route":"{{wish}}"}""")
+                Endpoint('a', 'b', "10.1.0.2/24", options: $$"""{"default_route":"{{value}}"}""")
             ),
             StringComparison.Ordinal
         );
@@ -62,36 +62,39 @@ public sealed class PluginTests : PluginScene
         await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"));
         Assert.Contains(
             "not found",
-            await Refusal("IpamDriver.RequestPool", Pool("", "green")),
+            await CallForError("IpamDriver.RequestPool", Pool("", "green")),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "not a subnet of network blue",
-            await Refusal("IpamDriver.RequestPool", Pool("10.9.0.0/24", "blue")),
+            await CallForError("IpamDriver.RequestPool", Pool("10.9.0.0/24", "blue")),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "172.20.0.0/16 is not a subnet of network blue",
-            await Refusal("NetworkDriver.CreateNetwork", Network('a', "172.20.0.0/16", ("network", "blue"))),
+            await CallForError("NetworkDriver.CreateNetwork", Network('a', "172.20.0.0/16", ("network", "blue"))),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "was not created with -o parent=eth1",
-            await Refusal(
+            await CallForError(
                 "NetworkDriver.CreateNetwork",
                 Network('a', "10.1.0.0/24", ("network", "blue"), ("parent", "eth1"))
             ),
             StringComparison.Ordinal
         );
-        await Said("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("network", "blue"), ("parent", "eth0")));
+        await CallOk(
+            "NetworkDriver.CreateNetwork",
+            Network('a', "10.1.0.0/24", ("network", "blue"), ("parent", "eth0"))
+        );
         Assert.Contains(
             "is already bound to Docker network aaaaaaaaaaaa on this host",
-            await Refusal("NetworkDriver.CreateNetwork", Network('b', "10.1.0.0/24", ("network", "blue"))),
+            await CallForError("NetworkDriver.CreateNetwork", Network('b', "10.1.0.0/24", ("network", "blue"))),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "unknown network option 'foo'",
-            await Refusal("NetworkDriver.CreateNetwork", Network('b', "10.2.0.0/24", ("foo", "bar"))),
+            await CallForError("NetworkDriver.CreateNetwork", Network('b', "10.2.0.0/24", ("foo", "bar"))),
             StringComparison.Ordinal
         );
         Assert.Single(Node.View.Networks);
@@ -101,44 +104,47 @@ public sealed class PluginTests : PluginScene
     public async Task Repeated_pool_request_is_refused_with_a_hint_to_specify_the_subnet()
     {
         await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"));
-        await Said("IpamDriver.RequestPool", Pool("", "blue"));
+        await CallOk("IpamDriver.RequestPool", Pool("", "blue"));
         Assert.Contains(
             "Add '--subnet 10.1.0.0/24'",
-            await Refusal("IpamDriver.RequestPool", Pool("", "blue")),
+            await CallForError("IpamDriver.RequestPool", Pool("", "blue")),
             StringComparison.Ordinal
         );
-        await Said("Plugin.Activate", ""); // a new dockerd process
-        await Said("IpamDriver.RequestPool", Pool("", "blue"));
-        var first = Text(await Said("IpamDriver.RequestPool", Pool("")), "Pool");
-        Assert.NotEqual(first, Text(await Said("IpamDriver.RequestPool", Pool("")), "Pool"));
+        await CallOk("Plugin.Activate", ""); // a new dockerd process
+        await CallOk("IpamDriver.RequestPool", Pool("", "blue"));
+        var first = Text(await CallOk("IpamDriver.RequestPool", Pool("")), "Pool");
+        Assert.NotEqual(first, Text(await CallOk("IpamDriver.RequestPool", Pool("")), "Pool"));
     }
 
     [Fact]
     public async Task Address_from_Docker_IPAM_is_claimed_and_a_conflict_is_refused()
     {
-        await Said("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("parent", "eth0"), ("network", "blue")));
+        await CallOk(
+            "NetworkDriver.CreateNetwork",
+            Network('a', "10.1.0.0/24", ("parent", "eth0"), ("network", "blue"))
+        );
         await Node.Join("blue", Machine.Container("c1"), ip: "10.1.0.2");
         Assert.Contains(
             "Address already in use: 10.1.0.2 is assigned to endpoint c1",
-            await Refusal("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24")),
+            await CallForError("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24")),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "--ipam-driver ipvland --ipam-opt network=",
-            await Refusal("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24")),
+            await CallForError("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24")),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "is reserved as the gateway",
-            await Refusal("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.1/24")),
+            await CallForError("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.1/24")),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "do not support custom mac address",
-            await Refusal("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.3/24", "02:11:22:33:44:55")),
+            await CallForError("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.3/24", "02:11:22:33:44:55")),
             StringComparison.Ordinal
         );
-        await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.3/24"));
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.3/24"));
         Assert.Equal(2, Node.View.Endpoints.Count);
     }
 
@@ -147,7 +153,7 @@ public sealed class PluginTests : PluginScene
     {
         Assert.Contains(
             "Add '--ipam-driver ipvland'",
-            await Refusal(
+            await CallForError(
                 "NetworkDriver.CreateNetwork",
                 Network('a', "10.1.0.0/24", ("parent", "eth0"), ("host_access", "true"))
             ),
@@ -159,15 +165,15 @@ public sealed class PluginTests : PluginScene
     [Fact]
     public async Task Second_container_cannot_take_an_address_in_use()
     {
-        var pool = await Created('a', "10.1.0.0/24");
-        await Run(pool, 'a', 'b', "10.1.0.2/24");
+        var pool = await CreateNetwork('a', "10.1.0.0/24");
+        await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
         Assert.Contains(
             "Address already in use: 10.1.0.2",
-            await Refusal("IpamDriver.RequestAddress", Address(pool, "10.1.0.2")),
+            await CallForError("IpamDriver.RequestAddress", Address(pool, "10.1.0.2")),
             StringComparison.Ordinal
         );
         // The address belongs to an endpoint, so the plugin checks with dockerd before releasing it.
-        await Said("IpamDriver.ReleaseAddress", Address(pool, "10.1.0.2"));
+        await CallOk("IpamDriver.ReleaseAddress", Address(pool, "10.1.0.2"));
         Assert.Single(Node.View.Endpoints);
     }
 
@@ -175,12 +181,12 @@ public sealed class PluginTests : PluginScene
     public async Task Only_the_first_network_of_a_container_provides_the_default_route()
     {
         Machine.Kernel.AddLink("eth1", "10.0.1.1/24");
-        var (one, two) = (
-            await Created('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0")),
-            await Created('c', "10.2.0.0/24", ("ipvlan_mode", "l2"), ("parent", "eth1"))
+        var (firstPool, secondPool) = (
+            await CreateNetwork('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0")),
+            await CreateNetwork('c', "10.2.0.0/24", ("ipvlan_mode", "l2"), ("parent", "eth1"))
         );
-        var first = await Run(one, 'a', 'b', "10.1.0.2/24");
-        var second = await Run(two, 'c', 'd', "10.2.0.2/24");
+        var first = await StartContainer(firstPool, 'a', 'b', "10.1.0.2/24");
+        var second = await StartContainer(secondPool, 'c', 'd', "10.2.0.2/24");
         Assert.Single(first["StaticRoutes"]!.AsArray());
         Assert.Empty(second["StaticRoutes"]!.AsArray());
         Assert.Null(second["Gateway"]);
@@ -189,17 +195,17 @@ public sealed class PluginTests : PluginScene
     [Fact]
     public async Task Allocation_from_a_pool_without_a_network_and_duplicate_subnets_are_refused()
     {
-        var pool = await Said("IpamDriver.RequestPool", Pool("10.1.0.0/24"));
+        var pool = await CallOk("IpamDriver.RequestPool", Pool("10.1.0.0/24"));
         Assert.Contains(
             "Add '-d ipvland'",
-            await Refusal("IpamDriver.RequestAddress", Address(pool, "")),
+            await CallForError("IpamDriver.RequestAddress", Address(pool, "")),
             StringComparison.Ordinal
         );
-        await Created('a', "10.1.0.0/24");
-        await Said("IpamDriver.RequestPool", Pool("10.1.0.0/24"));
+        await CreateNetwork('a', "10.1.0.0/24");
+        await CallOk("IpamDriver.RequestPool", Pool("10.1.0.0/24"));
         Assert.Contains(
             "subnet 10.1.0.0/24 overlaps 10.1.0.0/24 of network docker-aaaaaaaaaaaa",
-            await Refusal("NetworkDriver.CreateNetwork", Network('b', "10.1.0.0/24", "ipvland")),
+            await CallForError("NetworkDriver.CreateNetwork", Network('b', "10.1.0.0/24", "ipvland")),
             StringComparison.Ordinal
         );
     }
@@ -208,58 +214,61 @@ public sealed class PluginTests : PluginScene
     public async Task Next_network_provides_the_default_route_when_the_first_has_no_gateway()
     {
         Machine.Kernel.AddLink("eth1", "10.0.1.1/24");
-        await Said("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("gateway", "none"), ("parent", "eth0")));
-        await Said(
+        await CallOk(
+            "NetworkDriver.CreateNetwork",
+            Network('a', "10.1.0.0/24", ("gateway", "none"), ("parent", "eth0"))
+        );
+        await CallOk(
             "NetworkDriver.CreateNetwork",
             Network('c', "10.2.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth1"))
         );
-        await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
-        await Said("NetworkDriver.CreateEndpoint", Endpoint('c', 'd', "10.2.0.2/24"));
-        Assert.Null((await Said("NetworkDriver.Join", Join('a', 'b')))["Gateway"]);
-        Assert.Single((await Said("NetworkDriver.Join", Join('c', 'd')))["StaticRoutes"]!.AsArray());
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('c', 'd', "10.2.0.2/24"));
+        Assert.Null((await CallOk("NetworkDriver.Join", Join('a', 'b')))["Gateway"]);
+        Assert.Single((await CallOk("NetworkDriver.Join", Join('c', 'd')))["StaticRoutes"]!.AsArray());
     }
 
     [Fact]
     public async Task L3_skips_gateway_allocation_unless_the_network_already_has_a_gateway()
     {
-        var wish = Network('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0"));
-        Assert.True((await Said("NetworkDriver.GwAllocCheck", wish))["SkipIPv4"]!.GetValue<bool>());
-        await Said("NetworkDriver.CreateNetwork", wish.Replace("10.1.0.1/24", "", StringComparison.Ordinal));
-        await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.1/24"));
+        var request = Network('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0"));
+        Assert.True((await CallOk("NetworkDriver.GwAllocCheck", request))["SkipIPv4"]!.GetValue<bool>());
+        await CallOk("NetworkDriver.CreateNetwork", request.Replace("10.1.0.1/24", "", StringComparison.Ordinal));
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.1/24"));
 
         await Node.Create("blue", "10.2.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l3"));
-        wish = Network('c', "10.2.0.0/24", ("ipvlan_mode", "l3"), ("network", "blue"));
-        Assert.False((await Said("NetworkDriver.GwAllocCheck", wish))["SkipIPv4"]!.GetValue<bool>());
-        wish = Network('c', "10.3.0.0/24", ("parent", "eth0"));
-        Assert.False((await Said("NetworkDriver.GwAllocCheck", wish))["SkipIPv4"]!.GetValue<bool>());
+        request = Network('c', "10.2.0.0/24", ("ipvlan_mode", "l3"), ("network", "blue"));
+        Assert.False((await CallOk("NetworkDriver.GwAllocCheck", request))["SkipIPv4"]!.GetValue<bool>());
+        request = Network('c', "10.3.0.0/24", ("parent", "eth0"));
+        Assert.False((await CallOk("NetworkDriver.GwAllocCheck", request))["SkipIPv4"]!.GetValue<bool>());
     }
 
     [Fact]
     public async Task Endpoint_option_can_disable_the_default_route()
     {
-        var pool = await Created('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0"));
-        await Said(
+        var pool = await CreateNetwork('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0"));
+        await CallOk(
             "NetworkDriver.CreateEndpoint",
             Endpoint('a', 'b', "10.1.0.2/24", options: """{"default_route":"no"}""")
         );
-        Assert.Empty((await Said("NetworkDriver.Join", Join('a', 'b')))["StaticRoutes"]!.AsArray());
+        Assert.Empty((await CallOk("NetworkDriver.Join", Join('a', 'b')))["StaticRoutes"]!.AsArray());
         Assert.False(Node.View.Endpoints.Values.Single().HasDefault);
     }
 
     [Fact]
     public async Task Docker_cannot_use_a_network_whose_parent_is_in_the_container()
     {
-        var wish = Network('a', "10.1.0.0/24", ("parent", "eth1"), ("parent_in", "container"));
+        var request = Network('a', "10.1.0.0/24", ("parent", "eth1"), ("parent_in", "container"));
         Assert.Contains(
             "parent_in=container, which Docker cannot use",
-            await Refusal("NetworkDriver.CreateNetwork", wish),
+            await CallForError("NetworkDriver.CreateNetwork", request),
             StringComparison.Ordinal
         );
         Assert.Empty(Node.View.Networks);
         await Node.Create("pods", "10.1.0.0/24", ("parent", "eth1"), ("parent_in", "container"));
         Assert.Contains(
             "parent_in=container, which Docker cannot use",
-            await Refusal("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("network", "pods"))),
+            await CallForError("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("network", "pods"))),
             StringComparison.Ordinal
         );
         Assert.Null(Node.View.Networks.Values.Single().Binding);

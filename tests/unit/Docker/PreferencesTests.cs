@@ -12,7 +12,7 @@ namespace IpvlanActors.Tests.Unit.Docker;
 /// <summary>
 /// Tests Docker user preferences, which are applied either by Docker (version 28 and later) or by ipvland.
 /// </summary>
-public sealed class PreferencesTests : PluginScene
+public sealed class PreferencesTests : DockerPluginTestBase
 {
     private const string SwarmId = "tx2jbjjb7rnt4utoe3lznziud";
     private const string DefaultByDevice = """{"Destination":"0.0.0.0/0","RouteType":1,"NextHop":""}""";
@@ -24,28 +24,28 @@ public sealed class PreferencesTests : PluginScene
     {
         Machine.Kernel.AddLink("eth1", "10.0.1.1/24");
         if (isNew)
-            await Said("NetworkDriver.GwAllocCheck", Network('a', "10.1.0.0/24", ("ipvlan_mode", "l3")));
-        var (one, two) = (
-            await Created('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0")),
-            await Created('c', "10.2.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth1"))
+            await CallOk("NetworkDriver.GwAllocCheck", Network('a', "10.1.0.0/24", ("ipvlan_mode", "l3")));
+        var (firstPool, secondPool) = (
+            await CreateNetwork('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0")),
+            await CreateNetwork('c', "10.2.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth1"))
         );
-        Assert.Equal([DefaultByDevice], Routes(await Run(one, 'a', 'b', "10.1.0.2/24")));
-        Assert.Equal(isNew ? [DefaultByDevice] : [], Routes(await Run(two, 'c', 'd', "10.2.0.2/24")));
+        Assert.Equal([DefaultByDevice], Routes(await StartContainer(firstPool, 'a', 'b', "10.1.0.2/24")));
+        Assert.Equal(isNew ? [DefaultByDevice] : [], Routes(await StartContainer(secondPool, 'c', 'd', "10.2.0.2/24")));
     }
 
     /// <summary>These subnets must stay reachable if Docker chooses another network's default route.</summary>
     [Fact]
     public async Task Other_subnets_get_explicit_routes_when_a_default_route_is_offered()
     {
-        await Said("NetworkDriver.GwAllocCheck", Network('a', "10.1.0.0/24"));
-        var creation = TestNode.Creation("blue", "10.1.0.0/24", ("parent", "eth0"));
+        await CallOk("NetworkDriver.GwAllocCheck", Network('a', "10.1.0.0/24"));
+        var creation = TestNode.BuildCreate("blue", "10.1.0.0/24", ("parent", "eth0"));
         var request = creation.Request with { Subnets = ["10.1.0.0/24", "10.2.0.0/24"] };
-        await Node.Granted<NetworkReply>(creation with { Request = request });
-        await Said("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("network", "blue")));
-        await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
-        var answer = await Said("NetworkDriver.Join", Join('a', 'b'));
-        Assert.Equal("10.1.0.1", Text(answer, "Gateway"));
-        Assert.Equal(["""{"Destination":"10.2.0.0/24","RouteType":0,"NextHop":"10.1.0.1"}"""], Routes(answer));
+        await Node.AssertSuccess<NetworkReply>(creation with { Request = request });
+        await CallOk("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("network", "blue")));
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
+        var response = await CallOk("NetworkDriver.Join", Join('a', 'b'));
+        Assert.Equal("10.1.0.1", Text(response, "Gateway"));
+        Assert.Equal(["""{"Destination":"10.2.0.0/24","RouteType":0,"NextHop":"10.1.0.1"}"""], Routes(response));
     }
 
     [Fact]
@@ -74,9 +74,9 @@ public sealed class PreferencesTests : PluginScene
               {"Proto":6,"IP":"","Port":80,"HostIP":"","HostPort":8080,"HostPortEnd":8080},
               {"Proto":17,"IP":"","Port":53,"HostIP":"127.0.0.1","HostPort":0,"HostPortEnd":0}]}
             """;
-        await Created('a', "10.1.0.0/24");
-        await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24", options: Ports));
-        await Said("NetworkDriver.CreateEndpoint", Endpoint('a', 'c', "10.1.0.3/24"));
+        await CreateNetwork('a', "10.1.0.0/24");
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24", options: Ports));
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'c', "10.1.0.3/24"));
         var notes = Node.View.Endpoints.Values.Select(PublishedPorts.GetNotice).OfType<string>();
         Assert.StartsWith(
             "-p 8080:80/tcp 127.0.0.1:53/udp has no effect",
@@ -90,10 +90,10 @@ public sealed class PreferencesTests : PluginScene
     [Fact]
     public async Task IPv6_without_a_subnet_uses_a_host_specific_pool()
     {
-        var asked = Pool("").Replace("\"V6\":false", "\"V6\":true", StringComparison.Ordinal);
+        var request = Pool("").Replace("\"V6\":false", "\"V6\":true", StringComparison.Ordinal);
         var (first, second) = (
-            Prefix.Parse(Text(await Said("IpamDriver.RequestPool", asked), "Pool")),
-            Prefix.Parse(Text(await Said("IpamDriver.RequestPool", asked), "Pool"))
+            Prefix.Parse(Text(await CallOk("IpamDriver.RequestPool", request), "Pool")),
+            Prefix.Parse(Text(await CallOk("IpamDriver.RequestPool", request), "Pool"))
         );
         Assert.Equal((true, 64, false), (Prefix.Parse("fd00::/8").Contains(first), first.Length, first == second));
     }
@@ -103,10 +103,15 @@ public sealed class PreferencesTests : PluginScene
     public async Task Swarm_network_without_a_node_local_configuration_is_refused()
     {
         var plain = Network('a', "172.18.0.0/16").Replace(Id('a'), SwarmId, StringComparison.Ordinal);
-        Assert.Contains("--config-from", await Refusal("NetworkDriver.CreateNetwork", plain), StringComparison.Ordinal);
+        Assert.Contains(
+            "--config-from",
+            await CallForError("NetworkDriver.CreateNetwork", plain),
+            StringComparison.Ordinal
+        );
         Assert.Empty(Node.View.Networks);
-        var made = Network('a', "10.8.0.0/24", ("parent", "eth0")).Replace(Id('a'), SwarmId, StringComparison.Ordinal);
-        await Said("NetworkDriver.CreateNetwork", made);
+        var configured = Network('a', "10.8.0.0/24", ("parent", "eth0"))
+            .Replace(Id('a'), SwarmId, StringComparison.Ordinal);
+        await CallOk("NetworkDriver.CreateNetwork", configured);
         Assert.Single(Node.View.Networks);
     }
 

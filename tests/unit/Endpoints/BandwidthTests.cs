@@ -32,10 +32,10 @@ public sealed class BandwidthTests : IAsyncLifetime
     [InlineData("2.5Gbit", 2_500_000_000, "2.5gbit")]
     [InlineData("1tbit", 1_000_000_000_000)]
     [InlineData("1234567", 1_234_567, "1234567bit")]
-    public void Bit_counts_are_parsed_and_formatted_with_tc_units(string text, long bits, string? again = null)
+    public void Bit_counts_are_parsed_and_formatted_with_tc_units(string text, long bits, string? formatted = null)
     {
-        Assert.True(BitCount.TryParse(text, out var read));
-        Assert.Equal((bits, again ?? text), (read, BitCount.Format(read)));
+        Assert.True(BitCount.TryParse(text, out var parsed));
+        Assert.Equal((bits, formatted ?? text), (parsed, BitCount.Format(parsed)));
     }
 
     [Theory]
@@ -53,24 +53,24 @@ public sealed class BandwidthTests : IAsyncLifetime
     [Fact]
     public async Task Limits_survive_a_restart_and_are_restored_after_external_changes()
     {
-        await _node.Granted<EndpointReply>(Join(100 * Mega, 0, 1000 * Mega, 0));
-        Assert.Equal(Limits, Seen());
+        await _node.AssertSuccess<EndpointReply>(Join(100 * Mega, 0, 1000 * Mega, 0));
+        Assert.Equal(Limits, ObserveLimits());
 
         await _node.Stop();
         _host.Kernel.SetBandwidth(Web, "eth0", null);
         _node = await _host.Start();
         await _node.Reconcile();
-        Assert.Equal(Limits, Seen());
+        Assert.Equal(Limits, ObserveLimits());
 
         _host.Kernel.SetBandwidth(Web, "eth0", Limits with { Ingress = new(200 * Mega, 25 * Mega) });
         Assert.Contains(
             "limited to ingress 100mbit (burst 25mbit), egress 1gbit (burst 250mbit).",
-            (await _node.IsRefused(new CheckEndpointCommand("web", "one"))).Text,
+            (await _node.AssertRefused(new CheckEndpointCommand("web", "one"))).Text,
             StringComparison.Ordinal
         );
         await _node.Reconcile();
-        Assert.Equal(Limits, Seen());
-        await _node.Granted<EndpointReply>(new CheckEndpointCommand("web", "one"));
+        Assert.Equal(Limits, ObserveLimits());
+        await _node.AssertSuccess<EndpointReply>(new CheckEndpointCommand("web", "one"));
     }
 
     [Fact]
@@ -79,13 +79,13 @@ public sealed class BandwidthTests : IAsyncLifetime
         await _node.Join("one", "web");
         _host.Kernel.SetBandwidth(Web, "eth0", Limits);
         await _node.Reconcile();
-        Assert.Equal(Limits, Seen());
+        Assert.Equal(Limits, ObserveLimits());
 
         _host.Container("half");
-        await _node.Granted<EndpointReply>(Join(0, 0, 1000 * Mega, 0) with { Netns = "half", Name = "half" });
+        await _node.AssertSuccess<EndpointReply>(Join(0, 0, 1000 * Mega, 0) with { Netns = "half", Name = "half" });
         _host.Kernel.SetBandwidth("/run/netns/half", "eth0", Limits);
         Assert.Empty((await _node.Reconcile()).Problems);
-        Assert.Equal(Limits, Seen("/run/netns/half"));
+        Assert.Equal(Limits, ObserveLimits("/run/netns/half"));
     }
 
     [Theory]
@@ -97,7 +97,7 @@ public sealed class BandwidthTests : IAsyncLifetime
     [InlineData(100_000_000, 6_000_000_001, "The default is 25mbit")]
     public async Task Invalid_limit_is_refused(long rate, long burst, string text)
     {
-        var refusal = await _node.IsRefusedWithoutATrace(Join(rate, burst, 0, 0));
+        var refusal = await _node.AssertRefusedWithoutChanges(Join(rate, burst, 0, 0));
         Assert.Equal(RefusalCodes.BandwidthInvalid, refusal.Code);
         Assert.Contains(text, refusal.Text, StringComparison.Ordinal);
     }
@@ -106,28 +106,31 @@ public sealed class BandwidthTests : IAsyncLifetime
     public async Task L3S_supports_only_egress_limits()
     {
         await _node.Create("strict", "10.1.0.0/16", ("parent", "eth0.7"), ("ipvlan_mode", "l3s"));
-        var refusal = await _node.IsRefusedWithoutATrace(Join(100 * Mega, 0, 0, 0) with { Network = "strict" });
+        var refusal = await _node.AssertRefusedWithoutChanges(Join(100 * Mega, 0, 0, 0) with { Network = "strict" });
         Assert.Equal(RefusalCodes.BandwidthInvalid, refusal.Code);
         Assert.Contains("network strict uses mode l3s", refusal.Text, StringComparison.Ordinal);
-        await _node.Granted<EndpointReply>(Join(0, 0, 100 * Mega, 0) with { Network = "strict" });
-        Assert.Equal(new Bandwidth(null, Limits.Ingress), Seen());
+        await _node.AssertSuccess<EndpointReply>(Join(0, 0, 100 * Mega, 0) with { Network = "strict" });
+        Assert.Equal(new Bandwidth(null, Limits.Ingress), ObserveLimits());
     }
 
     /// <summary>The minimum burst exceeds a quarter of a second of traffic at the lowest rate.</summary>
     [Fact]
     public async Task Default_burst_is_clamped_at_the_minimum_and_maximum_rates()
     {
-        await _node.Granted<EndpointReply>(Join(RateLimit.MinRate, 0, RateLimit.MaxRate, 0));
-        Assert.Equal(new Bandwidth(new(RateLimit.MinRate, Mega), new(RateLimit.MaxRate, uint.MaxValue * 8L)), Seen());
+        await _node.AssertSuccess<EndpointReply>(Join(RateLimit.MinRate, 0, RateLimit.MaxRate, 0));
+        Assert.Equal(
+            new Bandwidth(new(RateLimit.MinRate, Mega), new(RateLimit.MaxRate, uint.MaxValue * 8L)),
+            ObserveLimits()
+        );
     }
 
     private static JoinEndpointCommand Join(long ingress, long ingressBurst, long egress, long egressBurst) =>
-        TestNode.Joining("one", "web") with
+        TestNode.BuildJoin("one", "web") with
         {
             Bandwidth = Bandwidth.Create(ingress, ingressBurst, egress, egressBurst),
         };
 
-    private Bandwidth? Seen(string path = Web) =>
+    private Bandwidth? ObserveLimits(string path = Web) =>
         Assert
             .Single(_host.Kernel.Observe([_host.Kernel.ResolveSandbox(path).Sandbox!]).Sandboxes.Single().Slaves)
             .Bandwidth;

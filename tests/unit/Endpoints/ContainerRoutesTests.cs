@@ -18,7 +18,7 @@ public class ContainerRoutesTests
     public void With_a_parent_each_family_has_a_default_route(string mode, string routes) =>
         Assert.Equal(
             routes,
-            Routes(
+            FormatRoutes(
                 Spec("10.1.0.0/16 2001:db8::/64", $"parent=eth0 ipvlan_mode={mode}"),
                 "10.1.0.2/16",
                 "2001:db8::2/64"
@@ -29,8 +29,8 @@ public class ContainerRoutesTests
     public void L2_uses_the_gateway_of_the_subnet_containing_the_address()
     {
         var spec = Spec("10.1.0.0/16 10.2.0.0/16", "parent=eth0", "10.2.0.254");
-        Assert.Equal("default via 10.1.0.1 dev eth0 proto 3", Routes(spec, "10.1.0.2/16"));
-        Assert.Equal("default via 10.2.0.254 dev eth0 proto 3", Routes(spec, "10.2.0.2/16"));
+        Assert.Equal("default via 10.1.0.1 dev eth0 proto 3", FormatRoutes(spec, "10.1.0.2/16"));
+        Assert.Equal("default via 10.2.0.254 dev eth0 proto 3", FormatRoutes(spec, "10.2.0.2/16"));
     }
 
     [Theory]
@@ -61,7 +61,7 @@ public class ContainerRoutesTests
         );
         Assert.Equal(
             "default via 198.51.100.1 dev eth0 proto 3 onlink; default via fe80::1 dev eth0 proto 3 metric 1024",
-            Routes(spec, "192.0.2.8/32", "2001:db8::2/64")
+            FormatRoutes(spec, "192.0.2.8/32", "2001:db8::2/64")
         );
         Assert.Equal(
             "10.8.0.0/16 via 198.51.100.1 dev eth0 proto 3 onlink",
@@ -72,19 +72,22 @@ public class ContainerRoutesTests
     [Fact]
     public void Without_a_gateway_L2_has_no_default_route_and_L3_has_one()
     {
-        Assert.Equal("", Routes(Spec("10.1.0.0/16", "parent=eth0 gateway=none"), "10.1.0.2/16"));
-        Assert.Equal("", Routes(Spec("10.1.0.0/31", "parent=eth0"), "10.1.0.0/31"));
+        Assert.Equal("", FormatRoutes(Spec("10.1.0.0/16", "parent=eth0 gateway=none"), "10.1.0.2/16"));
+        Assert.Equal("", FormatRoutes(Spec("10.1.0.0/31", "parent=eth0"), "10.1.0.0/31"));
         Assert.Equal(
             "default dev eth0 proto 3",
-            Routes(Spec("10.1.0.0/16", "parent=eth0 gateway=none ipvlan_mode=l3"), "10.1.0.2/16")
+            FormatRoutes(Spec("10.1.0.0/16", "parent=eth0 gateway=none ipvlan_mode=l3"), "10.1.0.2/16")
         );
     }
 
     [Fact]
     public void Isolated_L2_network_has_no_routes()
     {
-        Assert.Equal("", Routes(Spec("10.1.0.0/16 10.2.0.0/16 2001:db8::/64"), "10.1.0.2/16", "2001:db8::2/64"));
-        Assert.Equal("", Routes(Spec(Request("10.1.0.0/16", "parent=eth0") with { Internal = true }), "10.1.0.2/16"));
+        Assert.Equal("", FormatRoutes(Spec("10.1.0.0/16 10.2.0.0/16 2001:db8::/64"), "10.1.0.2/16", "2001:db8::2/64"));
+        Assert.Equal(
+            "",
+            FormatRoutes(Spec(Request("10.1.0.0/16", "parent=eth0") with { Internal = true }), "10.1.0.2/16")
+        );
     }
 
     [Theory]
@@ -99,7 +102,7 @@ public class ContainerRoutesTests
         Assert.Equal(
             "192.168.214.0/24 dev eth0 proto 3; 10.2.0.0/16 dev eth0 proto 3; 2001:db9::/64 dev eth0 proto 3 "
                 + "metric 1024",
-            Routes(spec, "10.1.214.10/24", "2001:db8::2/64")
+            FormatRoutes(spec, "10.1.214.10/24", "2001:db8::2/64")
         );
     }
 
@@ -110,10 +113,10 @@ public class ContainerRoutesTests
         "10.8.0.0/16 via 10.1.0.9, default via 2001:db8::9",
         "10.8.0.0/16 via 10.1.0.9 dev eth0 proto 3; default via 2001:db8::9 dev eth0 proto 3 metric 1024"
     )]
-    public void Explicit_routes_replace_the_default_routes_in_L2(string given, string routes) =>
+    public void Explicit_routes_replace_the_default_routes_in_L2(string explicitRoutes, string routes) =>
         Assert.Equal(
             routes,
-            Given(Spec("10.1.0.0/16 2001:db8::/64", "parent=eth0"), given, "10.1.0.2/16", "2001:db8::2/64")
+            Given(Spec("10.1.0.0/16 2001:db8::/64", "parent=eth0"), explicitRoutes, "10.1.0.2/16", "2001:db8::2/64")
         );
 
     [Fact]
@@ -138,8 +141,10 @@ public class ContainerRoutesTests
     [InlineData("", "default dev eth0 proto 3")]
     [InlineData("default via 10.1.0.9", "default dev eth0 proto 3")]
     [InlineData("10.8.0.0/16 via 10.1.0.9", "default dev eth0 proto 3; 10.8.0.0/16 dev eth0 proto 3")]
-    public void Explicit_routes_are_device_routes_added_to_the_default_route_in_L3(string given, string routes) =>
-        Assert.Equal(routes, Given(Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"), given, "10.1.0.2/16"));
+    public void Explicit_routes_are_device_routes_added_to_the_default_route_in_L3(
+        string explicitRoutes,
+        string routes
+    ) => Assert.Equal(routes, Given(Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"), explicitRoutes, "10.1.0.2/16"));
 
     [Theory]
     [InlineData("10.0.0.1/8")]
@@ -158,11 +163,11 @@ public class ContainerRoutesTests
 
     [Fact]
     public void Endpoint_without_addresses_has_no_routes() =>
-        Assert.Equal("", Routes(Spec("10.1.0.0/16", "parent=eth0")));
+        Assert.Equal("", FormatRoutes(Spec("10.1.0.0/16", "parent=eth0")));
 
-    private static string Given(NetworkSpec spec, string given, params string[] addresses)
+    private static string Given(NetworkSpec spec, string explicitRoutes, params string[] addresses)
     {
-        var routes = given
+        var routes = explicitRoutes
             .Split(", ", StringSplitOptions.RemoveEmptyEntries)
             .Select(r => GivenRoute.TryParse(r, out var route) ? route : throw new FormatException(r));
         return string.Join(
@@ -176,6 +181,6 @@ public class ContainerRoutesTests
         );
     }
 
-    private static string Routes(NetworkSpec spec, params string[] addresses) =>
+    private static string FormatRoutes(NetworkSpec spec, params string[] addresses) =>
         string.Join("; ", ContainerRoutes.For(spec, [.. addresses.Select(InterfaceAddress.Parse)], Link("eth0")));
 }

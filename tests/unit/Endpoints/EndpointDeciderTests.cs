@@ -22,40 +22,40 @@ public class EndpointDeciderTests
                 new EndpointCreated(At(), Endpoint('1'), Network('1'), "web", Addresses),
                 new EndpointJoined(At(), Web, Link("eth0")),
             ],
-            Do(Join())
+            Execute(Join())
         );
         Assert.True(_state is { Exists: true, IsJoined: true });
         Assert.Equal(
             (Endpoint('1'), Network('1'), "web", Web, Link("eth0"), Noon),
             (_state.Endpoint, _state.Network, _state.Name, _state.Sandbox, _state.Interface, _state.Created)
         );
-        Assert.Empty(Do(Join(9)));
+        Assert.Empty(Execute(Join(9)));
     }
 
     [Fact]
     public void Joined_endpoint_cannot_join_with_another_sandbox_or_interface()
     {
-        Do(Join());
+        Execute(Join());
         Refused(
             RefusalCodes.EndpointExists,
-            Try(Join() with { Sandbox = Web with { Inode = 8 } }),
+            Decide(Join() with { Sandbox = Web with { Inode = 8 } }),
             "endpoint web",
             "joined to /run/netns/web as eth0",
             "Remove the endpoint first"
         );
-        Refused(RefusalCodes.EndpointExists, Try(Join() with { Interface = Link("eth1") }), "use a different name");
+        Refused(RefusalCodes.EndpointExists, Decide(Join() with { Interface = Link("eth1") }), "use a different name");
     }
 
     [Fact]
     public void Explicit_routes_are_stored_and_must_match_on_a_repeated_join()
     {
-        var given = new GivenRoutes([new(P("10.9.0.0/16"), null)]);
-        Assert.Equal(given, Assert.IsType<EndpointJoined>(Do(Join() with { Routes = given })[1]).Routes);
-        Assert.Equal(given, _state.Routes);
-        Assert.Empty(Do(Join() with { Routes = new([new(P("10.9.0.0/16"), null)]) }));
-        Refused(RefusalCodes.EndpointExists, Try(Join()), "joined with different routes");
-        Do(new LeaveEndpoint(At(), LeaveReason.Asked));
-        Do(Join());
+        var routes = new GivenRoutes([new(P("10.9.0.0/16"), null)]);
+        Assert.Equal(routes, Assert.IsType<EndpointJoined>(Execute(Join() with { Routes = routes })[1]).Routes);
+        Assert.Equal(routes, _state.Routes);
+        Assert.Empty(Execute(Join() with { Routes = new([new(P("10.9.0.0/16"), null)]) }));
+        Refused(RefusalCodes.EndpointExists, Decide(Join()), "joined with different routes");
+        Execute(new LeaveEndpoint(At(), LeaveReason.Asked));
+        Execute(Join());
         Assert.Null(_state.Routes);
     }
 
@@ -63,17 +63,17 @@ public class EndpointDeciderTests
     public void Bandwidth_limits_are_stored_and_must_match_on_a_repeated_join()
     {
         var limits = new Bandwidth(new(100_000_000, 10_000_000), null);
-        Assert.Equal(limits, Assert.IsType<EndpointJoined>(Do(Join() with { Bandwidth = limits })[1]).Bandwidth);
+        Assert.Equal(limits, Assert.IsType<EndpointJoined>(Execute(Join() with { Bandwidth = limits })[1]).Bandwidth);
         Assert.Equal(limits, _state.Bandwidth);
-        Assert.Empty(Do(Join() with { Bandwidth = new(new(100_000_000, 10_000_000), null) }));
+        Assert.Empty(Execute(Join() with { Bandwidth = new(new(100_000_000, 10_000_000), null) }));
         Refused(
             RefusalCodes.EndpointExists,
-            Try(Join()),
+            Decide(Join()),
             "joined with different bandwidth limits",
             "Remove the endpoint first"
         );
-        Do(new LeaveEndpoint(At(), LeaveReason.Asked));
-        Do(Join());
+        Execute(new LeaveEndpoint(At(), LeaveReason.Asked));
+        Execute(Join());
         Assert.Null(_state.Bandwidth);
     }
 
@@ -81,46 +81,46 @@ public class EndpointDeciderTests
     public void A_route_of_a_family_without_an_address_is_refused()
     {
         var join = Join() with { Routes = new([new(P("10.9.0.0/16"), null), new(P("2001:db8::/64"), null)]) };
-        Refused(RefusalCodes.RouteInvalid, Try(join), "route 2001:db8::/64", "has no IPv6 address");
+        Refused(RefusalCodes.RouteInvalid, Decide(join), "route 2001:db8::/64", "has no IPv6 address");
         Assert.Equal(EndpointDecider.Initial, _state);
     }
 
     [Fact]
     public void An_endpoint_that_left_may_join_again_elsewhere()
     {
-        Do(Join());
+        Execute(Join());
         Assert.Equal(
             [new EndpointLeft(At(), LeaveReason.SandboxGone)],
-            Do(new LeaveEndpoint(At(), LeaveReason.SandboxGone))
+            Execute(new LeaveEndpoint(At(), LeaveReason.SandboxGone))
         );
         Assert.True(_state is { Exists: true, IsJoined: false });
-        Assert.Empty(Do(new LeaveEndpoint(At(), LeaveReason.Asked)));
+        Assert.Empty(Execute(new LeaveEndpoint(At(), LeaveReason.Asked)));
         var elsewhere = Join() with { Sandbox = Web with { Inode = 8 } };
-        Assert.Equal([new EndpointJoined(At(), elsewhere.Sandbox, Link("eth0"))], Do(elsewhere));
+        Assert.Equal([new EndpointJoined(At(), elsewhere.Sandbox, Link("eth0"))], Execute(elsewhere));
     }
 
     [Fact]
     public void Join_failure_reason_is_kept_until_a_join_succeeds()
     {
-        Do(Join());
-        Assert.Equal([new EndpointJoinFailed(At(), "File exists")], Do(new FailJoin(At(), "File exists")));
+        Execute(Join());
+        Assert.Equal([new EndpointJoinFailed(At(), "File exists")], Execute(new FailJoin(At(), "File exists")));
         Assert.Equal((EndpointStage.Failed, "File exists", true), (_state.Stage, _state.Reason, _state.Exists));
-        Assert.Empty(Do(new FailJoin(At(), "again")));
-        Assert.Single(Do(Join()));
+        Assert.Empty(Execute(new FailJoin(At(), "again")));
+        Assert.Single(Execute(Join()));
         Assert.Equal((EndpointStage.Joined, ""), (_state.Stage, _state.Reason));
     }
 
     [Fact]
     public void A_joined_endpoint_leaves_before_it_is_removed()
     {
-        Do(Join());
+        Execute(Join());
         Assert.Equal(
             [new EndpointLeft(At(), LeaveReason.Asked), new EndpointRemoved(At())],
-            Do(new RemoveEndpoint(At(), LeaveReason.Asked))
+            Execute(new RemoveEndpoint(At(), LeaveReason.Asked))
         );
         Assert.False(_state.Exists);
-        Assert.Empty(Do(new RemoveEndpoint(At(), LeaveReason.Asked)));
-        Refused(RefusalCodes.EndpointUnknown, Try(Join()), "has been removed");
+        Assert.Empty(Execute(new RemoveEndpoint(At(), LeaveReason.Asked)));
+        Refused(RefusalCodes.EndpointUnknown, Decide(Join()), "has been removed");
     }
 
     [Theory]
@@ -129,9 +129,9 @@ public class EndpointDeciderTests
     [InlineData(EndpointStage.Failed)]
     public void Unjoined_endpoint_is_removed_without_a_leave_event(EndpointStage stage)
     {
-        Do(Join());
+        Execute(Join());
         _state = _state with { Stage = stage };
-        Assert.Equal([new EndpointRemoved(At())], Do(new RemoveEndpoint(At(), LeaveReason.Asked)));
+        Assert.Equal([new EndpointRemoved(At())], Execute(new RemoveEndpoint(At(), LeaveReason.Asked)));
     }
 
     [Fact]
@@ -146,7 +146,7 @@ public class EndpointDeciderTests
             }
         )
         {
-            Assert.Empty(Do(command));
+            Assert.Empty(Execute(command));
         }
 
         Assert.Equal(EndpointDecider.Initial, _state);
@@ -155,11 +155,11 @@ public class EndpointDeciderTests
     private static JoinEndpoint Join(double at = 0) =>
         new(At(at), Endpoint('1'), Network('1'), "web", Addresses, Web, Link("eth0"));
 
-    private Decision<EndpointEvent> Try(EndpointCommand command) => EndpointDecider.Decide(command, _state);
+    private Decision<EndpointEvent> Decide(EndpointCommand command) => EndpointDecider.Decide(command, _state);
 
-    private EndpointEvent[] Do(EndpointCommand command)
+    private EndpointEvent[] Execute(EndpointCommand command)
     {
-        var events = Accepted(Try(command));
+        var events = Accepted(Decide(command));
         _state = events.Aggregate(_state, EndpointDecider.Evolve);
         return events;
     }

@@ -13,7 +13,7 @@ namespace IpvlanActors.Tests.Unit.Endpoints;
 /// <summary>Tests endpoints whose link is moved, renamed and configured by the container runtime.</summary>
 public class HandOverTests
 {
-    private static readonly Sandbox Box = new("/run/docker/netns/fa4d20c213b4", 0, "boot");
+    private static readonly Sandbox DockerSandbox = new("/run/docker/netns/fa4d20c213b4", 0, "boot");
     private static readonly ImmutableArray<InterfaceAddress> Addresses = [InterfaceAddress.Parse("10.1.0.2/16")];
     private EndpointState _state = EndpointDecider.Initial;
 
@@ -22,42 +22,55 @@ public class HandOverTests
     {
         Assert.Equal(
             [new EndpointCreated(At(), Endpoint('1'), Network('1'), "web", Addresses) { BringsDefault = false }],
-            Do(Create() with { BringsDefault = false })
+            Execute(Create() with { BringsDefault = false })
         );
         Assert.True(_state is { IsJoined: false, IsOfRuntime: true, BringsDefault: false });
-        Assert.Empty(Do(Create()));
-        Assert.Equal([new EndpointHandedOver(At(), Box, Link("iv-1"), true)], Do(HandOver()));
+        Assert.Empty(Execute(Create()));
+        Assert.Equal([new EndpointHandedOver(At(), DockerSandbox, Link("iv-1"), true)], Execute(HandOver()));
         Assert.True(_state is { IsJoined: true, IsHandedOver: true, HasDefault: true, IsOfRuntime: true });
-        Assert.Equal((Box, Link("iv-1")), (_state.Sandbox, _state.Interface));
-        Assert.Empty(Do(HandOver()));
+        Assert.Equal((DockerSandbox, Link("iv-1")), (_state.Sandbox, _state.Interface));
+        Assert.Empty(Execute(HandOver()));
     }
 
     [Fact]
     public void Endpoint_can_be_handed_over_to_another_sandbox()
     {
-        Do(Create());
-        Do(HandOver());
-        Assert.Single(Do(HandOver() with { Sandbox = Box with { Path = "/run/docker/netns/other" } }));
+        Execute(Create());
+        Execute(HandOver());
+        Assert.Single(Execute(HandOver() with { Sandbox = DockerSandbox with { Path = "/run/docker/netns/other" } }));
     }
 
     [Fact]
     public void Handover_of_an_unknown_or_removed_endpoint_is_refused()
     {
-        Refused(RefusalCodes.EndpointUnknown, Try(HandOver()), "was removed or never created");
-        Do(Create());
-        Do(new RemoveEndpoint(At(), LeaveReason.Forgotten));
-        Refused(RefusalCodes.EndpointUnknown, Try(HandOver()), "was removed");
-        Refused(RefusalCodes.EndpointUnknown, Try(Create()), "was removed");
+        Refused(RefusalCodes.EndpointUnknown, Decide(HandOver()), "was removed or never created");
+        Execute(Create());
+        Execute(new RemoveEndpoint(At(), LeaveReason.Forgotten));
+        Refused(RefusalCodes.EndpointUnknown, Decide(HandOver()), "was removed");
+        Refused(RefusalCodes.EndpointUnknown, Decide(Create()), "was removed");
     }
 
     [Fact]
     public void Handover_of_a_directly_joined_endpoint_is_refused()
     {
-        Do(new JoinEndpoint(At(), Endpoint('1'), Network('1'), "web", Addresses, Box with { Inode = 7 }, Link("eth0")));
+        Execute(
+            new JoinEndpoint(
+                At(),
+                Endpoint('1'),
+                Network('1'),
+                "web",
+                Addresses,
+                DockerSandbox with
+                {
+                    Inode = 7,
+                },
+                Link("eth0")
+            )
+        );
         Assert.False(_state.IsOfRuntime);
         Refused(
             RefusalCodes.EndpointExists,
-            Try(HandOver()),
+            Decide(HandOver()),
             "is already joined to /run/docker/netns/fa4d20c213b4 as eth0",
             "Remove the endpoint first"
         );
@@ -76,18 +89,18 @@ public class HandOverTests
     [InlineData("l3 no", true, "", true)]
     public void Only_one_of_several_networks_provides_the_default_route(
         string mode,
-        bool? wish,
+        bool? requested,
         string other,
-        bool brings
+        bool expected
     )
     {
-        var words = mode.Split(' ');
+        var parts = mode.Split(' ');
         var spec = Spec(
             "10.1.0.0/16",
-            $"parent=eth0 ipvlan_mode={words[0]} default_route={words.ElementAtOrDefault(1) ?? "yes"}"
+            $"parent=eth0 ipvlan_mode={parts[0]} default_route={parts.ElementAtOrDefault(1) ?? "yes"}"
         );
         NetworkSpec[] others = other.Length == 0 ? [] : [Spec("10.2.0.0/16", $"parent=eth1 ipvlan_mode={other}")];
-        Assert.Equal(brings, ContainerRoutes.CanProvideDefaultRoute(spec, wish, others));
+        Assert.Equal(expected, ContainerRoutes.CanProvideDefaultRoute(spec, requested, others));
     }
 
     [Fact]
@@ -105,13 +118,13 @@ public class HandOverTests
 
     private static CreateEndpoint Create() => new(At(), Endpoint('1'), Network('1'), "web", Addresses, null);
 
-    private static HandOverEndpoint HandOver() => new(At(), Box, Link("iv-1"), HasDefault: true);
+    private static HandOverEndpoint HandOver() => new(At(), DockerSandbox, Link("iv-1"), HasDefault: true);
 
-    private Decision<EndpointEvent> Try(EndpointCommand command) => EndpointDecider.Decide(command, _state);
+    private Decision<EndpointEvent> Decide(EndpointCommand command) => EndpointDecider.Decide(command, _state);
 
-    private EndpointEvent[] Do(EndpointCommand command)
+    private EndpointEvent[] Execute(EndpointCommand command)
     {
-        var events = Accepted(Try(command));
+        var events = Accepted(Decide(command));
         _state = events.Aggregate(_state, EndpointDecider.Evolve);
         return events;
     }

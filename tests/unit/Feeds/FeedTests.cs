@@ -21,34 +21,34 @@ public class FeedTests
             .Sample(
                 (steps, last) =>
                 {
-                    var plain = new Dictionary<Octets, Octets>();
+                    var model = new Dictionary<Octets, Octets>();
                     var content = FeedContent.Empty;
                     foreach (var step in steps.Append(last))
                     {
                         content = content.With(step);
                         foreach (var change in step)
                         {
-                            plain.Remove(change.Key);
+                            model.Remove(change.Key);
                             if (change.Value is { } value)
-                                plain.Add(change.Key, value);
+                                model.Add(change.Key, value);
                         }
                     }
 
-                    Assert.Equal(plain.Count, content.Count);
+                    Assert.Equal(model.Count, content.Count);
                     Assert.Equal(
-                        plain.OrderBy(p => p.Key),
+                        model.OrderBy(p => p.Key),
                         content.Items.Select(i => KeyValuePair.Create(i.Key, i.Value)).OrderBy(p => p.Key)
                     );
-                    Assert.All(plain, p => Assert.Equal(p.Value, content.Find(p.Key)));
-                    var again = FeedContent.Empty.With([
-                        .. plain.Reverse().Select(p => new FeedChange(p.Key, p.Value)),
+                    Assert.All(model, p => Assert.Equal(p.Value, content.Find(p.Key)));
+                    var rebuilt = FeedContent.Empty.With([
+                        .. model.Reverse().Select(p => new FeedChange(p.Key, p.Value)),
                     ]);
-                    Assert.Equal(content.Hash, again.Hash);
+                    Assert.Equal(content.Hash, rebuilt.Hash);
                     Assert.NotEqual(content.Hash, content.With([Put(99, 1)]).Hash);
-                    if (plain.Count > 0)
+                    if (model.Count > 0)
                         Assert.NotEqual(
                             content.Hash,
-                            content.With([new(plain.First().Key, Octets.CopyFrom([7]))]).Hash
+                            content.With([new(model.First().Key, Octets.CopyFrom([7]))]).Hash
                         );
                 },
                 iter: 2_000
@@ -82,9 +82,9 @@ public class FeedTests
                 steps =>
                 {
                     var world = new FeedWorld(readers: 3);
-                    foreach (var (what, nth, reader, changes) in steps)
+                    foreach (var (action, nth, reader, changes) in steps)
                     {
-                        switch (what)
+                        switch (action)
                         {
                             case 0 or 1 or 2:
                                 world.Change(changes);
@@ -99,13 +99,13 @@ public class FeedTests
                                 world.Gossip(reader, nth);
                                 break;
                             case 7:
-                                world.Ask(reader, nth % 2 == 0 ? null : (reader + 1) % 3);
+                                world.RequestChanges(reader, nth % 2 == 0 ? null : (reader + 1) % 3);
                                 break;
                             case 8:
-                                world.Lose(nth);
+                                world.DropMessage(nth);
                                 break;
                             default:
-                                world.Deliver(nth, keep: what == 9);
+                                world.Deliver(nth, keep: action == 9);
                                 break;
                         }
 
@@ -133,20 +133,20 @@ public class FeedTests
             .Sample(
                 steps =>
                 {
-                    var (world, made) = (new FeedWorld(readers: 3), 0);
-                    foreach (var (what, digest, reader, changes) in steps)
+                    var (world, changeCount) = (new FeedWorld(readers: 3), 0);
+                    foreach (var (action, digest, reader, changes) in steps)
                     {
-                        switch (what)
+                        switch (action)
                         {
                             case 0 or 1:
                                 world.Change(changes);
-                                made += changes.Length;
+                                changeCount += changes.Length;
                                 break;
                             case 2 or 3:
                                 world.Gossip(reader, digest);
                                 break;
                             case 4 or 5 or 6:
-                                world.Ask(reader, other: null);
+                                world.RequestChanges(reader, other: null);
                                 break;
                             default:
                                 world.DeliverNext(reader);
@@ -155,7 +155,7 @@ public class FeedTests
                     }
 
                     Assert.NotEqual(-1, world.Settle());
-                    Assert.All(world.Sent, sent => Assert.Equal(made, sent));
+                    Assert.All(world.Sent, sent => Assert.Equal(changeCount, sent));
                 },
                 iter: 3_000
             );
@@ -168,14 +168,14 @@ public class FeedTests
         world.Change(Put(1, 1));
         world.DeliverNext(0);
         world.Change(Put(2, 2));
-        world.Lose(0);
+        world.DropMessage(0);
         world.Gossip(0, 1);
-        world.Ask(0, other: null);
+        world.RequestChanges(0, other: null);
         Assert.Equal(2, world.Sent[0]);
         world.DeliverNext(0);
         Assert.True(world.Readers[0].HasGap);
-        world.Ask(0, other: null);
-        world.Ask(0, other: null); // duplicate request while the response is in flight
+        world.RequestChanges(0, other: null);
+        world.RequestChanges(0, other: null); // duplicate request while the response is in flight
         Assert.Equal(3, world.Sent[0]);
         Assert.Equal(0, world.Settle());
         Assert.Equal((3, world.Writer.Digest), (world.Sent[0], world.Readers[0].Replica.Digest));
@@ -285,12 +285,12 @@ public class FeedTests
                     world.Gossip(0, 1);
                     foreach (var (field, number, changes) in forgeries)
                     {
-                        var honest = FeedPart.Split(
+                        var original = FeedPart.Split(
                             FeedWorld.Id,
                             world.Writer.Digest,
                             world.Writer.GetDeltaSince(number % 2 == 0 ? world.Readers[0].Replica.Mark : FeedMark.None)
                         )[0];
-                        world.Receive(0, Forged(honest, field, number, changes), fromWriter: false);
+                        world.Receive(0, Forge(original, field, number, changes), fromWriter: false);
                         Assert.Contains(world.Readers[0].Replica.Digest, world.History);
                     }
 
@@ -323,19 +323,19 @@ public class FeedTests
         Assert.Equal(reader.WithDigest(one).WithDigest(two), reader.WithDigest(two).WithDigest(one));
     }
 
-    private static FeedPart Forged(FeedPart honest, int field, long number, ImmutableArray<FeedChange> changes) =>
+    private static FeedPart Forge(FeedPart original, int field, long number, ImmutableArray<FeedChange> changes) =>
         field switch
         {
-            0 => honest with { Changes = changes },
-            1 => honest with { Changes = [.. honest.Changes, .. changes] },
-            2 => honest with { From = number },
-            3 => honest with { Digest = honest.Digest with { Count = (int)number } },
-            4 => honest with { Digest = honest.Digest with { Mark = new(number, 9) } },
-            5 => honest with
+            0 => original with { Changes = changes },
+            1 => original with { Changes = [.. original.Changes, .. changes] },
+            2 => original with { From = number },
+            3 => original with { Digest = original.Digest with { Count = (int)number } },
+            4 => original with { Digest = original.Digest with { Mark = new(number, 9) } },
+            5 => original with
             {
-                Digest = honest.Digest with { Hash = FeedContent.Empty.With(changes).Hash },
+                Digest = original.Digest with { Hash = FeedContent.Empty.With(changes).Hash },
                 Changes = changes,
             },
-            _ => honest with { Number = (int)(number & 3), Count = 1 + (int)(number & 1) },
+            _ => original with { Number = (int)(number & 3), Count = 1 + (int)(number & 1) },
         };
 }

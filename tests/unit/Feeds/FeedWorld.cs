@@ -10,9 +10,9 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
 {
     public static readonly FeedId Id = FeedId.Catalogue;
 
-    private readonly List<(int To, FeedPart Part, bool FromWriter)> _wire = [];
-    private readonly FeedReassembler[,] _assemblies = Assemblies(readers);
-    private readonly FeedSendState[] _told = [.. Enumerable.Repeat(FeedSendState.Empty, readers)];
+    private readonly List<(int To, FeedPart Part, bool FromWriter)> _inFlight = [];
+    private readonly FeedReassembler[,] _reassemblers = CreateReassemblers(readers);
+    private readonly FeedSendState[] _sendStates = [.. Enumerable.Repeat(FeedSendState.Empty, readers)];
     private long _incarnation = 1;
 
     public Feed Writer { get; private set; } = Feed.Start(new(1, 0), []);
@@ -40,7 +40,7 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
     public void Change(params ImmutableArray<FeedChange> changes)
     {
         (Writer, var delta) = Writer.Advance(Writer.Mark.Version + 1, changes);
-        Wrote();
+        RecordDigest();
         for (var reader = 0; reader < Readers.Length; reader++)
             Send(reader, delta, fromWriter: true);
     }
@@ -49,13 +49,13 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
     public void Restart(params ImmutableArray<FeedChange> items)
     {
         Writer = Feed.Start(new(++_incarnation, 1), items);
-        Wrote();
+        RecordDigest();
     }
 
     public void RestartReader(int reader)
     {
         Readers[reader] = FeedReader.Create(limit);
-        (_assemblies[reader, 0], _assemblies[reader, 1]) = (FeedReassembler.Empty, FeedReassembler.Empty);
+        (_reassemblers[reader, 0], _reassemblers[reader, 1]) = (FeedReassembler.Empty, FeedReassembler.Empty);
     }
 
     /// <summary>Delivers a possibly stale digest to a reader.</summary>
@@ -66,54 +66,54 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
     }
 
     /// <summary>Makes a lagging reader request the missing changes from the writer or another reader.</summary>
-    public void Ask(int reader, int? other)
+    public void RequestChanges(int reader, int? other)
     {
-        if (Readers[reader].RequestFrom is not { } have)
+        if (Readers[reader].RequestFrom is not { } mark)
             return;
         if (other is { } relay)
         {
-            Send(reader, Readers[relay].Replica.GetDeltaSince(have), fromWriter: false, Readers[relay].Replica.Digest);
+            Send(reader, Readers[relay].Replica.GetDeltaSince(mark), fromWriter: false, Readers[relay].Replica.Digest);
             return;
         }
 
-        if (Writer.CreateReply(have, Readers[reader].LastWriterMark, _told[reader]) is not { } answer)
+        if (Writer.CreateReply(mark, Readers[reader].LastWriterMark, _sendStates[reader]) is not { } reply)
             return;
-        _told[reader] = _told[reader].WithReply(answer, have);
-        Send(reader, answer, fromWriter: true);
+        _sendStates[reader] = _sendStates[reader].WithReply(reply, mark);
+        Send(reader, reply, fromWriter: true);
     }
 
     public void Deliver(int nth, bool keep)
     {
-        if (_wire.Count == 0)
+        if (_inFlight.Count == 0)
             return;
-        var (to, part, fromWriter) = _wire[nth % _wire.Count];
+        var (to, part, fromWriter) = _inFlight[nth % _inFlight.Count];
         if (!keep)
-            _wire.RemoveAt(nth % _wire.Count);
+            _inFlight.RemoveAt(nth % _inFlight.Count);
         Receive(to, part, fromWriter);
     }
 
     /// <summary>Delivers a reader's oldest pending message.</summary>
     public void DeliverNext(int reader)
     {
-        if (_wire.FindIndex(m => m.To == reader) is var next and >= 0)
+        if (_inFlight.FindIndex(m => m.To == reader) is var next and >= 0)
             Deliver(next, keep: false);
     }
 
-    public void Lose(int nth)
+    public void DropMessage(int nth)
     {
-        if (_wire.Count > 0)
-            _wire.RemoveAt(nth % _wire.Count);
+        if (_inFlight.Count > 0)
+            _inFlight.RemoveAt(nth % _inFlight.Count);
     }
 
     public FeedOutcome? Receive(int to, FeedPart part, bool fromWriter)
     {
         if (fromWriter)
             Readers[to] = Readers[to].RecordWriterPart(part);
-        ref var assembly = ref _assemblies[to, fromWriter ? 0 : 1];
-        (assembly, var whole) = assembly.Add(part, limit);
-        if (whole is null)
+        ref var reassembler = ref _reassemblers[to, fromWriter ? 0 : 1];
+        (reassembler, var delta) = reassembler.Add(part, limit);
+        if (delta is null)
             return null;
-        (Readers[to], var outcome, _) = Readers[to].Apply(whole, part.Digest, fromWriter);
+        (Readers[to], var outcome, _) = Readers[to].Apply(delta, part.Digest, fromWriter);
         return outcome;
     }
 
@@ -125,38 +125,38 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
     {
         for (var round = 0; round < 20; round++)
         {
-            while (_wire.Count > 0)
+            while (_inFlight.Count > 0)
                 Deliver(0, keep: false);
             for (var reader = 0; reader < Readers.Length; reader++)
                 Gossip(reader, Digests.Count - 1);
             if (Readers.All(r => r.RequestFrom is null))
                 return round;
             for (var reader = 0; reader < Readers.Length; reader++)
-                Ask(reader, round % 3 == 2 ? (reader + 1) % Readers.Length : null);
+                RequestChanges(reader, round % 3 == 2 ? (reader + 1) % Readers.Length : null);
         }
 
         return -1;
     }
 
-    private void Wrote()
+    private void RecordDigest()
     {
         History.Add(Writer.Digest);
         Digests.Add(Writer.Digest);
     }
 
-    private void Send(int to, FeedDelta delta, bool fromWriter, FeedDigest? says = null)
+    private void Send(int to, FeedDelta delta, bool fromWriter, FeedDigest? digest = null)
     {
-        foreach (var part in FeedPart.Split(Id, says ?? Writer.Digest, delta))
+        foreach (var part in FeedPart.Split(Id, digest ?? Writer.Digest, delta))
         {
-            _wire.Add((to, part, fromWriter));
+            _inFlight.Add((to, part, fromWriter));
             Messages++;
             Sent[to] += part.Changes.Length;
             if (fromWriter)
-                _told[to] = _told[to] with { LastSent = part.Digest.Mark };
+                _sendStates[to] = _sendStates[to] with { LastSent = part.Digest.Mark };
         }
     }
 
-    private static FeedReassembler[,] Assemblies(int readers)
+    private static FeedReassembler[,] CreateReassemblers(int readers)
     {
         var all = new FeedReassembler[readers, 2];
         for (var n = 0; n < readers; n++)

@@ -37,7 +37,7 @@ internal sealed partial class ApiDocument
                 r.Metadata.GetMetadata<IExcludeFromDescriptionMetadata>() is not { ExcludeFromDescription: true }
             ); // HTML pages are not part of the API
 
-    public static string Of(WebApplication app) => new ApiDocument().Write(Routes(app));
+    public static string Generate(WebApplication app) => new ApiDocument().Write(Routes(app));
 
     private string Write(IEnumerable<RouteEndpoint> routes)
     {
@@ -87,8 +87,10 @@ internal sealed partial class ApiDocument
         var parameters = new JsonArray();
         foreach (var part in route.RoutePattern.Parameters)
             parameters.Add(Parameter(part.Name, "path", "", "string", required: true));
-        foreach (var said in operation.Parameters)
-            parameters.Add(Parameter(said.Name, said.In, said.Description, said.Type, required: false));
+        foreach (var parameter in operation.Parameters)
+            parameters.Add(
+                Parameter(parameter.Name, parameter.In, parameter.Description, parameter.Type, required: false)
+            );
         foreach (var message in operation.MessageTypes)
             Schema(message);
         var reply = new JsonObject
@@ -214,7 +216,7 @@ internal sealed partial class ApiDocument
             );
         }
 
-        return Blanks().Replace(comment.Value, " ").Trim();
+        return Whitespace().Replace(comment.Value, " ").Trim();
     }
 
     private static JsonObject Requirement(string scheme) => new() { [scheme] = new JsonArray() };
@@ -223,5 +225,5 @@ internal sealed partial class ApiDocument
         new(all.Select(a => KeyValuePair.Create(a.Key, (JsonNode?)a.Value)));
 
     [GeneratedRegex(@"\s+")]
-    private static partial Regex Blanks();
+    private static partial Regex Whitespace();
 }

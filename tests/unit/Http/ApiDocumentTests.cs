@@ -19,8 +19,8 @@ public sealed class ApiDocumentTests : IAsyncLifetime
     [Fact]
     public async Task OpenAPI_document_matches_the_routes()
     {
-        var document = ApiDocument.Of(_node.App);
-        Repository.MustHave("host/daemon/Http/openapi.json", document);
+        var document = ApiDocument.Generate(_node.App);
+        Repository.AssertGeneratedFile("host/daemon/Http/openapi.json", document);
         Assert.Equal(document, await _node.Http.GetStringAsync("v1/openapi.json"));
     }
 
@@ -29,25 +29,25 @@ public sealed class ApiDocumentTests : IAsyncLifetime
         {
             var operation = route.Metadata.GetMetadata<Operation>();
             Assert.True(operation?.Summary.Length > 10, $"{route.DisplayName} has no meaningful summary");
-            var said = operation
+            var documented = operation
                 .Parameters.Select(p => p.Name)
                 .Concat(route.RoutePattern.Parameters.Select(p => p.Name))
                 .ToHashSet();
-            var taken = route
+            var bound = route
                 .Metadata.GetOrderedMetadata<IParameterBindingMetadata>()
                 .Where(p =>
                     p.ParameterInfo.ParameterType is { IsPrimitive: true } or { IsGenericType: true }
                     || p.ParameterInfo.ParameterType == typeof(string)
                 )
                 .Select(p => p.Name);
-            Assert.All(taken, name => Assert.Contains(name, said));
+            Assert.All(bound, name => Assert.Contains(name, documented));
             Assert.Equal(operation.RequestType is not null, route.Metadata.GetMetadata<IAcceptsMetadata>() is not null);
         });
 
     [Fact]
     public void Document_is_valid_OpenAPI()
     {
-        var read = OpenApiDocument.Parse(ApiDocument.Of(_node.App), "json");
+        var read = OpenApiDocument.Parse(ApiDocument.Generate(_node.App), "json");
         Assert.Empty(read.Diagnostic!.Errors);
         Assert.Empty(read.Diagnostic.Warnings);
         Assert.Equal(

@@ -32,27 +32,27 @@ public sealed class BusyTests : IAsyncLifetime
     [Fact]
     public async Task Excess_commands_are_rejected_immediately_and_cancelled_ones_are_not_run()
     {
-        const int AtOnce = 250,
-            Waiting = 1000,
-            Beyond = 50;
+        const int MaxConcurrent = 250,
+            MaxQueued = 1000,
+            Excess = 50;
         using var kernel = new ManualResetEventSlim();
-        using var impatient = new CancellationTokenSource();
-        using var turnedAway = new TurnedAway("commands about networks");
+        using var cancellation = new CancellationTokenSource();
+        using var rejections = new RejectionCounter("commands about networks");
         _node.Node.KernelGate.BeforeObserve = kernel.Wait;
         var refused = new ConcurrentQueue<string>();
-        var asked = Enumerable
-            .Range(0, AtOnce + Waiting + Beyond)
-            .Select(n => Create($"n{n}", $"10.{9 + (n / 250)}.{n % 250}.0/24", refused, impatient.Token))
+        var requests = Enumerable
+            .Range(0, MaxConcurrent + MaxQueued + Excess)
+            .Select(n => Create($"n{n}", $"10.{9 + (n / 250)}.{n % 250}.0/24", refused, cancellation.Token))
             .ToList();
-        await Eventually.True(() => refused.Count >= Beyond, "requests beyond the queue limit are rejected");
+        await Eventually.True(() => refused.Count >= Excess, "requests beyond the queue limit are rejected");
 
-        await impatient.CancelAsync();
-        await Task.WhenAll(asked);
-        await Eventually.True(() => turnedAway.Count >= Waiting + Beyond, "the queue is empty");
+        await cancellation.CancelAsync();
+        await Task.WhenAll(requests);
+        await Eventually.True(() => rejections.Count >= MaxQueued + Excess, "the queue is empty");
         kernel.Set();
-        await Eventually.True(() => _node.Node.View.Networks.Count == AtOnce, "the in-flight commands complete");
-        await _node.Node.Agrees();
-        Assert.Equal(AtOnce, _node.Node.View.Networks.Count);
+        await Eventually.True(() => _node.Node.View.Networks.Count == MaxConcurrent, "the in-flight commands complete");
+        await _node.Node.WaitUntilConsistent();
+        Assert.Equal(MaxConcurrent, _node.Node.View.Networks.Count);
         Assert.DoesNotContain(_node.Node.View.Networks.Values, n => refused.Contains(n.Spec!.Name));
     }
 
@@ -67,11 +67,11 @@ public sealed class BusyTests : IAsyncLifetime
             () => _node.Node.Context.ReadModels.OwnRoutes.Count() == 40,
             "this host advertises a route for each of its networks"
         );
-        await IsWhole("v1/networks", ContractJson.Default.IReadOnlyListNetworkSummary, 40);
-        await IsWhole("v1/networks?limit=7", ContractJson.Default.IReadOnlyListNetworkSummary, 7);
-        await IsWhole("v1/endpoints", ContractJson.Default.IReadOnlyListEndpointSummary, 40);
-        await IsWhole("v1/endpoints?network=net3", ContractJson.Default.IReadOnlyListEndpointSummary, 1);
-        await IsWhole("v1/routes", ContractJson.Default.IReadOnlyListRouteDetail, 40);
+        await AssertCompleteList("v1/networks", ContractJson.Default.IReadOnlyListNetworkSummary, 40);
+        await AssertCompleteList("v1/networks?limit=7", ContractJson.Default.IReadOnlyListNetworkSummary, 7);
+        await AssertCompleteList("v1/endpoints", ContractJson.Default.IReadOnlyListEndpointSummary, 40);
+        await AssertCompleteList("v1/endpoints?network=net3", ContractJson.Default.IReadOnlyListEndpointSummary, 1);
+        await AssertCompleteList("v1/routes", ContractJson.Default.IReadOnlyListRouteDetail, 40);
     }
 
     [Fact]
@@ -85,11 +85,11 @@ public sealed class BusyTests : IAsyncLifetime
         });
         var lists = Enumerable
             .Range(0, 600)
-            .Select(_ => Ask(limits, "list", typeof(IReadOnlyList<NetworkSummary>)))
+            .Select(_ => Invoke(limits, "list", typeof(IReadOnlyList<NetworkSummary>)))
             .ToList();
         await Eventually.True(() => lists.Count(l => l.IsCompleted) == 600 - 508, "8 requests run and 500 are queued");
-        Assert.Equal(StatusCodes.Status200OK, await Ask(limits, "look", typeof(NodeStatus)));
-        Assert.Equal(StatusCodes.Status200OK, await Ask(limits, "command", null, HttpMethods.Post));
+        Assert.Equal(StatusCodes.Status200OK, await Invoke(limits, "look", typeof(NodeStatus)));
+        Assert.Equal(StatusCodes.Status200OK, await Invoke(limits, "command", null, HttpMethods.Post));
         held.SetResult();
         Assert.Equal(508, (await Task.WhenAll(lists)).Count(s => s == StatusCodes.Status200OK));
     }
@@ -112,15 +112,15 @@ public sealed class BusyTests : IAsyncLifetime
         await using var app = builder.Build();
         app.Run(context => context.Response.WriteAsync("served"));
         await app.StartAsync();
-        using (var first = await Say(path))
-        using (var second = await Say(path))
+        using (var first = await SendRequest(path))
+        using (var second = await SendRequest(path))
         {
             Assert.Contains("served", await Read(first), StringComparison.Ordinal);
             Assert.Contains("served", await Read(second), StringComparison.Ordinal);
-            using var third = await Say(path);
-            var answer = await Read(third);
-            Assert.StartsWith("HTTP/1.1 503 Service Unavailable\r\nRetry-After: ", answer, StringComparison.Ordinal);
-            var problem = JsonSerializer.Deserialize(answer.Split("\r\n\r\n")[1], ContractJson.Default.Problem)!;
+            using var third = await SendRequest(path);
+            var response = await Read(third);
+            Assert.StartsWith("HTTP/1.1 503 Service Unavailable\r\nRetry-After: ", response, StringComparison.Ordinal);
+            var problem = JsonSerializer.Deserialize(response.Split("\r\n\r\n")[1], ContractJson.Default.Problem)!;
             Assert.Equal((503, "busy"), (problem.Status, problem.Reasons[0].Code));
             Assert.Equal("", await Read(third));
         }
@@ -128,23 +128,28 @@ public sealed class BusyTests : IAsyncLifetime
         await Eventually.True(
             async () =>
             {
-                using var next = await Say(path);
+                using var next = await SendRequest(path);
                 return (await Read(next)).Contains("served", StringComparison.Ordinal);
             },
             "a new connection is accepted"
         );
     }
 
-    private async Task Create(string name, string subnet, ConcurrentQueue<string> refused, CancellationToken end)
+    private async Task Create(
+        string name,
+        string subnet,
+        ConcurrentQueue<string> refused,
+        CancellationToken cancellationToken
+    )
     {
         var body = $$$"""{"name":"{{{name}}}","subnets":["{{{subnet}}}"],"options":{"parent":"eth0"}}""";
         try
         {
             using var content = new StringContent(body, Encoding.UTF8, "application/json");
-            using var answer = await _node.Http.PostAsync("v1/networks", content, end);
-            Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
-            Assert.InRange(answer.Headers.RetryAfter!.Delta!.Value.TotalSeconds, 1, 5);
-            var problem = await answer.Content.ReadAsStringAsync(end);
+            using var response = await _node.Http.PostAsync("v1/networks", content, cancellationToken);
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);
+            Assert.InRange(response.Headers.RetryAfter!.Delta!.Value.TotalSeconds, 1, 5);
+            var problem = await response.Content.ReadAsStringAsync(cancellationToken);
             Assert.Equal("busy", JsonSerializer.Deserialize(problem, ContractJson.Default.Problem)!.Reasons[0].Code);
             refused.Enqueue(name);
         }
@@ -154,17 +159,17 @@ public sealed class BusyTests : IAsyncLifetime
         }
     }
 
-    private async Task IsWhole<T>(string path, JsonTypeInfo<IReadOnlyList<T>> type, int count)
+    private async Task AssertCompleteList<T>(string path, JsonTypeInfo<IReadOnlyList<T>> type, int count)
     {
-        using var answer = await _node.Http.GetAsync(path);
-        Assert.Equal("application/json; charset=utf-8", answer.Content.Headers.ContentType!.ToString());
-        var text = await answer.Content.ReadAsStringAsync();
+        using var response = await _node.Http.GetAsync(path);
+        Assert.Equal("application/json; charset=utf-8", response.Content.Headers.ContentType!.ToString());
+        var text = await response.Content.ReadAsStringAsync();
         var list = JsonSerializer.Deserialize(text, type)!;
         Assert.Equal(count, list.Count);
         Assert.Equal(JsonSerializer.Serialize(list, type), text);
     }
 
-    private static async Task<int> Ask(QueryLimits limits, string name, Type? reply, string? method = null)
+    private static async Task<int> Invoke(QueryLimits limits, string name, Type? reply, string? method = null)
     {
         await using var services = new ServiceCollection().AddLogging().BuildServiceProvider();
         var context = new DefaultHttpContext
@@ -177,7 +182,7 @@ public sealed class BusyTests : IAsyncLifetime
         return context.Response.StatusCode;
     }
 
-    private static async Task<Socket> Say(string path)
+    private static async Task<Socket> SendRequest(string path)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await socket.ConnectAsync(new UnixDomainSocketEndPoint(path));
@@ -192,12 +197,12 @@ public sealed class BusyTests : IAsyncLifetime
     }
 
     /// <summary>Counts rejected requests as reported by the metrics.</summary>
-    private sealed class TurnedAway : IDisposable
+    private sealed class RejectionCounter : IDisposable
     {
         private readonly MeterListener _listener = new();
         private int _count;
 
-        public TurnedAway(string kind)
+        public RejectionCounter(string kind)
         {
             _listener.InstrumentPublished = (instrument, listener) =>
             {

@@ -23,9 +23,9 @@ public sealed class EventApiTests : IAsyncLifetime
     {
         await _node.Node.Create("web", "10.1.0.0/24", L3);
         var (events, last) = (new List<JournalMessage>(), "0");
-        for (var life = 0; life < 3; life++)
+        for (var run = 0; run < 3; run++)
         {
-            await _node.Node.Join("web", _node.Host.Container($"c{life}"));
+            await _node.Node.Join("web", _node.Host.Container($"c{run}"));
             var reading = Read("v1/events?only=journal", last, item =>
             {
                 if (item.EventType == EventNames.Journal)
@@ -37,7 +37,7 @@ public sealed class EventApiTests : IAsyncLifetime
                 () =>
                     events.Exists(e =>
                         e.Name == "EndpointJoined"
-                        && e.PersistenceId.EndsWith(EndpointOf($"c{life}"), StringComparison.Ordinal)
+                        && e.PersistenceId.EndsWith(EndpointOf($"c{run}"), StringComparison.Ordinal)
                     ),
                 "the EndpointJoined event is received"
             );
@@ -62,7 +62,7 @@ public sealed class EventApiTests : IAsyncLifetime
     public async Task Last_event_ID_takes_precedence_over_the_from_parameter()
     {
         await _node.Node.Create("web", "10.1.0.0/24", L3);
-        var (first, again) = (new List<SseItem<string>>(), new List<SseItem<string>>());
+        var (first, resumed) = (new List<SseItem<string>>(), new List<SseItem<string>>());
         await Read("v1/events?only=journal&follow=false&from=0", null, item =>
         {
             first.Add(item);
@@ -74,11 +74,11 @@ public sealed class EventApiTests : IAsyncLifetime
             first.FindLast(i => i.EventId is not null).EventId,
             item =>
             {
-                again.Add(item);
+                resumed.Add(item);
                 return false;
             }
         );
-        Assert.DoesNotContain(again, i => i.EventType == EventNames.Journal);
+        Assert.DoesNotContain(resumed, i => i.EventType == EventNames.Journal);
     }
 
     [Fact]
@@ -144,15 +144,15 @@ public sealed class EventApiTests : IAsyncLifetime
             }
         )
         {
-            using var answer = await _node.Http.GetAsync($"v1/events?{query}");
+            using var response = await _node.Http.GetAsync($"v1/events?{query}");
             Assert.Equal(
                 (status, "application/problem+json"),
-                (answer.StatusCode, answer.Content.Headers.ContentType?.MediaType)
+                (response.StatusCode, response.Content.Headers.ContentType?.MediaType)
             );
             Assert.Equal(
                 code,
                 JsonSerializer
-                    .Deserialize(await answer.Content.ReadAsStringAsync(), ContractJson.Default.Problem)!
+                    .Deserialize(await response.Content.ReadAsStringAsync(), ContractJson.Default.Problem)!
                     .Reasons[0]
                     .Code
             );
@@ -169,8 +169,8 @@ public sealed class EventApiTests : IAsyncLifetime
     private string EndpointOf(string name) =>
         _node.Node.View.Endpoints.Values.Single(e => e.Name == name).Endpoint.Value;
 
-    /// <summary>Reads events until the stream ends or <paramref name="seen"/> returns true.</summary>
-    private async Task Read(string path, string? last, Func<SseItem<string>, bool> seen)
+    /// <summary>Reads events until the stream ends or <paramref name="shouldStop"/> returns true.</summary>
+    private async Task Read(string path, string? last, Func<SseItem<string>, bool> shouldStop)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, path);
         if (last is not null)
@@ -181,7 +181,7 @@ public sealed class EventApiTests : IAsyncLifetime
         {
             await foreach (var item in SseParser.Create(await response.Content.ReadAsStreamAsync()).EnumerateAsync())
             {
-                if (seen(item))
+                if (shouldStop(item))
                     return;
             }
         }

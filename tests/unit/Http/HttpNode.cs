@@ -68,9 +68,9 @@ internal sealed class HttpNode : IAsyncDisposable
         {
             ApiTcp = _tcp,
         };
-        var facts = new DaemonContext(Node.Behind, settings, 0, DateTimeOffset.UtcNow);
-        _app = await ApiServer.Start(facts);
-        _tls = await TcpApi.Open(facts, TimeSpan.FromMilliseconds(50));
+        var daemon = new DaemonContext(Node.DaemonNode, settings, 0, DateTimeOffset.UtcNow);
+        _app = await ApiServer.Start(daemon);
+        _tls = await TcpApi.Open(daemon, TimeSpan.FromMilliseconds(50));
     }
 
     /// <summary>Stops the APIs before the node, as ipvland does.</summary>

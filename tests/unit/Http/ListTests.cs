@@ -29,19 +29,19 @@ public sealed class ListTests : IAsyncLifetime
         var (seen, parts, next) = (new List<string>(), 0, "/v1/endpoints?network=web&limit=2");
         while (next is not null)
         {
-            using var answer = await _node.Http.GetAsync(next);
+            using var response = await _node.Http.GetAsync(next);
             seen.AddRange(
                 JsonSerializer
                     .Deserialize(
-                        await answer.Content.ReadAsStringAsync(),
+                        await response.Content.ReadAsStringAsync(),
                         ContractJson.Default.IReadOnlyListEndpointSummary
                     )!
                     .Select(e => e.Name)
             );
-            next = answer.Headers.TryGetValues("Link", out var link) ? link.Single().Split('<', '>')[1] : null;
+            next = response.Headers.TryGetValues("Link", out var link) ? link.Single().Split('<', '>')[1] : null;
             parts++;
             if (parts == 1)
-                await _node.Node.Granted<EndpointReply>(new RemoveEndpointCommand(seen[^1]));
+                await _node.Node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand(seen[^1]));
         }
 
         Assert.Equal(["c0", "c1", "c2", "c3", "c4", "c5"], seen.Order());
@@ -86,7 +86,7 @@ public sealed class ListTests : IAsyncLifetime
     {
         var endpoint = _node.Node.View.Endpoints.Values.Single(e => e.Name == "c1");
         var id = $"endpoint-{endpoint.Endpoint}";
-        await _node.Node.Granted<EndpointReply>(new LeaveEndpointCommand("c1"));
+        await _node.Node.AssertSuccess<EndpointReply>(new LeaveEndpointCommand("c1"));
 
         Assert.Contains(await Get("v1/journal", ContractJson.Default.IReadOnlyListJournalSummary), i =>
             i == new JournalSummary(id, 3, 3)
@@ -117,9 +117,9 @@ public sealed class ListTests : IAsyncLifetime
 
     private async Task<T> Get<T>(string path, System.Text.Json.Serialization.Metadata.JsonTypeInfo<T> type)
     {
-        using var answer = await _node.Http.GetAsync(path);
-        var text = await answer.Content.ReadAsStringAsync();
-        Assert.True(answer.StatusCode == HttpStatusCode.OK, text);
+        using var response = await _node.Http.GetAsync(path);
+        var text = await response.Content.ReadAsStringAsync();
+        Assert.True(response.StatusCode == HttpStatusCode.OK, text);
         return JsonSerializer.Deserialize(text, type)!;
     }
 }

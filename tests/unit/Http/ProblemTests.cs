@@ -58,7 +58,7 @@ public sealed class ProblemTests : IAsyncLifetime
         using var request = new HttpRequestMessage(new(method), path);
         if (body is not null)
             request.Content = new StringContent(body, Encoding.UTF8, "application/json");
-        await IsRefused(request, status, code);
+        await AssertRefused(request, status, code);
     }
 
     [Fact]
@@ -68,9 +68,9 @@ public sealed class ProblemTests : IAsyncLifetime
         {
             Content = new StringContent("name=n", Encoding.UTF8, "text/plain"),
         };
-        await IsRefused(text, 415, "request-invalid");
+        await AssertRefused(text, 415, "request-invalid");
         using var none = new HttpRequestMessage(HttpMethod.Post, "v1/networks");
-        await IsRefused(none, 400, "request-invalid");
+        await AssertRefused(none, 400, "request-invalid");
         using var large = new HttpRequestMessage(HttpMethod.Post, "v1/networks")
         {
             Content = new StringContent(
@@ -80,7 +80,7 @@ public sealed class ProblemTests : IAsyncLifetime
             ),
         };
         large.Headers.ExpectContinue = true;
-        await IsRefused(large, 413, "request-invalid");
+        await AssertRefused(large, 413, "request-invalid");
     }
 
     [Fact]
@@ -143,42 +143,42 @@ public sealed class ProblemTests : IAsyncLifetime
             .Single();
         foreach (var body in bodies)
         {
-            await MayBeAnything("v1/networks", body);
-            await MayBeAnything("v1/endpoints", body);
+            await AssertNoServerError("v1/networks", body);
+            await AssertNoServerError("v1/endpoints", body);
         }
     }
 
-    private async Task MayBeAnything(string path, byte[] body)
+    private async Task AssertNoServerError(string path, byte[] body)
     {
         var (events, kernel) = (_node.Node.View.Events, _node.Host.Kernel.ToString());
         using var request = new HttpRequestMessage(HttpMethod.Post, path) { Content = new ByteArrayContent(body) };
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-        using var answer = await _node.Http.SendAsync(request);
-        var text = await answer.Content.ReadAsStringAsync();
-        if (answer.StatusCode == HttpStatusCode.Created)
+        using var response = await _node.Http.SendAsync(request);
+        var text = await response.Content.ReadAsStringAsync();
+        if (response.StatusCode == HttpStatusCode.Created)
         {
-            await _node.Node.Granted<NetworkReply>(
+            await _node.Node.AssertSuccess<NetworkReply>(
                 new RemoveNetworkCommand(JsonSerializer.Deserialize(text, ContractJson.Default.NetworkCreatedReply)!.Id)
             );
             return;
         }
 
         Assert.True(
-            (int)answer.StatusCode is >= 400 and < 500,
-            $"{(int)answer.StatusCode} to {Encoding.UTF8.GetString(body)}: {text}"
+            (int)response.StatusCode is >= 400 and < 500,
+            $"{(int)response.StatusCode} to {Encoding.UTF8.GetString(body)}: {text}"
         );
-        Assert.Equal("application/problem+json", answer.Content.Headers.ContentType?.MediaType);
+        Assert.Equal("application/problem+json", response.Content.Headers.ContentType?.MediaType);
         Assert.NotEmpty(JsonSerializer.Deserialize(text, ContractJson.Default.Problem)!.Reasons);
         Assert.Equal((events, kernel), (_node.Node.View.Events, _node.Host.Kernel.ToString()));
     }
 
-    private async Task IsRefused(HttpRequestMessage request, int status, string code)
+    private async Task AssertRefused(HttpRequestMessage request, int status, string code)
     {
-        using var answer = await _node.Http.SendAsync(request);
-        var text = await answer.Content.ReadAsStringAsync();
+        using var response = await _node.Http.SendAsync(request);
+        var text = await response.Content.ReadAsStringAsync();
         Assert.Equal(
             ((HttpStatusCode)status, "application/problem+json"),
-            (answer.StatusCode, answer.Content.Headers.ContentType?.MediaType)
+            (response.StatusCode, response.Content.Headers.ContentType?.MediaType)
         );
         var problem = JsonSerializer.Deserialize(text, ContractJson.Default.Problem)!;
         Assert.Equal((status, code), (problem.Status, problem.Reasons[0].Code));

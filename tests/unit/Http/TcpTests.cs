@@ -22,7 +22,7 @@ public sealed class TcpTests : IAsyncLifetime
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-tcp-").FullName;
     private HttpNode _node = null!;
 
-    private string Tokens => In("tokens");
+    private string Tokens => GetPath("tokens");
 
     public async Task InitializeAsync()
     {
@@ -33,7 +33,7 @@ public sealed class TcpTests : IAsyncLifetime
             TextWriter.Null,
             TextWriter.Null
         );
-        CertificatesCommand.Run(["--out", In("foreign"), "ops"], TextWriter.Null, TextWriter.Null);
+        CertificatesCommand.Run(["--out", GetPath("foreign"), "ops"], TextWriter.Null, TextWriter.Null);
         await File.WriteAllTextAsync(Tokens, "# who may ask\n");
         _node = await HttpNode.Start(
             Read(
@@ -62,8 +62,8 @@ public sealed class TcpTests : IAsyncLifetime
     [Fact]
     public async Task Token_is_valid_only_while_it_is_in_the_token_file()
     {
-        using var reader = Client(Make("eve", TokenRole.Read), null);
-        using var admin = Client(Make("ops", TokenRole.Admin), null);
+        using var reader = Client(CreateToken("eve", TokenRole.Read), null);
+        using var admin = Client(CreateToken("ops", TokenRole.Admin), null);
         Assert.Equal(HttpStatusCode.OK, (await Get(reader, "v1/status")).Status);
         Assert.Equal((HttpStatusCode.Forbidden, "forbidden"), await Post(reader));
         Assert.Equal((HttpStatusCode.BadRequest, "name-invalid"), await Post(admin));
@@ -82,12 +82,12 @@ public sealed class TcpTests : IAsyncLifetime
     [Fact]
     public async Task Only_certificates_from_the_configured_CA_are_accepted()
     {
-        using var ours = Client(null, X509Certificate2.CreateFromPemFile(In("ops.pem"), In("ops.key")));
+        using var ours = Client(null, X509Certificate2.CreateFromPemFile(GetPath("ops.pem"), GetPath("ops.key")));
         Assert.Equal(HttpStatusCode.OK, (await Get(ours, "v1/status")).Status);
         Assert.Equal((HttpStatusCode.BadRequest, "name-invalid"), await Post(ours));
         using var theirs = Client(
             null,
-            X509Certificate2.CreateFromPemFile(In("foreign/ops.pem"), In("foreign/ops.key"))
+            X509Certificate2.CreateFromPemFile(GetPath("foreign/ops.pem"), GetPath("foreign/ops.key"))
         );
         await Assert.ThrowsAnyAsync<HttpRequestException>(() => theirs.GetAsync("v1/status"));
     }
@@ -95,10 +95,10 @@ public sealed class TcpTests : IAsyncLifetime
     [Fact]
     public async Task Certificate_is_limited_to_its_role_and_networks()
     {
-        using var reader = Client(null, X509Certificate2.CreateFromPemFile(In("eve.pem"), In("eve.key")));
+        using var reader = Client(null, X509Certificate2.CreateFromPemFile(GetPath("eve.pem"), GetPath("eve.key")));
         Assert.Equal(HttpStatusCode.OK, (await Get(reader, "v1/status")).Status);
         Assert.Equal((HttpStatusCode.Forbidden, "forbidden"), await Post(reader));
-        using var limited = Client(null, X509Certificate2.CreateFromPemFile(In("ci.pem"), In("ci.key")));
+        using var limited = Client(null, X509Certificate2.CreateFromPemFile(GetPath("ci.pem"), GetPath("ci.key")));
         Assert.Equal((HttpStatusCode.Forbidden, "forbidden"), await Post(limited, "team-b-web"));
         Assert.Equal((HttpStatusCode.Created, ""), await Post(limited, "team-a-web"));
     }
@@ -107,20 +107,26 @@ public sealed class TcpTests : IAsyncLifetime
     public async Task A_token_can_be_limited_to_networks_and_expires()
     {
         var today = DateOnly.FromDateTime(DateTime.UtcNow);
-        using var limited = Client(Make(new("ci", TokenRole.Admin) { Networks = ["lab"], ValidUntil = today }), null);
+        using var limited = Client(
+            CreateToken(new("ci", TokenRole.Admin) { Networks = ["lab"], ValidUntil = today }),
+            null
+        );
         Assert.Equal((HttpStatusCode.Forbidden, "forbidden"), await Post(limited, "web"));
         Assert.Equal((HttpStatusCode.Created, ""), await Post(limited, "lab"));
-        using var old = Client(Make(new("old", TokenRole.Admin) { ValidUntil = today.AddDays(-1) }), null);
+        using var old = Client(CreateToken(new("old", TokenRole.Admin) { ValidUntil = today.AddDays(-1) }), null);
         Assert.Equal((HttpStatusCode.Unauthorized, "unauthorized"), await Get(old, "v1/status"));
     }
 
     [Fact]
     public async Task Revoked_identity_is_rejected_until_it_is_reinstated()
     {
-        var token = Make("ops", TokenRole.Admin);
+        var token = CreateToken("ops", TokenRole.Admin);
         using var admin = Client(token, null);
-        using var certificate = Client(null, X509Certificate2.CreateFromPemFile(In("ops.pem"), In("ops.key")));
-        using var other = Client(Make("other", TokenRole.Admin), null);
+        using var certificate = Client(
+            null,
+            X509Certificate2.CreateFromPemFile(GetPath("ops.pem"), GetPath("ops.key"))
+        );
+        using var other = Client(CreateToken("other", TokenRole.Admin), null);
         Assert.Equal(HttpStatusCode.OK, (await Get(certificate, "v1/status")).Status);
 
         Assert.Equal(HttpStatusCode.NoContent, (await other.PutAsync("v1/access/revoked/ops", null)).StatusCode);
@@ -147,9 +153,9 @@ public sealed class TcpTests : IAsyncLifetime
     [Fact]
     public async Task Journal_records_the_caller_identity()
     {
-        using var admin = Client(Make("ops", TokenRole.Admin), null);
+        using var admin = Client(CreateToken("ops", TokenRole.Admin), null);
         Assert.Equal((HttpStatusCode.Created, ""), await Post(admin, "by-token"));
-        using var ours = Client(null, X509Certificate2.CreateFromPemFile(In("ops.pem"), In("ops.key")));
+        using var ours = Client(null, X509Certificate2.CreateFromPemFile(GetPath("ops.pem"), GetPath("ops.key")));
         Assert.Equal((HttpStatusCode.Created, ""), await Post(ours, "by-certificate"));
         Assert.Equal((HttpStatusCode.Created, ""), await Post(_node.Http, "by-socket"));
 
@@ -205,21 +211,21 @@ public sealed class TcpTests : IAsyncLifetime
     [Fact]
     public async Task API_sends_intermediate_certificates()
     {
-        var certificates = new SentCertificates(_folder);
-        await File.AppendAllTextAsync(In("h1.pem"), await File.ReadAllTextAsync(In("between.pem")));
+        var certificates = new CertificateChainFixture(_folder);
+        await File.AppendAllTextAsync(GetPath("h1.pem"), await File.ReadAllTextAsync(GetPath("between.pem")));
         await using var node = await HttpNode.Start(
             Read("""bind = "127.0.0.1", port = 0, certificate = "h1.pem", key = "h1.key", tokens = "tokens" """)
         );
-        Assert.Contains("CN=between", await certificates.Of(node.Tls));
+        Assert.Contains("CN=between", await certificates.GetSentSubjects(node.Tls));
     }
 
     /// <summary>An editor may have removed the final newline.</summary>
     [Fact]
     public async Task Token_is_appended_on_its_own_line_when_the_file_lacks_a_final_newline()
     {
-        using var first = Client(Make("eve", TokenRole.Read), null);
+        using var first = Client(CreateToken("eve", TokenRole.Read), null);
         await File.WriteAllTextAsync(Tokens, (await File.ReadAllTextAsync(Tokens)).TrimEnd());
-        using var second = Client(Make("ops", TokenRole.Read), null);
+        using var second = Client(CreateToken("ops", TokenRole.Read), null);
         Assert.Equal(
             (HttpStatusCode.OK, HttpStatusCode.OK),
             ((await Get(first, "v1/status")).Status, (await Get(second, "v1/status")).Status)
@@ -253,8 +259,12 @@ public sealed class TcpTests : IAsyncLifetime
         """bind = "0.0.0.0", port = 70000, certificate = "h1.pem", key = "h1.key", client-ca = "ca.pem" """,
         "must be a number from 0 to 65535"
     )]
-    public void Insecure_or_unusable_TCP_settings_are_rejected_at_startup(string tcp, string why) =>
-        Assert.Contains(why, Assert.Throws<ConfigException>(() => Read(tcp)).Message, StringComparison.Ordinal);
+    public void Insecure_or_unusable_TCP_settings_are_rejected_at_startup(string tcp, string expectedMessage) =>
+        Assert.Contains(
+            expectedMessage,
+            Assert.Throws<ConfigException>(() => Read(tcp)).Message,
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void World_writable_token_file_is_rejected()
@@ -267,21 +277,23 @@ public sealed class TcpTests : IAsyncLifetime
         );
     }
 
-    private string In(string name) => Path.Combine(_folder, name);
+    private string GetPath(string name) => Path.Combine(_folder, name);
 
     private ApiTcp Read(string tcp)
     {
-        var file = In("ipvland.conf");
+        var file = GetPath("ipvland.conf");
         var settings = tcp.Replace("\"h1", $"\"{_folder}/h1", StringComparison.Ordinal)
             .Replace("\"tokens", $"\"{_folder}/tokens", StringComparison.Ordinal)
             .Replace("\"ca", $"\"{_folder}/ca", StringComparison.Ordinal);
         File.WriteAllText(file, $"ipvland.api.tcp {{\n{settings.Replace(", ", "\n", StringComparison.Ordinal)}\n}}");
-        return DaemonSettings.Read(HoconFiles.Load(file, new Dictionary<string, string>()), _folder, In("s")).ApiTcp!;
+        return DaemonSettings
+            .Read(HoconFiles.Load(file, new Dictionary<string, string>()), _folder, GetPath("s"))
+            .ApiTcp!;
     }
 
-    private string Make(string name, TokenRole role) => Make(new Token(name, role));
+    private string CreateToken(string name, TokenRole role) => CreateToken(new Token(name, role));
 
-    private string Make(Token limits)
+    private string CreateToken(Token limits)
     {
         using var output = new StringWriter();
         Assert.Equal(0, TokenCommand.Create(limits, Tokens, output, TextWriter.Null));
@@ -291,9 +303,9 @@ public sealed class TcpTests : IAsyncLifetime
     private HttpClient Client(string? token, X509Certificate2? certificate)
     {
         var handler = new SocketsHttpHandler();
-        handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) =>
-            new ClientAuthorities([X509CertificateLoader.LoadCertificateFromFile(In("ca.pem"))]).IsTrusted(
-                (X509Certificate2)shown!
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, serverCertificate, _, _) =>
+            new ClientAuthorities([X509CertificateLoader.LoadCertificateFromFile(GetPath("ca.pem"))]).IsTrusted(
+                (X509Certificate2)serverCertificate!
             );
         if (certificate is not null)
             handler.SslOptions.ClientCertificates = [certificate];
@@ -314,17 +326,17 @@ public sealed class TcpTests : IAsyncLifetime
             )
         );
 
-    private static async Task<(HttpStatusCode Status, string Code)> Read(HttpResponseMessage answer)
+    private static async Task<(HttpStatusCode Status, string Code)> Read(HttpResponseMessage response)
     {
-        using (answer)
+        using (response)
         {
-            var code = answer.IsSuccessStatusCode
+            var code = response.IsSuccessStatusCode
                 ? ""
                 : JsonSerializer
-                    .Deserialize(await answer.Content.ReadAsStringAsync(), ContractJson.Default.Problem)!
+                    .Deserialize(await response.Content.ReadAsStringAsync(), ContractJson.Default.Problem)!
                     .Reasons[0]
                     .Code;
-            return (answer.StatusCode, code);
+            return (response.StatusCode, code);
         }
     }
 }

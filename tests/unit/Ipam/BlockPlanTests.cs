@@ -51,7 +51,7 @@ public class BlockPlanTests
     [InlineData("2001:db8::/126", "2001:db8::2/128 2001:db8::3/128", 2)]
     public void Blocks_without_allocatable_addresses_are_skipped(string subnet, string blocks, int count)
     {
-        var all = All(Request(subnet));
+        var all = ClaimAllBlocks(Request(subnet));
         Assert.Equal(blocks, string.Join(' ', all));
         Assert.Equal(count, all.Count);
     }
@@ -61,40 +61,47 @@ public class BlockPlanTests
     {
         Assert.Equal(
             "10.1.0.64/28 10.1.0.80/28",
-            string.Join(' ', All(Request("10.1.0.0/24") with { Ranges = ["10.1.0.64/27"] }))
+            string.Join(' ', ClaimAllBlocks(Request("10.1.0.0/24") with { Ranges = ["10.1.0.64/27"] }))
         );
-        Assert.Equal("10.1.0.64/28", string.Join(' ', All(Request("10.1.0.0/24") with { Ranges = ["10.1.0.68/30"] })));
-        Assert.Equal("", string.Join(' ', All(Request("10.1.0.0/24") with { Ranges = ["10.1.0.255/32"] })));
+        Assert.Equal(
+            "10.1.0.64/28",
+            string.Join(' ', ClaimAllBlocks(Request("10.1.0.0/24") with { Ranges = ["10.1.0.68/30"] }))
+        );
+        Assert.Equal("", string.Join(' ', ClaimAllBlocks(Request("10.1.0.0/24") with { Ranges = ["10.1.0.255/32"] })));
         Assert.Equal(
             "",
-            string.Join(' ', All(Request("10.1.0.0/24", gateways: "10.1.0.9") with { Ranges = ["10.1.0.9/32"] }))
+            string.Join(
+                ' ',
+                ClaimAllBlocks(Request("10.1.0.0/24", gateways: "10.1.0.9") with { Ranges = ["10.1.0.9/32"] })
+            )
         );
     }
 
     [Fact]
     public void Consecutive_owned_blocks_are_skipped_in_one_step()
     {
-        var (spec, asked) = (Spec("10.0.0.0/8"), 0);
+        var (spec, lookups) = (Spec("10.0.0.0/8"), 0);
         var owned = Enumerable.Range(0, 90_000).ToPrefixMap(n => P("10.0.0.0/8").GetSubnet(26, (ulong)n), n => n);
         var free = BlockPlan.FindFirstFree(
             spec.Subnets[0],
             spec.Settings,
-            b => ++asked > 0 && owned.ContainsKey(b),
+            b => ++lookups > 0 && owned.ContainsKey(b),
             owned.FindEndOfRun
         );
-        Assert.Equal((P("10.0.0.0/8").GetSubnet(26, 90_000), 2), (free!.Value, asked));
+        Assert.Equal((P("10.0.0.0/8").GetSubnet(26, 90_000), 2), (free!.Value, lookups));
     }
 
     [Fact]
-    public void Sixteen_hosts_can_share_a_small_subnet() => Assert.Equal(16, All(Request("10.1.0.0/24")).Count);
+    public void Sixteen_hosts_can_share_a_small_subnet() =>
+        Assert.Equal(16, ClaimAllBlocks(Request("10.1.0.0/24")).Count);
 
     [Fact]
     public void Blocks_at_the_end_of_the_address_space_do_not_overflow()
     {
         var last = new SubnetSpec(P("255.255.255.252/30"), null, null, Spec("10.1.0.0/24").Subnets[0].Reserved, false);
-        Assert.Equal(2, All(last, NetworkSettings.Default).Count);
+        Assert.Equal(2, ClaimAllBlocks(last, NetworkSettings.Default).Count);
         var last6 = last with { Prefix = P("ffff:ffff:ffff:ffff:ffff:ffff:ffff:fffc/126") };
-        Assert.Equal(3, All(last6, NetworkSettings.Default).Count);
+        Assert.Equal(3, ClaimAllBlocks(last6, NetworkSettings.Default).Count);
     }
 
     [Fact]
@@ -110,25 +117,25 @@ public class BlockPlanTests
                         Ranges = [within.ToString()],
                     };
                     var spec = Spec(request);
-                    var blocks = All(request);
+                    var blocks = ClaimAllBlocks(request);
                     Assert.Equal(blocks.Order().Distinct(), blocks);
                     foreach (var block in blocks)
                     {
                         Assert.True(subnet.Contains(block) && block.Overlaps(within));
-                        var scene = new Networks.HostNetworkScene(spec).With(block.ToString());
+                        var scene = new Networks.HostNetworkScene(spec).WithBlocks(block.ToString());
                         Assert.Single(scene.Allocate('1'));
                     }
                 },
                 iter: 200
             );
 
-    private static List<Prefix> All(NetworkRequest request)
+    private static List<Prefix> ClaimAllBlocks(NetworkRequest request)
     {
         var spec = Spec(request);
-        return All(spec.Subnets[0], spec.Settings);
+        return ClaimAllBlocks(spec.Subnets[0], spec.Settings);
     }
 
-    private static List<Prefix> All(SubnetSpec subnet, NetworkSettings settings)
+    private static List<Prefix> ClaimAllBlocks(SubnetSpec subnet, NetworkSettings settings)
     {
         var owned = new List<Prefix>();
         while (BlockPlan.FindFirstFree(subnet, settings, owned.Contains) is { } block && owned.Count < 300)

@@ -33,11 +33,11 @@ public class BlockProbeTests
     [InlineData(3, "aa aa bb", 3)]
     [InlineData(4, "aa aa aa", 3)] // one probe got no reply, so the device is not a router
     [InlineData(2, "aa aa", 2)] // too few probes to identify a router
-    public void Device_that_replies_for_every_address_is_ignored(int asked, string macs, int inUse)
+    public void Device_that_replies_for_every_address_is_ignored(int probeCount, string macs, int inUse)
     {
-        var answers = macs.Split(' ')
+        var replies = macs.Split(' ')
             .Select((mac, n) => (Ip: I($"10.1.0.{n + 1}"), mac))
             .ToImmutableDictionary(a => a.Ip, a => a.mac);
-        Assert.Equal(inUse, BlockProbe.GetAddressesInUse(answers, asked).Count);
+        Assert.Equal(inUse, BlockProbe.GetAddressesInUse(replies, probeCount).Count);
     }
 }

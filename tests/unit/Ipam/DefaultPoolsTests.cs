@@ -9,7 +9,7 @@ namespace IpvlanActors.Tests.Unit.Ipam;
 public class DefaultPoolsTests
 {
     /// <summary>Address ranges that other software uses by default.</summary>
-    private static readonly Prefix[] Others =
+    private static readonly Prefix[] ThirdPartyRanges =
     [
         .. Enumerable.Range(17, 15).Select(n => P($"172.{n}.0.0/16")), // Docker bridge networks
         P("192.168.0.0/16"),
@@ -32,7 +32,7 @@ public class DefaultPoolsTests
             ["10.64.0.0/18", "10.64.64.0/18", "172.16.0.0/20", "172.16.240.0/20"],
             new[] { taken[0], taken[1], taken[64], taken[^1] }.Select(p => p.ToString())
         );
-        Assert.All(taken, pool => Assert.DoesNotContain(Others, pool.Overlaps));
+        Assert.All(taken, pool => Assert.DoesNotContain(ThirdPartyRanges, pool.Overlaps));
     }
 
     [Theory]

@@ -26,8 +26,8 @@ public class FreeBlocksTests
         int owned,
         int owners,
         int hosts,
-        bool may
-    ) => Assert.Equal(may, FreeBlocks.CanPreallocate(Small.Subnets[0], Entry(Small, owned, owners), hosts));
+        bool expected
+    ) => Assert.Equal(expected, FreeBlocks.CanPreallocate(Small.Subnets[0], Entry(Small, owned, owners), hosts));
 
     [Fact]
     public void Only_blocks_within_the_IP_range_count_as_free()
@@ -62,10 +62,11 @@ public class FreeBlocksTests
         var spec = Spec(Request("10.1.0.0/28", "block_size=30") with { AuxAddresses = [new("a", "10.1.0.11")] });
         var entry = Entry(spec, 4, 2);
         entry = entry with { Blocks = entry.Blocks.SetItem(P("10.1.0.7/32"), new(HostB, 99)) };
-        Assert.Equal("14 3 6 10 13 2 5 9 12 4 8", Asked(spec, entry, turn: 3));
-        Assert.Equal("6 14 5 13 4 12", Asked(spec, entry, turn: 4, self: HostA));
-        Assert.Equal("6 14 3 10 5 13 2 9 4 12 8", Asked(spec, entry, turn: 4, gone: HostA)); // A may be up again
-        Assert.Equal("", Asked(spec, Entry(spec, 0), turn: 5));
+        Assert.Equal("14 3 6 10 13 2 5 9 12 4 8", FormatCandidates(spec, entry, turn: 3));
+        Assert.Equal("6 14 5 13 4 12", FormatCandidates(spec, entry, turn: 4, self: HostA));
+        // A may be up again.
+        Assert.Equal("6 14 3 10 5 13 2 9 4 12 8", FormatCandidates(spec, entry, turn: 4, unreachable: HostA));
+        Assert.Equal("", FormatCandidates(spec, Entry(spec, 0), turn: 5));
     }
 
     [Fact]
@@ -74,12 +75,17 @@ public class FreeBlocksTests
         var tiny = Spec("10.1.0.0/28", "parent=eth0");
         Assert.Equal(
             "",
-            Asked(tiny, new(tiny, Noon, PrefixMap<BlockOwner>.Empty.SetItem(P("10.1.0.9/32"), new(HostA, 1))), 0)
+            FormatCandidates(
+                tiny,
+                new(tiny, Noon, PrefixMap<BlockOwner>.Empty.SetItem(P("10.1.0.9/32"), new(HostA, 1))),
+                0
+            )
         );
         var range = Spec(Request("10.1.0.0/24") with { Ranges = ["10.1.0.32/30"] });
-        Assert.Equal("35 34 33 32", Asked(range, Entry(range, 16), 7));
-        Assert.Equal(16, Asked(Small, Entry(Small, 16), 7).Split(' ').Distinct().Count());
-        Assert.Equal(16, Asked(Small, Entry(Small, 1), 7).Split(' ').Length + 2); // excludes .0 and the gateway
+        Assert.Equal("35 34 33 32", FormatCandidates(range, Entry(range, 16), 7));
+        Assert.Equal(16, FormatCandidates(Small, Entry(Small, 16), 7).Split(' ').Distinct().Count());
+        // Excludes .0 and the gateway.
+        Assert.Equal(16, FormatCandidates(Small, Entry(Small, 1), 7).Split(' ').Length + 2);
     }
 
     private static CatalogueEntry Entry(NetworkSpec spec, int owned, int owners = 1) =>
@@ -97,17 +103,17 @@ public class FreeBlocksTests
         );
 
     /// <summary>Returns the last octet of each candidate address, in order.</summary>
-    private static string Asked(
+    private static string FormatCandidates(
         NetworkSpec spec,
         CatalogueEntry entry,
         int turn,
         HostId self = default,
-        HostId? gone = null
+        HostId? unreachable = null
     ) =>
         string.Join(
             ' ',
             LoanCandidates
-                .Find(spec.Subnets[0], entry, self, host => host != gone, turn)
+                .Find(spec.Subnets[0], entry, self, host => host != unreachable, turn)
                 .Select(ip => ip.ToString().Split('.')[3])
         );
 }

@@ -9,97 +9,104 @@ namespace IpvlanActors.Tests.Unit.Ipam;
 /// <summary>Tests when a host has surplus blocks and when it is running low.</summary>
 public class IdleBlocksTests
 {
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(30);
     private readonly HostNetworkScene _scene = new(Spec("10.1.0.0/20 2001:db8::/64", "parent=eth0"));
 
     [Fact]
     public void Used_block_and_the_only_block_of_a_subnet_are_kept()
     {
-        Assert.Equal("", Idle(_scene.With("10.1.0.0/26", "2001:db8::/122")));
-        Assert.Equal("10.1.0.64/26", Idle(_scene.With("10.1.0.64/26")));
+        Assert.Equal("", FormatReleasable(_scene.WithBlocks("10.1.0.0/26", "2001:db8::/122")));
+        Assert.Equal("10.1.0.64/26", FormatReleasable(_scene.WithBlocks("10.1.0.64/26")));
         _scene.Allocate('1', "10.1.0.70");
-        Assert.Equal("10.1.0.0/26", Idle(_scene));
+        Assert.Equal("10.1.0.0/26", FormatReleasable(_scene));
     }
 
     [Fact]
     public void Block_is_kept_if_it_would_be_claimed_again_immediately()
     {
-        _scene.With("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
+        _scene.WithBlocks("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
         foreach (var n in Enumerable.Range(2, 46))
             Join(n);
-        Assert.Equal("10.1.0.64/26", Idle(_scene)); // 16 left: a quarter of a block
+        Assert.Equal("10.1.0.64/26", FormatReleasable(_scene)); // 16 left: a quarter of a block
         Join(48);
-        Assert.Equal("", Idle(_scene));
+        Assert.Equal("", FormatReleasable(_scene));
     }
 
     [Fact]
     public void Block_with_a_lent_or_cooling_down_address_is_not_idle()
     {
-        _scene.With("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
+        _scene.WithBlocks("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
         _scene.Allocate('1', "10.1.0.70");
         _scene.Release('1');
-        Assert.Equal("10.1.0.0/26", Idle(_scene));
+        Assert.Equal("10.1.0.0/26", FormatReleasable(_scene));
         _scene.Now = 30;
-        Assert.Equal("10.1.0.64/26", Idle(_scene));
-        _scene.Do(new LendOutAddress(At(30), I("10.1.0.70"), HostB, 9, []));
-        Assert.Equal("10.1.0.0/26", Idle(_scene));
+        Assert.Equal("10.1.0.64/26", FormatReleasable(_scene));
+        _scene.Execute(new LendOutAddress(At(30), I("10.1.0.70"), HostB, 9, []));
+        Assert.Equal("10.1.0.0/26", FormatReleasable(_scene));
     }
 
     [Fact]
     public void Borrowed_address_is_always_returned_after_its_cooldown()
     {
-        _scene.With("2001:db8::/122", "10.1.0.9/32");
-        Assert.Equal("10.1.0.9/32", Idle(_scene));
+        _scene.WithBlocks("2001:db8::/122", "10.1.0.9/32");
+        Assert.Equal("10.1.0.9/32", FormatReleasable(_scene));
         _scene.Allocate('1', "10.1.0.9");
-        Assert.Equal("", Idle(_scene));
+        Assert.Equal("", FormatReleasable(_scene));
         _scene.Release('1');
-        Assert.Equal("", Idle(_scene));
+        Assert.Equal("", FormatReleasable(_scene));
         _scene.Now = 30;
-        Assert.Equal("10.1.0.9/32", Idle(_scene));
+        Assert.Equal("10.1.0.9/32", FormatReleasable(_scene));
         Assert.Equal(
             [new BlockSurrendered(At(30), P("10.1.0.9/32"), _scene.State.LastEpoch)],
-            _scene.Do(new SurrenderIdle(At(30), [P("10.1.0.9/32"), P("10.1.0.0/26")], Rest, []))
+            _scene.Execute(new SurrenderIdle(At(30), [P("10.1.0.9/32"), P("10.1.0.0/26")], Cooldown, []))
         );
     }
 
     [Fact]
     public void All_unused_blocks_are_released_when_the_subnet_is_exhausted()
     {
-        _scene.With("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
-        Assert.Equal("10.1.0.64/26 10.1.0.0/26", Idle(_scene, "10.1.0.0/20"));
+        _scene.WithBlocks("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
+        Assert.Equal("10.1.0.64/26 10.1.0.0/26", FormatReleasable(_scene, "10.1.0.0/20"));
         _scene.Allocate('1', "10.1.0.70");
-        Assert.Equal("10.1.0.0/26", Idle(_scene, "10.1.0.0/20"));
+        Assert.Equal("10.1.0.0/26", FormatReleasable(_scene, "10.1.0.0/20"));
         Assert.Equal(
             [new BlockSurrendered(At(), P("10.1.0.0/26"), 1)],
-            _scene.Do(new SurrenderIdle(At(), [P("10.1.0.0/26")], Rest, [P("10.1.0.0/20")]))
+            _scene.Execute(new SurrenderIdle(At(), [P("10.1.0.0/26")], Cooldown, [P("10.1.0.0/20")]))
         );
     }
 
     [Fact]
     public void Host_is_low_on_addresses_when_less_than_a_quarter_of_a_block_is_free()
     {
-        _scene.With("10.1.0.0/26", "2001:db8::/122");
+        _scene.WithBlocks("10.1.0.0/26", "2001:db8::/122");
         foreach (var n in Enumerable.Range(2, 46))
             Join(n);
-        Assert.False(IsShort(_scene));
+        Assert.False(IsLowOnAddresses(_scene));
         Join(48);
-        Assert.True(IsShort(_scene));
-        Assert.False(IsShort(_scene.With("10.1.0.64/26")));
+        Assert.True(IsLowOnAddresses(_scene));
+        Assert.False(IsLowOnAddresses(_scene.WithBlocks("10.1.0.64/26")));
     }
 
     [Fact]
     public void Small_blocks_and_first_blocks_are_not_claimed_in_advance()
     {
-        Assert.False(IsShort(_scene));
-        Assert.False(IsShort(new HostNetworkScene(Spec("10.1.0.0/25", "parent=eth0")).With("10.1.0.0/29")));
+        Assert.False(IsLowOnAddresses(_scene));
+        Assert.False(
+            IsLowOnAddresses(new HostNetworkScene(Spec("10.1.0.0/25", "parent=eth0")).WithBlocks("10.1.0.0/29"))
+        );
     }
 
-    private static string Idle(HostNetworkScene scene, params ReadOnlySpan<string> gone) =>
-        string.Join(' ', IdleBlocks.FindReleasable(scene.State, At(scene.Now).At, Rest, [.. gone.ToArray().Select(P)]));
+    private static string FormatReleasable(HostNetworkScene scene, params ReadOnlySpan<string> exhausted) =>
+        string.Join(
+            ' ',
+            IdleBlocks.FindReleasable(scene.State, At(scene.Now).At, Cooldown, [.. exhausted.ToArray().Select(P)])
+        );
 
-    private static bool IsShort(HostNetworkScene scene) =>
+    private static bool IsLowOnAddresses(HostNetworkScene scene) =>
         IdleBlocks.IsLowOnAddresses(scene.Spec.Subnets[0], scene.State);
 
     private void Join(int n) =>
-        _scene.Do(new AllocateAddresses(At(), Endpoint(n), $"e{n}", [Prefix.Single(I($"10.1.0.{n}"))], [], [], Rest));
+        _scene.Execute(
+            new AllocateAddresses(At(), Endpoint(n), $"e{n}", [Prefix.Single(I($"10.1.0.{n}"))], [], [], Cooldown)
+        );
 }

@@ -26,7 +26,7 @@ internal static partial class EventSamples
         IpvlanMode.L3S,
         IpvlanFlag.Vepa,
         Internal: true,
-        new("eth0.10", Texts(("h2", "ens5.10"), ("h1", "auto"))),
+        new("eth0.10", StringMap(("h2", "ens5.10"), ("h1", "auto"))),
         [
             new(
                 Prefix.Parse("10.1.0.0/16"),
@@ -47,11 +47,11 @@ internal static partial class EventSamples
         ],
         WantsDefaultSubnet: true,
         new(9000, 27, 120, OriginateAlways: true),
-        Texts(("parent", "eth0.10"), ("ipvlan_mode", "l3s")),
-        Texts(("owner", "München"), ("", ""))
+        StringMap(("parent", "eth0.10"), ("ipvlan_mode", "l3s")),
+        StringMap(("owner", "München"), ("", ""))
     );
 
-    public static readonly NetworkSpec LeastSpec = new(
+    public static readonly NetworkSpec MinimalSpec = new(
         "n",
         IpvlanMode.L2,
         IpvlanFlag.Bridge,
@@ -64,7 +64,7 @@ internal static partial class EventSamples
         ImmutableSortedDictionary<string, string>.Empty
     );
 
-    public static readonly NetworkSpec InContainer = LeastSpec with
+    public static readonly NetworkSpec InContainer = MinimalSpec with
     {
         Parents = ParentChoice.None with { Name = "auto", InContainer = true },
     };
@@ -77,7 +77,7 @@ internal static partial class EventSamples
         new RegistryDoubted(At, "restored", 7),
         new TestimonyAdopted(At, OtherHost, 20),
         new RegistryTrusted(At, 5),
-        new NetworkNameReserved(At, Network, LeastSpec),
+        new NetworkNameReserved(At, Network, MinimalSpec),
         new NetworkNameFreed(At, Network, 7),
         new NetworkCreated(At, Network, FullSpec),
         new BlockClaimed(At, Prefix.Parse("10.1.0.64/26"), OtherHost, 3),
@@ -95,7 +95,7 @@ internal static partial class EventSamples
             ParentLink.SubInterface(LinkName.Parse("eth0.10"), LinkName.Parse("eth0"), Vlan(10)),
             At.At.AddDays(-1)
         ),
-        new NetworkAttached(At, Network, LeastSpec, ParentLink.Given(LinkName.Parse("ens5")), At.At),
+        new NetworkAttached(At, Network, MinimalSpec, ParentLink.Given(LinkName.Parse("ens5")), At.At),
         new ParentLinkCreated(At, ParentLink.Dummy(LinkName.Parse("di-c0c1c2c3c4c5"))),
         new BlockReceived(At, Prefix.Parse("10.1.0.0/26"), 1),
         new AddressAllocated(At, Ip.Parse("10.1.0.2"), Endpoint, "web-1", AddressKind.Dynamic),
@@ -215,6 +215,6 @@ internal static partial class EventSamples
     private static VlanId Vlan(int number) =>
         VlanId.TryCreate(number, out var id) ? id : throw new ArgumentOutOfRangeException(nameof(number));
 
-    private static ImmutableSortedDictionary<string, string> Texts(params (string Key, string Value)[] pairs) =>
+    private static ImmutableSortedDictionary<string, string> StringMap(params (string Key, string Value)[] pairs) =>
         pairs.ToImmutableSortedDictionary(p => p.Key, p => p.Value);
 }

@@ -15,7 +15,7 @@ using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Deciding;
 using Microsoft.Data.Sqlite;
 using Xunit;
-using static IpvlanActors.Tests.Unit.Journal.JournalStory;
+using static IpvlanActors.Tests.Unit.Journal.SampleJournal;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
@@ -39,17 +39,17 @@ public class HostSnapshotTests
                             state = accepted.Events.Aggregate(state, HostNetworkDecider.Evolve);
                     }
 
-                    var kept = IpvlanActors
+                    var restored = IpvlanActors
                         .Journal.Schema.HostNetwork.Parser.ParseFrom(state.ToProto().ToByteArray())
                         .ToDomain();
-                    Assert.Equal(JournalJson.Write(state), JournalJson.Write(kept));
-                    Assert.Equal(Next(state), Next(kept));
+                    Assert.Equal(JournalJson.Write(state), JournalJson.Write(restored));
+                    Assert.Equal(DescribeNextAllocation(state), DescribeNextAllocation(restored));
                 },
                 iter: 1000
             );
 
     /// <summary>Returns the next allocation decision, which also depends on the state's internal fields.</summary>
-    private static string Next(HostNetworkState state) =>
+    private static string DescribeNextAllocation(HostNetworkState state) =>
         HostNetworkDecider.Decide(
             new AllocateAddresses(
                 At,
@@ -73,8 +73,8 @@ public class HostSnapshotTests
 /// </summary>
 public sealed class HostSnapshotRecoveryTests : TestKit
 {
-    private const int Every = 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private const int EventsPerSnapshot = 20;
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(15);
     private static readonly string Folder = Directory.CreateTempSubdirectory("ipvland-snapshot-").FullName;
     private static readonly string Journal = Path.Combine(Folder, "journal.db");
 
@@ -91,17 +91,22 @@ public sealed class HostSnapshotRecoveryTests : TestKit
     public async Task Actor_recovery_and_node_startup_read_the_latest_snapshot_and_later_events()
     {
         var id = PersistenceIds.HostNetwork(Host, Network);
-        var part = Start();
-        foreach (var (_, @event) in Of(3 * Every).Where(e => e.Id == id).Take(3 * Every))
-            await part.Ask<Done>(@event, Patience);
-        var whole = await State(part);
-        await AwaitAssertAsync(() => Assert.Equal([3L * Every], Numbers("SELECT sequence_nr FROM snapshot")), Patience);
+        var actor = Start();
+        foreach (
+            var (_, @event) in CreateEvents(3 * EventsPerSnapshot).Where(e => e.Id == id).Take(3 * EventsPerSnapshot)
+        )
+            await actor.Ask<Done>(@event, ReplyTimeout);
+        var expected = await State(actor);
+        await AwaitAssertAsync(
+            () => Assert.Equal([3L * EventsPerSnapshot], QueryNumbers("SELECT sequence_nr FROM snapshot")),
+            ReplyTimeout
+        );
 
         // Corrupt the events so that the state can come only from the snapshot.
         var payloads = Payloads();
-        Execute($"UPDATE event_journal SET payload = x'00' WHERE sequence_nr <= {3 * Every}");
-        Assert.Equal(whole, await State(await Again(part)));
-        Assert.Equal(whole, JournalJson.Write(HostJournal.LoadView(Journal).Networks[Network]));
+        Execute($"UPDATE event_journal SET payload = x'00' WHERE sequence_nr <= {3 * EventsPerSnapshot}");
+        Assert.Equal(expected, await State(await Restart(actor)));
+        Assert.Equal(expected, JournalJson.Write(HostJournal.LoadView(Journal).Networks[Network]));
 
         foreach (var (ordering, payload) in payloads)
         {
@@ -111,8 +116,8 @@ public sealed class HostSnapshotRecoveryTests : TestKit
         }
 
         Execute("UPDATE snapshot SET manifest = 'HostNetwork.0'");
-        Assert.Equal(whole, await State(await Again(part)));
-        Assert.Equal(whole, JournalJson.Write(HostJournal.LoadView(Journal).Networks[Network]));
+        Assert.Equal(expected, await State(await Restart(actor)));
+        Assert.Equal(expected, JournalJson.Write(HostJournal.LoadView(Journal).Networks[Network]));
     }
 
     protected override void AfterAll()
@@ -121,21 +126,21 @@ public sealed class HostSnapshotRecoveryTests : TestKit
         Directory.Delete(Folder, recursive: true);
     }
 
-    private IActorRef Start() => Sys.ActorOf(Props.Create(() => new Part()));
+    private IActorRef Start() => Sys.ActorOf(Props.Create(() => new SnapshottingActor()));
 
-    private async Task<IActorRef> Again(IActorRef part)
+    private async Task<IActorRef> Restart(IActorRef actor)
     {
-        Watch(part);
-        Sys.Stop(part);
-        await ExpectTerminatedAsync(part, Patience);
+        Watch(actor);
+        Sys.Stop(actor);
+        await ExpectTerminatedAsync(actor, ReplyTimeout);
         return Start();
     }
 
-    private static Task<string> State(IActorRef part) => part.Ask<string>("state", Patience);
+    private static Task<string> State(IActorRef actor) => actor.Ask<string>("state", ReplyTimeout);
 
     private static void Execute(string sql) => Query(sql, static _ => 0);
 
-    private static List<long> Numbers(string sql) => Query(sql, static row => row.GetInt64(0));
+    private static List<long> QueryNumbers(string sql) => Query(sql, static row => row.GetInt64(0));
 
     private static List<(long Ordering, byte[] Payload)> Payloads() =>
         Query("SELECT ordering, payload FROM event_journal", static row =>
@@ -157,24 +162,26 @@ public sealed class HostSnapshotRecoveryTests : TestKit
         return all;
     }
 
-    private sealed record Put(Stamp Stamp, HostNetworkEvent Event);
+    private sealed record PersistEvent(Stamp Stamp, HostNetworkEvent Event);
 
     /// <summary>Persists any event it receives as if it had decided it.</summary>
-    private sealed class Part()
-        : DeciderActor<Recorder, Put, HostNetworkEvent, HostNetworkState>(PersistenceIds.HostNetwork(Host, Network))
+    private sealed class SnapshottingActor()
+        : DeciderActor<PassThroughDecider, PersistEvent, HostNetworkEvent, HostNetworkState>(
+            PersistenceIds.HostNetwork(Host, Network)
+        )
     {
-        protected override int SnapshotInterval => Every;
+        protected override int SnapshotInterval => EventsPerSnapshot;
 
         protected override void OnCommand(object message)
         {
-            var asker = Sender;
+            var replyTo = Sender;
             switch (message)
             {
                 case HostNetworkEvent e:
-                    Decide(new(At, e), _ => asker.Tell(Done.Instance));
+                    Decide(new(At, e), _ => replyTo.Tell(Done.Instance));
                     break;
                 case "state":
-                    asker.Tell(JournalJson.Write(State));
+                    replyTo.Tell(JournalJson.Write(State));
                     break;
                 default:
                     Unhandled(message);
@@ -183,11 +190,11 @@ public sealed class HostSnapshotRecoveryTests : TestKit
         }
     }
 
-    private sealed class Recorder : IDecider<Put, HostNetworkEvent, HostNetworkState>
+    private sealed class PassThroughDecider : IDecider<PersistEvent, HostNetworkEvent, HostNetworkState>
     {
         public static HostNetworkState Initial => HostNetworkDecider.Initial;
 
-        public static Decision<HostNetworkEvent> Decide(Put command, HostNetworkState state) =>
+        public static Decision<HostNetworkEvent> Decide(PersistEvent command, HostNetworkState state) =>
             Outcome.Accept(command.Event);
 
         public static HostNetworkState Evolve(HostNetworkState state, HostNetworkEvent @event) =>

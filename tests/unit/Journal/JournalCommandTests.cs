@@ -1,13 +1,13 @@
 using System.Text.Json;
 using IpvlanActors.Daemon.Journal;
 using Xunit;
-using static IpvlanActors.Tests.Unit.Journal.JournalStory;
+using static IpvlanActors.Tests.Unit.Journal.SampleJournal;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
 public sealed class JournalCommandTests : IDisposable
 {
-    private readonly JournalFile _file = new(Of(2));
+    private readonly JournalFile _file = new(CreateEvents(2));
 
     public void Dispose() => _file.Dispose();
 
@@ -16,7 +16,7 @@ public sealed class JournalCommandTests : IDisposable
     {
         var (code, output, _) = Run("ls");
         Assert.Equal(0, code);
-        Assert.Matches($"{EndpointId_(1)} +2 +2  2027-01-15 08:00:00.123Z  web-1", output);
+        Assert.Matches($"{EndpointStreamId(1)} +2 +2  2027-01-15 08:00:00.123Z  web-1", output);
         Assert.Equal(7, output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
     }
 
@@ -25,7 +25,7 @@ public sealed class JournalCommandTests : IDisposable
     {
         var (code, output, _) = Run("show", "endpoint-00000002", "--from", "2");
         Assert.Equal(0, code);
-        Assert.Equal(EndpointId_(1), output.Split('\n')[0]);
+        Assert.Equal(EndpointStreamId(1), output.Split('\n')[0]);
         Assert.EndsWith(
             "     2  EndpointJoined      interface eth0 in /run/netns/web-1 (inode 4026531841, kernel "
                 + "boot boot-1) [requested by unknown]",
@@ -108,12 +108,12 @@ public sealed class JournalCommandTests : IDisposable
     [InlineData("'endpoint-' is ambiguous: it matches 2 persistence IDs", "show", "endpoint-")]
     [InlineData("no persistence ID, network or endpoint matches 'x'", "replay", "x")]
     [InlineData("journal export --config FILE", "show", "network-5f")]
-    public void Invalid_persistence_ID_is_rejected(string why, params string[] args)
+    public void Invalid_persistence_ID_is_rejected(string expectedError, params string[] args)
     {
         var (code, output, error) = Run(args);
         Assert.Equal(1, code);
         Assert.Empty(output);
-        Assert.Contains(why, error, StringComparison.Ordinal);
+        Assert.Contains(expectedError, error, StringComparison.Ordinal);
     }
 
     [Fact]

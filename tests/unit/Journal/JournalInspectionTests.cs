@@ -11,7 +11,7 @@ using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Sqlite;
 using Xunit;
-using static IpvlanActors.Tests.Unit.Journal.JournalStory;
+using static IpvlanActors.Tests.Unit.Journal.SampleJournal;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
@@ -20,7 +20,7 @@ public class JournalInspectionTests
     [Fact]
     public void Valid_journal_has_no_problems()
     {
-        using var file = new JournalFile(Of(70));
+        using var file = new JournalFile(CreateEvents(70));
         var report = JournalCheck.Run(file.Path);
         Assert.Empty(report.Checks.SelectMany(c => c.Problems));
         Assert.Empty(report.Notes);
@@ -32,13 +32,13 @@ public class JournalInspectionTests
     [Fact]
     public void View_is_built_only_from_the_events_of_this_host()
     {
-        using var file = new JournalFile(Of(70));
+        using var file = new JournalFile(CreateEvents(70));
         file.AddRow("somebody-else", "Whatever", [1, 2, 3], serializer: 1);
         file.AddRow(PersistenceIds.Registry, "FromTheFuture", [1, 2, 3]);
 
         var view = HostJournal.LoadView(file.Path);
 
-        var expected = Of(70).Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
+        var expected = CreateEvents(70).Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
         Assert.Equal(expected.Events, view.Events);
         Assert.Equal(expected.Host, view.Host);
         Assert.Equal(70, view.Endpoints.Count);
@@ -53,7 +53,7 @@ public class JournalInspectionTests
     [InlineData(3_300)]
     public void View_of_thousands_of_events_loads_quickly(int endpoints)
     {
-        using var file = new JournalFile(Of(endpoints));
+        using var file = new JournalFile(CreateEvents(endpoints));
         var clock = System.Diagnostics.Stopwatch.StartNew();
         var view = HostJournal.LoadView(file.Path);
         Assert.Equal(endpoints, view.Endpoints.Count);
@@ -63,21 +63,21 @@ public class JournalInspectionTests
     [Fact]
     public void Truncated_event_is_reported_and_never_applied()
     {
-        using var file = new JournalFile(Of(2));
+        using var file = new JournalFile(CreateEvents(2));
         file.Execute(
-            $"UPDATE event_journal SET payload = substr(payload, 1, 40) WHERE persistence_id = '{EndpointId_(1)}' "
+            $"UPDATE event_journal SET payload = substr(payload, 1, 40) WHERE persistence_id = '{EndpointStreamId(1)}' "
                 + "AND sequence_nr = 1"
         );
 
         Assert.Contains(
-            $"{EndpointId_(1)} #1: Failed to read event 'EndpointCreated'",
+            $"{EndpointStreamId(1)} #1: Failed to read event 'EndpointCreated'",
             Assert.Single(Problems(file)),
             StringComparison.Ordinal
         );
         var e = Assert.Throws<UnreadableEventException>(() => HostJournal.LoadView(file.Path));
-        Assert.StartsWith($"{EndpointId_(1)} #1: ", e.Message, StringComparison.Ordinal);
-        Assert.Throws<UnreadableEventException>(() => JournalReplay.Run(file.Path, EndpointId_(1)));
-        Assert.Equal(2, JournalReplay.Run(file.Path, EndpointId_(0)).SequenceNr);
+        Assert.StartsWith($"{EndpointStreamId(1)} #1: ", e.Message, StringComparison.Ordinal);
+        Assert.Throws<UnreadableEventException>(() => JournalReplay.Run(file.Path, EndpointStreamId(1)));
+        Assert.Equal(2, JournalReplay.Run(file.Path, EndpointStreamId(0)).SequenceNr);
     }
 
     [Theory]
@@ -85,7 +85,7 @@ public class JournalInspectionTests
     [InlineData(3, "event 3 is missing")]
     public void Missing_event_is_reported_as_a_gap(int sequence, string problem)
     {
-        using var file = new JournalFile(Of(3));
+        using var file = new JournalFile(CreateEvents(3));
         file.Execute(
             $"DELETE FROM event_journal WHERE persistence_id = '{HostNetworkId}' AND sequence_nr = {sequence}"
         );
@@ -95,16 +95,16 @@ public class JournalInspectionTests
     [Fact]
     public void Intentionally_deleted_events_are_not_a_gap()
     {
-        using var file = new JournalFile(Of(3));
-        file.Execute($"DELETE FROM event_journal WHERE persistence_id = '{EndpointId_(1)}' AND sequence_nr = 1");
-        file.Execute($"INSERT INTO journal_metadata VALUES ('{EndpointId_(1)}', 1)");
+        using var file = new JournalFile(CreateEvents(3));
+        file.Execute($"DELETE FROM event_journal WHERE persistence_id = '{EndpointStreamId(1)}' AND sequence_nr = 1");
+        file.Execute($"INSERT INTO journal_metadata VALUES ('{EndpointStreamId(1)}', 1)");
         Assert.Empty(Problems(file));
     }
 
     [Fact]
     public void Address_allocated_to_two_endpoints_is_reported()
     {
-        using var file = new JournalFile(Of(2));
+        using var file = new JournalFile(CreateEvents(2));
         file.Add((HostNetworkId, new AddressAllocated(At, Address(0), Endpoint(7), "twin", AddressKind.Explicit)));
         Assert.Contains(Problems(file), p =>
             p.Contains(
@@ -114,9 +114,9 @@ public class JournalInspectionTests
         );
     }
 
-    public static TheoryData<string> Damages => [.. DamagesByProblem.Keys];
+    public static TheoryData<string> Violations => [.. InvalidEventsByProblem.Keys];
 
-    private static readonly Dictionary<string, (string Id, object Event)> DamagesByProblem = new()
+    private static readonly Dictionary<string, (string Id, object Event)> InvalidEventsByProblem = new()
     {
         ["is outside this host's blocks"] = (
             HostNetworkId,
@@ -141,19 +141,19 @@ public class JournalInspectionTests
         ),
         ["10.1.0.9 was not lent out with epoch 9"] = (HostNetworkId, new AddressCameBack(At, Ip.Parse("10.1.0.9"), 9)),
         ["10.1.0.0/26 was not owned by host b0b1"] = (
-            JournalStory.NetworkId,
+            SampleJournal.NetworkId,
             new BlockFenced(At, Prefix.Parse("10.1.0.0/26"), EventSamples.OtherHost, 9)
         ),
         ["10.1.9.9 was outside the blocks of host a0a1"] = (
-            JournalStory.NetworkId,
+            SampleJournal.NetworkId,
             new LoanOffered(At, Ip.Parse("10.1.9.9"), EventSamples.Host, EventSamples.OtherHost, 9)
         ),
         ["10.1.0.9 was not offered by host a0a1"] = (
-            JournalStory.NetworkId,
+            SampleJournal.NetworkId,
             new AddressLent(At, Ip.Parse("10.1.0.9"), EventSamples.Host, EventSamples.OtherHost, 9)
         ),
         ["10.1.0.9 was not lent with epoch 9"] = (
-            JournalStory.NetworkId,
+            SampleJournal.NetworkId,
             new AddressReturned(At, Ip.Parse("10.1.0.9"), 9)
         ),
         ["(epoch 7), but the registry records no owner"] = (
@@ -166,20 +166,20 @@ public class JournalInspectionTests
         ),
         ["1 endpoint(s) still held addresses"] = (HostNetworkId, new NetworkDetached(At)),
         ["is not allocated to it"] = (
-            EndpointId_(3),
+            EndpointStreamId(3),
             new EndpointCreated(At, Endpoint(3), Network, "y", [InterfaceAddress.Parse("10.1.0.40/16")])
         ),
-        ["the endpoint was not created yet"] = (EndpointId_(3), new EndpointLeft(At, LeaveReason.Asked)),
-        ["the endpoint was still joined"] = (EndpointId_(0), new EndpointRemoved(At)),
+        ["the endpoint was not created yet"] = (EndpointStreamId(3), new EndpointLeft(At, LeaveReason.Asked)),
+        ["the endpoint was still joined"] = (EndpointStreamId(0), new EndpointRemoved(At)),
         ["is assigned to host b0b1b2b3b4b5b6b7b8b9babbbcbdbebf, but overlaps 10.1.0.0/26, owned by host a0a1"] = (
-            JournalStory.NetworkId,
+            SampleJournal.NetworkId,
             new BlockClaimed(At, Prefix.Parse("10.1.0.0/26"), EventSamples.OtherHost, 2)
         ),
         ["epoch 1 was already used"] = (
-            JournalStory.NetworkId,
+            SampleJournal.NetworkId,
             new BlockClaimed(At, Prefix.Parse("10.1.1.0/26"), EventSamples.OtherHost, 1)
         ),
-        ["were still assigned to hosts"] = (JournalStory.NetworkId, new NetworkRemoved(At)),
+        ["were still assigned to hosts"] = (SampleJournal.NetworkId, new NetworkRemoved(At)),
         ["start count jumps from 1 to 9"] = (PersistenceIds.Host, new HostStarted(At, 9, "boot-2")),
         ["the host already has an ID"] = (PersistenceIds.Host, new HostBorn(At, EventSamples.OtherHost)),
         ["the name web was already used by network"] = (
@@ -187,7 +187,7 @@ public class JournalInspectionTests
             new NetworkNameReserved(At, IpvlanActors.Domain.Addressing.NetworkId.From(Guid.NewGuid()), Spec)
         ),
         ["written by host b0b1"] = (
-            EndpointId_(0),
+            EndpointStreamId(0),
             new EndpointLeft(new(At.At, EventSamples.OtherHost), LeaveReason.Asked)
         ),
         ["this event type is not valid for this persistence ID"] = (PersistenceIds.Host, new NetworkRemoved(At)),
@@ -195,18 +195,18 @@ public class JournalInspectionTests
     };
 
     [Theory]
-    [MemberData(nameof(Damages))]
+    [MemberData(nameof(Violations))]
     public void Event_that_violates_an_invariant_is_reported(string problem)
     {
-        using var file = new JournalFile(Of(1));
-        file.Add(DamagesByProblem[problem]);
+        using var file = new JournalFile(CreateEvents(1));
+        file.Add(InvalidEventsByProblem[problem]);
         Assert.Contains(Problems(file), p => p.Contains(problem, StringComparison.Ordinal));
     }
 
     [Fact]
     public void Allocation_without_an_endpoint_is_a_note_rather_than_a_problem()
     {
-        using var file = new JournalFile(Of(1));
+        using var file = new JournalFile(CreateEvents(1));
         file.Add((HostNetworkId, new AddressAllocated(At, Address(1), Endpoint(1), "late", AddressKind.Dynamic)));
         var report = JournalCheck.Run(file.Path);
         Assert.True(report.IsSound);
@@ -220,7 +220,7 @@ public class JournalInspectionTests
     [Fact]
     public void Corrupt_file_is_reported_without_throwing()
     {
-        using var file = new JournalFile(Of(300));
+        using var file = new JournalFile(CreateEvents(300));
         file.Execute("PRAGMA wal_checkpoint(TRUNCATE)");
         var copy = Path.Combine(file.Directory, "copy.db");
         var bytes = File.ReadAllBytes(file.Path);
@@ -239,22 +239,22 @@ public class JournalInspectionTests
     [InlineData("network-c0", 2, "\"10.1.0.0/26\": {")]
     [InlineData("host-a0a1", 2, "\"ownsParent\": true")]
     [InlineData("endpoint-00000001", 1, "\"stage\": \"created\"")]
-    public void Replay_returns_the_state_at_the_requested_sequence_number(string beginning, long to, string part)
+    public void Replay_returns_the_state_at_the_requested_sequence_number(string idPrefix, long to, string expectedJson)
     {
-        using var file = new JournalFile(Of(1));
-        var (id, why) = JournalReader.Find(file.Path, beginning);
-        Assert.Null(why);
+        using var file = new JournalFile(CreateEvents(1));
+        var (id, error) = JournalReader.Find(file.Path, idPrefix);
+        Assert.Null(error);
         var replay = JournalReplay.Run(file.Path, id!, to);
         Assert.Equal(to, replay.SequenceNr);
-        Assert.Contains(part, replay.ToJson(), StringComparison.Ordinal);
+        Assert.Contains(expectedJson, replay.ToJson(), StringComparison.Ordinal);
     }
 
     [Fact]
     public void Network_or_endpoint_name_resolves_to_its_persistence_ID()
     {
-        using var file = new JournalFile(Of(1));
-        Assert.Equal((JournalStory.NetworkId, null), JournalReader.Find(file.Path, "web"));
-        Assert.Equal((EndpointId_(0), null), JournalReader.Find(file.Path, "web-0"));
+        using var file = new JournalFile(CreateEvents(1));
+        Assert.Equal((SampleJournal.NetworkId, null), JournalReader.Find(file.Path, "web"));
+        Assert.Equal((EndpointStreamId(0), null), JournalReader.Find(file.Path, "web-0"));
         Assert.Contains(
             "no persistence ID, network or endpoint matches 'web-1'",
             JournalReader.Find(file.Path, "web-1").Why,
@@ -262,10 +262,10 @@ public class JournalInspectionTests
         );
 
         // The registry is on another host.
-        using var elsewhere = new JournalFile(Of(1).Where(e => e.Id != JournalStory.NetworkId));
+        using var elsewhere = new JournalFile(CreateEvents(1).Where(e => e.Id != SampleJournal.NetworkId));
         Assert.Equal((HostNetworkId, null), JournalReader.Find(elsewhere.Path, "web"));
 
-        file.Add((EndpointId_(7), new EndpointCreated(At, Endpoint(7), Network, "web-0", [])));
+        file.Add((EndpointStreamId(7), new EndpointCreated(At, Endpoint(7), Network, "web-0", [])));
         Assert.Contains(
             "the name 'web-0' is ambiguous: it matches 2 persistence IDs (endpoint-",
             JournalReader.Find(file.Path, "web-0").Why,
@@ -278,9 +278,9 @@ public class JournalInspectionTests
     {
         foreach (var @event in EventSamples.All)
         {
-            var facts = JournalText.Describe(@event);
-            Assert.NotEmpty(facts);
-            Assert.DoesNotContain(" { ", facts, StringComparison.Ordinal);
+            var description = JournalText.Describe(@event);
+            Assert.NotEmpty(description);
+            Assert.DoesNotContain(" { ", description, StringComparison.Ordinal);
             Assert.Contains("\"stamp\"", JournalJson.Write(@event), StringComparison.Ordinal);
         }
     }
@@ -288,7 +288,7 @@ public class JournalInspectionTests
     [Fact]
     public void Event_line_shows_time_sequence_number_name_and_details()
     {
-        using var file = new JournalFile(Of(1));
+        using var file = new JournalFile(CreateEvents(1));
         Assert.Equal(
             "2027-01-15 08:00:00.123Z      4  AddressAllocated    10.1.0.2 to web-0 (000000010000), lowest free "
                 + "address [requested by unknown]",
@@ -304,25 +304,25 @@ public class JournalInspectionTests
 public sealed class JournalThroughAkkaTests : TestKit
 {
     private static readonly string Folder = Directory.CreateTempSubdirectory("ipvland-journal-").FullName;
-    private static readonly string File_ = Path.Combine(Folder, $"{Guid.NewGuid():N}.db");
+    private static readonly string JournalPath = Path.Combine(Folder, $"{Guid.NewGuid():N}.db");
 
     public JournalThroughAkkaTests()
-        : base(SqlitePersistence.ConfigFor(File_).WithFallback(JournalSerializer.Config)) { }
+        : base(SqlitePersistence.ConfigFor(JournalPath).WithFallback(JournalSerializer.Config)) { }
 
     [Fact]
     public void Events_persisted_by_actors_can_be_read_directly_from_the_file()
     {
-        foreach (var (id, events) in Of(5).GroupBy(e => e.Id, e => e.Event).Select(g => (g.Key, g.ToArray())))
+        foreach (var (id, events) in CreateEvents(5).GroupBy(e => e.Id, e => e.Event).Select(g => (g.Key, g.ToArray())))
         {
             Sys.ActorOf(Props.Create(() => new Writer(id))).Tell(events, TestActor);
             ExpectMsg(events.Length);
         }
 
-        Assert.Equal(5, HostJournal.LoadView(File_).Endpoints.Count);
-        Assert.True(JournalCheck.Run(File_).IsSound);
-        Assert.All(JournalReader.Read(File_), e => Assert.Equal(JournalSerializer.Id, e.Row.SerializerId));
-        var copy = JournalBackup.Create(File_, Path.Combine(Folder, "copy.db"));
-        Assert.Equal(Of(5).Count(), copy.Events);
+        Assert.Equal(5, HostJournal.LoadView(JournalPath).Endpoints.Count);
+        Assert.True(JournalCheck.Run(JournalPath).IsSound);
+        Assert.All(JournalReader.Read(JournalPath), e => Assert.Equal(JournalSerializer.Id, e.Row.SerializerId));
+        var copy = JournalBackup.Create(JournalPath, Path.Combine(Folder, "copy.db"));
+        Assert.Equal(CreateEvents(5).Count(), copy.Events);
     }
 
     protected override void AfterAll()
@@ -339,12 +339,12 @@ public sealed class JournalThroughAkkaTests : TestKit
         {
             if (message is not object[] events)
                 return;
-            var asker = Sender;
-            var left = events.Length;
+            var replyTo = Sender;
+            var remaining = events.Length;
             PersistAll(events, _ =>
             {
-                if (--left == 0)
-                    asker.Tell(events.Length);
+                if (--remaining == 0)
+                    replyTo.Tell(events.Length);
             });
         }
 

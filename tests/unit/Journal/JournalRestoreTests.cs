@@ -36,7 +36,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
         await using var query = new SqliteCommand("SELECT COUNT(*) FROM event_journal", reader);
         await query.ExecuteScalarAsync();
         await _host.Stop();
-        Assert.Equal(2, EndpointsWithoutLog(_host.Journal));
+        Assert.Equal(2, CountEndpointsWithoutWal(_host.Journal));
     }
 
     [Fact]
@@ -47,18 +47,18 @@ public sealed class JournalRestoreTests : IAsyncLifetime
         File.Copy(_host.Journal, journal);
         File.Copy(_host.Journal + "-wal", journal + "-wal");
         await _host.Stop();
-        Assert.Equal(0, EndpointsWithoutLog(journal));
+        Assert.Equal(0, CountEndpointsWithoutWal(journal));
 
         var previous = Restore(_backup, crashed);
 
         Assert.Single(HostJournal.LoadView(journal).Endpoints);
-        Assert.Equal(2, EndpointsWithoutLog(previous));
+        Assert.Equal(2, CountEndpointsWithoutWal(previous));
     }
 
     [Fact]
     public async Task Host_starts_fenced_after_restoring_a_plain_copy_of_its_current_journal()
     {
-        _host.IsAlone = true;
+        _host.IsRegistryUnreachable = true;
         Assert.False((await Start()).Context.ReadModels.IsFenced);
         await _host.Stop();
         var copy = Path.Combine(Data, "copy.db");
@@ -76,7 +76,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
         await _host.Stop();
         var previous = Restore(_backup, Data);
         Assert.NotEqual(previous, Restore(previous, Data));
-        Assert.Equal(2, EndpointsWithoutLog(_host.Journal));
+        Assert.Equal(2, CountEndpointsWithoutWal(_host.Journal));
     }
 
     [Fact]
@@ -86,14 +86,14 @@ public sealed class JournalRestoreTests : IAsyncLifetime
         var garbage = new string('x', 10_000);
         await File.WriteAllTextAsync(_host.Journal, garbage);
         Assert.Equal(garbage, await File.ReadAllTextAsync(Restore(_backup, Data)));
-        Assert.Equal(1, EndpointsWithoutLog(_host.Journal));
+        Assert.Equal(1, CountEndpointsWithoutWal(_host.Journal));
     }
 
     [Fact]
     public void Restore_creates_a_missing_data_directory()
     {
         Assert.Empty(Restore(_backup, Path.Combine(Data, "new")));
-        Assert.Equal(1, EndpointsWithoutLog(Path.Combine(Data, "new", "journal.db")));
+        Assert.Equal(1, CountEndpointsWithoutWal(Path.Combine(Data, "new", "journal.db")));
     }
 
     [Fact]
@@ -143,7 +143,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
         return result.RootElement.GetProperty("previous").GetString()!;
     }
 
-    private int EndpointsWithoutLog(string journal)
+    private int CountEndpointsWithoutWal(string journal)
     {
         var copy = Path.Combine(Data, $"{Guid.NewGuid():N}.db");
         File.Copy(journal, copy);

@@ -38,11 +38,11 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     public void Stored_format_matches_earlier_versions_in_both_directions(int sample)
     {
         var @event = EventSamples.All[sample];
-        var today = $"{JournalEvents.Manifest(@event)} {Convert.ToHexStringLower(JournalEvents.Write(@event))}";
-        Assert.True(sample < EventSamples.Lines.Length, $"Add this line to EventSamples.Lines:\n{today}");
+        var actual = $"{JournalEvents.Manifest(@event)} {Convert.ToHexStringLower(JournalEvents.Write(@event))}";
+        Assert.True(sample < EventSamples.Lines.Length, $"Add this line to EventSamples.Lines:\n{actual}");
         var line = EventSamples.Lines[sample].Split(' ');
         Assert.Equal(@event, JournalEvents.Read(line[0], Convert.FromHexString(line[1])));
-        Assert.Equal(EventSamples.Lines[sample], today);
+        Assert.Equal(EventSamples.Lines[sample], actual);
     }
 
     /// <summary>
@@ -85,11 +85,11 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     [Fact]
     public void Stored_enum_values_match_the_domain_enums()
     {
-        Same<IpvlanMode, Schema.IpvlanMode>();
-        Same<IpvlanFlag, Schema.IpvlanFlag>();
-        Same<ParentKind, Schema.ParentKind>();
-        Same<AddressKind, Schema.AddressKind>();
-        Same<LeaveReason, Schema.LeaveReason>();
+        AssertSameValues<IpvlanMode, Schema.IpvlanMode>();
+        AssertSameValues<IpvlanFlag, Schema.IpvlanFlag>();
+        AssertSameValues<ParentKind, Schema.ParentKind>();
+        AssertSameValues<AddressKind, Schema.AddressKind>();
+        AssertSameValues<LeaveReason, Schema.LeaveReason>();
     }
 
     [Fact]
@@ -103,10 +103,10 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     [InlineData("HostBorn", "", "required field 'stamp' is missing")]
     [InlineData("HostBorn", "0a021200", "a host ID must be 16 bytes, not 0")]
     [InlineData("HostBorn", "0a", "ended unexpectedly")]
-    public void Corrupt_bytes_are_rejected_with_a_reason(string manifest, string hex, string why)
+    public void Corrupt_bytes_are_rejected_with_a_reason(string manifest, string hex, string reason)
     {
         var e = Assert.Throws<UnreadableEventException>(() => JournalEvents.Read(manifest, Convert.FromHexString(hex)));
-        Assert.Contains(why, e.Message, StringComparison.Ordinal);
+        Assert.Contains(reason, e.Message, StringComparison.Ordinal);
         Assert.Contains($"'{manifest}'", e.Message, StringComparison.Ordinal);
     }
 
@@ -136,12 +136,12 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
         {
             var bytes = JournalEvents.Write(@event);
             for (var length = 0; length < bytes.Length; length++)
-                Try(JournalEvents.Manifest(@event), bytes[..length]);
+                AssertReadsOrRejects(JournalEvents.Manifest(@event), bytes[..length]);
             for (var bit = 0; bit < bytes.Length * 8; bit++)
             {
                 var altered = (byte[])bytes.Clone();
                 altered[bit / 8] ^= (byte)(1 << (bit % 8));
-                Try(JournalEvents.Manifest(@event), altered);
+                AssertReadsOrRejects(JournalEvents.Manifest(@event), altered);
             }
         }
     }
@@ -149,9 +149,9 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     [Fact]
     public void Random_bytes_deserialize_or_throw_UnreadableEventException() =>
         Gen.Select(Gen.Int[0, JournalEvents.Manifests.Length - 1], Gen.Byte.Array[0, 200])
-            .Sample((manifest, bytes) => Try(JournalEvents.Manifests[manifest], bytes), iter: 20_000);
+            .Sample((manifest, bytes) => AssertReadsOrRejects(JournalEvents.Manifests[manifest], bytes), iter: 20_000);
 
-    private static void Try(string manifest, byte[] bytes)
+    private static void AssertReadsOrRejects(string manifest, byte[] bytes)
     {
         try
         {
@@ -163,7 +163,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
         }
     }
 
-    private static void Same<TDomain, TStored>()
+    private static void AssertSameValues<TDomain, TStored>()
         where TDomain : struct, Enum
         where TStored : struct, Enum
     {

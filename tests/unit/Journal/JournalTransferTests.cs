@@ -3,46 +3,46 @@ using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Sqlite;
 using Xunit;
-using static IpvlanActors.Tests.Unit.Journal.JournalStory;
+using static IpvlanActors.Tests.Unit.Journal.SampleJournal;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
 /// <summary>Tests <c>journal export</c> and <c>import</c> between journal files.</summary>
 public sealed class JournalTransferTests : IDisposable
 {
-    private readonly JournalFile _from = new(Of(3));
+    private readonly JournalFile _source = new(CreateEvents(3));
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-transfer-").FullName;
 
-    private string Export => Path.Combine(_folder, "export.jsonl");
+    private string ExportPath => Path.Combine(_folder, "export.jsonl");
 
-    private string To => Path.Combine(_folder, "data");
+    private string TargetDirectory => Path.Combine(_folder, "data");
 
-    private string Journal => Path.Combine(To, "journal.db");
+    private string Journal => Path.Combine(TargetDirectory, "journal.db");
 
     public void Dispose()
     {
-        _from.Dispose();
+        _source.Dispose();
         Directory.Delete(_folder, recursive: true);
     }
 
     [Fact]
     public void Export_and_import_preserve_the_whole_journal()
     {
-        Assert.Equal((0, ""), Run("export", Export, "--data", _from.Directory));
-        Assert.Equal((0, ""), Run("import", Export, "--data", To));
-        Assert.Equal(Events(_from.Path), Events(Journal));
-        Assert.Equal(HostJournal.LoadView(_from.Path).Endpoints.Keys, HostJournal.LoadView(Journal).Endpoints.Keys);
+        Assert.Equal((0, ""), Run("export", ExportPath, "--data", _source.Directory));
+        Assert.Equal((0, ""), Run("import", ExportPath, "--data", TargetDirectory));
+        Assert.Equal(Events(_source.Path), Events(Journal));
+        Assert.Equal(HostJournal.LoadView(_source.Path).Endpoints.Keys, HostJournal.LoadView(Journal).Endpoints.Keys);
         Assert.True(JournalCheck.Run(Journal).IsSound);
     }
 
     [Fact]
     public void Registry_export_excludes_host_events()
     {
-        Assert.Equal((0, ""), Run("export", "--registry", Export, "--data", _from.Directory));
-        Assert.Equal((0, ""), Run("import", Export, "--data", To));
+        Assert.Equal((0, ""), Run("export", "--registry", ExportPath, "--data", _source.Directory));
+        Assert.Equal((0, ""), Run("import", ExportPath, "--data", TargetDirectory));
         Assert.Equal([NetworkId, "registry"], SqliteJournalFile.PersistenceIds(Journal).Select(i => i.PersistenceId));
         Assert.Equal(
-            Events(_from.Path)
+            Events(_source.Path)
                 .Where(e =>
                     e.StartsWith("registry", StringComparison.Ordinal)
                     || e.StartsWith("network-", StringComparison.Ordinal)
@@ -57,19 +57,19 @@ public sealed class JournalTransferTests : IDisposable
     [Fact]
     public void Import_is_idempotent_appends_newer_events_and_rejects_an_older_export()
     {
-        Run("export", Export, "--data", _from.Directory);
-        Run("import", Export, "--data", To);
+        Run("export", ExportPath, "--data", _source.Directory);
+        Run("import", ExportPath, "--data", TargetDirectory);
         var before = Events(Journal);
-        Assert.Equal((0, ""), Run("import", Export, "--data", To));
+        Assert.Equal((0, ""), Run("import", ExportPath, "--data", TargetDirectory));
         Assert.Equal(before, Events(Journal));
 
-        using var other = new JournalFile(Of(4));
-        var late = Path.Combine(_folder, "late.jsonl");
-        Run("export", late, "--data", other.Directory);
-        Assert.Equal((0, ""), Run("import", late, "--data", To));
+        using var other = new JournalFile(CreateEvents(4));
+        var newerExport = Path.Combine(_folder, "late.jsonl");
+        Run("export", newerExport, "--data", other.Directory);
+        Assert.Equal((0, ""), Run("import", newerExport, "--data", TargetDirectory));
         Assert.Equal(Events(other.Path), Events(Journal));
 
-        var (code, error) = Run("import", Export, "--data", To);
+        var (code, error) = Run("import", ExportPath, "--data", TargetDirectory);
         Assert.Equal(1, code);
         Assert.Contains("Nothing was changed.", error, StringComparison.Ordinal);
         Assert.Equal(Events(other.Path), Events(Journal));
@@ -79,13 +79,13 @@ public sealed class JournalTransferTests : IDisposable
     [InlineData("cut")]
     [InlineData("edited")]
     [InlineData("foreign")]
-    public void Damaged_export_is_rejected_before_anything_is_written(string what)
+    public void Damaged_export_is_rejected_before_anything_is_written(string damage)
     {
-        Run("export", Export, "--data", _from.Directory);
-        var lines = File.ReadAllLines(Export);
+        Run("export", ExportPath, "--data", _source.Directory);
+        var lines = File.ReadAllLines(ExportPath);
         File.WriteAllLines(
-            Export,
-            what switch
+            ExportPath,
+            damage switch
             {
                 "cut" => lines[..^2],
                 "edited" => [.. lines.Select(l => l.Replace("\"nr\":2", "\"nr\":3", StringComparison.Ordinal))],
@@ -93,30 +93,38 @@ public sealed class JournalTransferTests : IDisposable
             }
         );
 
-        var (code, error) = Run("import", Export, "--data", To);
+        var (code, error) = Run("import", ExportPath, "--data", TargetDirectory);
 
         Assert.Equal(1, code);
-        Assert.Contains(Export, error, StringComparison.Ordinal);
+        Assert.Contains(ExportPath, error, StringComparison.Ordinal);
         Assert.False(File.Exists(Journal) && SqliteJournalFile.PersistenceIds(Journal).Count > 0);
     }
 
     [Fact]
     public void Export_refuses_an_existing_target_file_and_unreadable_events()
     {
-        File.WriteAllText(Export, "mine");
-        Assert.Contains("exists", Run("export", Export, "--data", _from.Directory).Error, StringComparison.Ordinal);
-        Assert.Equal("mine", File.ReadAllText(Export));
-        File.Delete(Export);
+        File.WriteAllText(ExportPath, "mine");
+        Assert.Contains(
+            "exists",
+            Run("export", ExportPath, "--data", _source.Directory).Error,
+            StringComparison.Ordinal
+        );
+        Assert.Equal("mine", File.ReadAllText(ExportPath));
+        File.Delete(ExportPath);
 
-        _from.AddRow("registry", "HostRegistered", [1]);
-        Assert.Contains("registry #", Run("export", Export, "--data", _from.Directory).Error, StringComparison.Ordinal);
-        Assert.False(File.Exists(Export));
+        _source.AddRow("registry", "HostRegistered", [1]);
+        Assert.Contains(
+            "registry #",
+            Run("export", ExportPath, "--data", _source.Directory).Error,
+            StringComparison.Ordinal
+        );
+        Assert.False(File.Exists(ExportPath));
     }
 
-    private static (int Code, string Error) Run(params string[] words)
+    private static (int Code, string Error) Run(params string[] args)
     {
         var error = new StringWriter();
-        return (JournalCommand.Run(words, TextWriter.Null, error), error.ToString());
+        return (JournalCommand.Run(args, TextWriter.Null, error), error.ToString());
     }
 
     private static IEnumerable<string> Events(string path) =>

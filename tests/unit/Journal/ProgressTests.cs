@@ -3,7 +3,7 @@ using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using Xunit;
-using static IpvlanActors.Tests.Unit.Journal.JournalStory;
+using static IpvlanActors.Tests.Unit.Journal.SampleJournal;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
@@ -11,23 +11,23 @@ namespace IpvlanActors.Tests.Unit.Journal;
 public sealed class ProgressTests : IDisposable
 {
     private const int Endpoints = 400; // about three events each: enough for one intermediate report
-    private readonly JournalFile _file = new(Of(Endpoints));
-    private readonly List<JournalProgress> _told = [];
+    private readonly JournalFile _file = new(CreateEvents(Endpoints));
+    private readonly List<JournalProgress> _reports = [];
 
     public void Dispose() => _file.Dispose();
 
     [Fact]
     public void Reading_a_whole_journal_reports_progress()
     {
-        const int Many = 1100; // one host network event each, plus a few others
-        using var file = new JournalFile(Of(Many));
-        HostJournal.LoadView(file.Path, new Heard(_told.Add));
-        Assert.Equal([(0L, true), (1024L, true)], _told.Select(p => (p.Done, p.Total > Many)));
-        Assert.Matches(@"^replaying the journal: 1,024 of 1,1\d\d events \(9\d %\)$", _told[1].ToString());
+        const int EndpointCount = 1100; // one host network event each, plus a few others
+        using var file = new JournalFile(CreateEvents(EndpointCount));
+        HostJournal.LoadView(file.Path, new CallbackProgress(_reports.Add));
+        Assert.Equal([(0L, true), (1024L, true)], _reports.Select(p => (p.Done, p.Total > EndpointCount)));
+        Assert.Matches(@"^replaying the journal: 1,024 of 1,1\d\d events \(9\d %\)$", _reports[1].ToString());
 
-        _told.Clear();
-        JournalCheck.Run(_file.Path, new Heard(_told.Add));
-        Assert.Equal(["checking the file", "reading", "reading"], _told.Select(p => p.Step));
+        _reports.Clear();
+        JournalCheck.Run(_file.Path, new CallbackProgress(_reports.Add));
+        Assert.Equal(["checking the file", "reading", "reading"], _reports.Select(p => p.Step));
     }
 
     [Fact]
@@ -58,15 +58,15 @@ public sealed class ProgressTests : IDisposable
         using var output = new StringWriter();
         Assert.Equal(0, JournalCommand.Run(["ls", "--data", _file.Directory], output, TextWriter.Null, terminal));
         Assert.Empty(terminal.ToString());
-        using var nobody = new ProgressLine(null);
-        nobody.Report(new("reading"));
-        nobody.Show();
+        using var withoutTerminal = new ProgressLine(null);
+        withoutTerminal.Report(new("reading"));
+        withoutTerminal.Show();
     }
 
     [Fact]
     public void Long_replay_logs_progress_once_per_second()
     {
-        var (clock, log) = (new StoppedClock(), new Lines());
+        var (clock, log) = (new StoppedClock(), new CapturingLogAdapter());
         var replay = new ReplayLog(log, clock);
         for (var n = 0; n < 30; n++)
         {
@@ -76,13 +76,13 @@ public sealed class ProgressTests : IDisposable
 
         Assert.Equal(
             ["replaying the journal: 10 of 30 events (33 %)", "replaying the journal: 20 of 30 events (66 %)"],
-            log.Said
+            log.Messages
         );
     }
 
-    private sealed class Heard(Action<JournalProgress> hear) : IProgress<JournalProgress>
+    private sealed class CallbackProgress(Action<JournalProgress> callback) : IProgress<JournalProgress>
     {
-        public void Report(JournalProgress value) => hear(value);
+        public void Report(JournalProgress value) => callback(value);
     }
 
     private sealed class StoppedClock : TimeProvider
@@ -94,9 +94,9 @@ public sealed class ProgressTests : IDisposable
         public override long GetTimestamp() => Now.Ticks;
     }
 
-    private sealed class Lines() : LoggingAdapterBase(SemanticLogMessageFormatter.Instance)
+    private sealed class CapturingLogAdapter() : LoggingAdapterBase(SemanticLogMessageFormatter.Instance)
     {
-        public List<string> Said { get; } = [];
+        public List<string> Messages { get; } = [];
 
         public override bool IsDebugEnabled => true;
 
@@ -107,6 +107,6 @@ public sealed class ProgressTests : IDisposable
         public override bool IsErrorEnabled => true;
 
         protected override void NotifyLog(LogLevel logLevel, object message, Exception? cause = null) =>
-            Said.Add(message.ToString()!);
+            Messages.Add(message.ToString()!);
     }
 }

@@ -8,13 +8,13 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal;
 
 /// <summary>Verifies that a database file can be shared within a process but not between processes.</summary>
-public class SqliteDatabaseTests : SqliteFolder
+public class SqliteDatabaseTests : SqliteTestBase
 {
     [Fact]
     public async Task File_locked_by_another_process_is_refused_until_the_lock_is_released()
     {
         using var database = SqliteDatabase.Open(
-            await HeldElsewhere(async () =>
+            await RunWhileLocked(async () =>
             {
                 using var refused = SqliteDatabase.Open(Database);
                 var e = await Assert.ThrowsAsync<DatabaseInUseException>(refused.WhenReady);
@@ -98,7 +98,7 @@ public class SqliteDatabaseTests : SqliteFolder
     public async Task Two_actor_systems_write_one_file()
     {
         var systems = new[] { Start("host"), Start("mesh") };
-        var actors = systems.Select(s => s.ActorOf(Props.Create<NotingActor>(s.Name))).ToArray();
+        var actors = systems.Select(s => s.ActorOf(Props.Create<PersistingTestActor>(s.Name))).ToArray();
         for (var i = 0; i < 20; i++)
         {
             foreach (var actor in actors)
@@ -145,11 +145,11 @@ public class SqliteDatabaseTests : SqliteFolder
                 .WithFallback(SqlitePersistence.ConfigFor(Database))
         );
 
-    private async Task<string> HeldElsewhere(Func<Task> meanwhile)
+    private async Task<string> RunWhileLocked(Func<Task> action)
     {
         // An flock belongs to an open file, so it blocks this process just as it would block another.
         using (LockFile.Acquire(Database))
-            await meanwhile();
+            await action();
         await SqliteDatabase.WhenClosed(Database);
         return Database;
     }

@@ -10,7 +10,7 @@ namespace IpvlanActors.Tests.Unit.Journal;
 /// <summary>
 /// Tests reading and copying a journal without an actor system, whether or not the daemon is running.
 /// </summary>
-public class SqliteJournalFileTests : SqliteFolder
+public class SqliteJournalFileTests : SqliteTestBase
 {
     [Fact]
     public async Task All_rows_are_read_in_the_order_in_which_they_were_written()
@@ -53,7 +53,7 @@ public class SqliteJournalFileTests : SqliteFolder
     [Fact]
     public async Task Reading_a_closed_journal_does_not_modify_it()
     {
-        await Filled();
+        await CreateClosedJournal();
         var before = await File.ReadAllBytesAsync(Database);
 
         Assert.Equal([new("a", 1, 3, 3)], SqliteJournalFile.PersistenceIds(Database));
@@ -80,7 +80,7 @@ public class SqliteJournalFileTests : SqliteFolder
     [Fact]
     public async Task Journal_is_readable_when_auxiliary_files_cannot_be_created()
     {
-        await Filled();
+        await CreateClosedJournal();
         // Simulate an unwritable directory. Permissions would have no effect if the test runs as root.
         File.CreateSymbolicLink(Database + "-shm", "/nowhere/at/all");
 
@@ -112,7 +112,7 @@ public class SqliteJournalFileTests : SqliteFolder
     [Fact]
     public async Task Ordering_is_not_reused_after_the_newest_events_are_deleted()
     {
-        await Filled();
+        await CreateClosedJournal();
         using var database = SqliteDatabase.Open(Database);
         await Delete(database, "a", 3);
 
@@ -178,7 +178,7 @@ public class SqliteJournalFileTests : SqliteFolder
     [Fact]
     public async Task Each_backup_has_a_unique_backup_ID_and_the_original_has_none()
     {
-        await Filled();
+        await CreateClosedJournal();
         var (one, two) = (Path.Combine(Folder, "one.db"), Path.Combine(Folder, "two.db"));
         SqliteJournalFile.Backup(Database, one);
         SqliteJournalFile.Backup(one, two);
@@ -191,7 +191,7 @@ public class SqliteJournalFileTests : SqliteFolder
     [Fact]
     public async Task Backup_never_overwrites_a_file_or_leaves_a_partial_one()
     {
-        await Filled();
+        await CreateClosedJournal();
         var destination = Path.Combine(Folder, "backup.db");
         await File.WriteAllTextAsync(destination, "precious");
 
@@ -211,7 +211,7 @@ public class SqliteJournalFileTests : SqliteFolder
         );
     }
 
-    private async Task Filled()
+    private async Task CreateClosedJournal()
     {
         using (var database = SqliteDatabase.Open(Database))
             await Write(database, "a", 1, 3);

@@ -5,7 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal;
 
 /// <summary>Tests group commit and failure isolation in the single writer of a database file.</summary>
-public class SqliteWriterTests : SqliteFolder
+public class SqliteWriterTests : SqliteTestBase
 {
     [Fact]
     public async Task Queued_writes_share_one_commit()
@@ -14,8 +14,8 @@ public class SqliteWriterTests : SqliteFolder
         await database.WhenReady();
         var before = database.Counters;
 
-        var asked = await AtOnce(database, () => Enumerable.Range(0, 100).Select(i => Events($"id-{i}", 1, 2)));
-        await Task.WhenAll(asked);
+        var writes = await WriteAsGroup(database, () => Enumerable.Range(0, 100).Select(i => Events($"id-{i}", 1, 2)));
+        await Task.WhenAll(writes);
 
         // One commit for the blocking write, and one for the hundred queued writes.
         Assert.Equal(before.Commits + 2, database.Counters.Commits);
@@ -49,7 +49,9 @@ public class SqliteWriterTests : SqliteFolder
         await database.WhenReady();
         var before = database.Counters;
 
-        await Task.WhenAll(await AtOnce(database, () => Enumerable.Range(0, 100).Select(i => Events($"id-{i}", 1, 1))));
+        await Task.WhenAll(
+            await WriteAsGroup(database, () => Enumerable.Range(0, 100).Select(i => Events($"id-{i}", 1, 1)))
+        );
 
         Assert.Equal(before.Commits + 1 + 4, database.Counters.Commits);
     }
@@ -61,13 +63,13 @@ public class SqliteWriterTests : SqliteFolder
         await Write(database, "a", 1, 3);
         var before = database.Counters;
 
-        var asked = await AtOnce(database, () =>
+        var writes = await WriteAsGroup(database, () =>
             [Events("b", 1, 2), Events("a", 3, 5), Events("a", 2, 2), Events("c", 1, 2)]
         );
 
-        await Task.WhenAll(asked[0], asked[3]);
-        Assert.Equal(19, (await Assert.ThrowsAsync<SqliteException>(() => asked[1])).SqliteErrorCode);
-        Assert.Equal(19, (await Assert.ThrowsAsync<SqliteException>(() => asked[2])).SqliteErrorCode);
+        await Task.WhenAll(writes[0], writes[3]);
+        Assert.Equal(19, (await Assert.ThrowsAsync<SqliteException>(() => writes[1])).SqliteErrorCode);
+        Assert.Equal(19, (await Assert.ThrowsAsync<SqliteException>(() => writes[2])).SqliteErrorCode);
         Assert.Equal(before.Commits + 2, database.Counters.Commits);
         Assert.Equal(before.Failures + 2, database.Counters.Failures);
         Assert.Equal(
@@ -81,17 +83,17 @@ public class SqliteWriterTests : SqliteFolder
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 1);
-        await Room(database, pages: 30);
+        await SetMaxPages(database, pages: 30);
 
-        var asked = await AtOnce(database, () =>
+        var writes = await WriteAsGroup(database, () =>
             [Events("b", 1, 1), Events("large", 1, 3, size: 100_000), Events("c", 1, 1)]
         );
 
-        await Task.WhenAll(asked[0], asked[2]);
-        var full = await Assert.ThrowsAsync<SqliteException>(() => asked[1]);
+        await Task.WhenAll(writes[0], writes[2]);
+        var full = await Assert.ThrowsAsync<SqliteException>(() => writes[1]);
         Assert.Equal(13, full.SqliteErrorCode);
         Assert.Contains("full", full.Message, StringComparison.Ordinal);
-        await Room(database, pages: 10_000);
+        await SetMaxPages(database, pages: 10_000);
         await Write(database, "large", 1, 3, size: 100_000);
         Assert.Equal(["a", "b", "c", "large"], SqliteJournalFile.PersistenceIds(Database).Select(i => i.PersistenceId));
     }
@@ -100,16 +102,16 @@ public class SqliteWriterTests : SqliteFolder
     public async Task Write_cancelled_while_queued_is_skipped()
     {
         using var database = SqliteDatabase.Open(Database);
-        using var abandoned = new CancellationTokenSource();
+        using var cancellation = new CancellationTokenSource();
 
-        var asked = await AtOnce(database, () =>
+        var writes = await WriteAsGroup(database, () =>
         {
-            abandoned.Cancel();
-            return [Events("given-up", 1, 1, abandoned: abandoned.Token), Events("kept", 1, 1)];
+            cancellation.Cancel();
+            return [Events("given-up", 1, 1, cancellationToken: cancellation.Token), Events("kept", 1, 1)];
         });
 
-        await asked[1];
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => asked[0]);
+        await writes[1];
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => writes[0]);
         Assert.Equal(["kept"], SqliteJournalFile.PersistenceIds(Database).Select(i => i.PersistenceId));
     }
 
@@ -121,7 +123,7 @@ public class SqliteWriterTests : SqliteFolder
         Task<long>? waiting = null,
             free = null;
 
-        await AtOnce(
+        await WriteAsGroup(
             database,
             () => [Events("a", 1, 3)],
             () =>
@@ -140,10 +142,10 @@ public class SqliteWriterTests : SqliteFolder
     public async Task Writes_queued_before_closing_are_completed()
     {
         var database = SqliteDatabase.Open(Database);
-        var asked = Enumerable.Range(0, 50).Select(i => Write(database, $"id-{i}", 1, 1)).ToArray();
+        var writes = Enumerable.Range(0, 50).Select(i => Write(database, $"id-{i}", 1, 1)).ToArray();
         database.Dispose();
 
-        await Task.WhenAll(asked);
+        await Task.WhenAll(writes);
 
         Assert.Equal(50, SqliteJournalFile.MaxOrdering(Database));
     }
@@ -151,9 +153,9 @@ public class SqliteWriterTests : SqliteFolder
     [Theory]
     [InlineData(Synchronous.Full, 2L)]
     [InlineData(Synchronous.Normal, 1L)]
-    public async Task Writer_applies_the_configured_synchronous_mode(Synchronous asked, long expected)
+    public async Task Writer_applies_the_configured_synchronous_mode(Synchronous mode, long expected)
     {
-        using var database = SqliteDatabase.Open(Database, new() { Synchronous = asked });
+        using var database = SqliteDatabase.Open(Database, new() { Synchronous = mode });
         (object?, object?) found = default;
 
         await database.File.Write(
@@ -181,6 +183,6 @@ public class SqliteWriterTests : SqliteFolder
         await Write(database, "a", 1, 1);
     }
 
-    private static Task Room(SqliteDatabase database, int pages) =>
+    private static Task SetMaxPages(SqliteDatabase database, int pages) =>
         database.File.Write(new(null, 1, 0, c => c.Scalar($"PRAGMA max_page_count = {pages}"), CancellationToken.None));
 }

@@ -59,20 +59,20 @@ public class ConvergenceTests
         s => s.PeerRoutes.RemoveAt(0),
     ];
 
-    private static readonly string Forward = Run([.. Attach, .. Join, .. Undo], each: 1);
+    private static readonly string ExpectedState = Run([.. Attach, .. Join, .. Undo], batchSize: 1);
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(100)]
-    public void Final_state_is_independent_of_batch_size(int each) =>
-        Assert.Equal(Forward, Run([.. Attach, .. Join, .. Undo], each));
+    public void Final_state_is_independent_of_batch_size(int batchSize) =>
+        Assert.Equal(ExpectedState, Run([.. Attach, .. Join, .. Undo], batchSize));
 
     [Fact]
     public void Final_state_is_independent_of_step_order() =>
         Assert.Equal(
-            Forward,
+            ExpectedState,
             Run(
                 [
                     .. Attach.Reverse(),
@@ -88,21 +88,21 @@ public class ConvergenceTests
     [Fact]
     public void Final_state_is_unaffected_by_no_op_steps() =>
         Assert.Equal(
-            Forward,
+            ExpectedState,
             Run([.. Attach.Concat(Join).Concat(Undo).SelectMany(step => new[] { step, _ => { } })], 1)
         );
 
     [Fact]
     public void Final_state_is_unaffected_by_teardown_between_steps() =>
         Assert.Equal(
-            Forward,
-            Run([.. Attach.Concat(Join).Concat(Undo).SelectMany(step => new[] { step, Emptied })], 1)
+            ExpectedState,
+            Run([.. Attach.Concat(Join).Concat(Undo).SelectMany(step => new[] { step, TearDownAndRestoreView })], 1)
         );
 
     [Fact]
     public void Undoing_all_steps_restores_the_initial_state() =>
         Assert.Equal(
-            Nothing(),
+            GetInitialState(),
             Run(
                 [
                     .. Attach,
@@ -143,9 +143,9 @@ public class ConvergenceTests
     [InlineData(Errno.EINVAL)]
     public void Kernel_converges_after_any_single_fault(int errno)
     {
-        var whole = Faulty(-1, errno);
-        for (var n = 0; n < whole.Attempts; n++)
-            Assert.Equal((n, whole.Text), (n, Faulty(n, errno).Text));
+        var baseline = RunWithFault(-1, errno);
+        for (var n = 0; n < baseline.Attempts; n++)
+            Assert.Equal((n, baseline.Text), (n, RunWithFault(n, errno).Text));
     }
 
     [Fact]
@@ -168,7 +168,7 @@ public class ConvergenceTests
     [Fact]
     public void External_changes_are_repaired_and_foreign_objects_are_preserved()
     {
-        Action<KernelScene>[] disorder =
+        Action<KernelScene>[] externalChanges =
         [
             s => s.Kernel.SetLink("eth0", up: false),
             s => s.Kernel.SetLink("eth0", up: true),
@@ -187,27 +187,27 @@ public class ConvergenceTests
             s => s.Kernel.Apply(s.Delta().Ops),
         ];
         Action<KernelScene>[] all = [.. Attach, .. Join, .. Undo];
-        Gen.Int[0, disorder.Length - 1]
+        Gen.Int[0, externalChanges.Length - 1]
             .Array[1, 12]
             .Sample(
                 steps =>
                 {
-                    var scene = Scene(all);
+                    var scene = CreateScene(all);
                     foreach (var step in steps)
-                        disorder[step](scene);
+                        externalChanges[step](scene);
                     scene.Kernel.SetLink("eth0", up: true);
                     if (!scene.Observe().Addresses.Any(a => a.Address.ToString() == "2001:db8:1::1/64"))
                         scene.Kernel.AddAddress("eth0", "2001:db8:1::1/64");
                     scene.Reconcile();
                     Assert.Empty(scene.Delta().Ops);
-                    Assert.Equal(WithoutForeignRoute(Forward), WithoutForeignRoute(scene.Kernel.ToString()));
+                    Assert.Equal(WithoutForeignRoute(ExpectedState), WithoutForeignRoute(scene.Kernel.ToString()));
                 },
                 iter: 150,
                 threads: 1
             );
     }
 
-    private static void Emptied(KernelScene scene)
+    private static void TearDownAndRestoreView(KernelScene scene)
     {
         var (view, routes) = (scene.View, scene.PeerRoutes.ToArray());
         // Clear the view, but keep the endpoints in the Left stage so that their sandboxes are still scanned.
@@ -233,12 +233,12 @@ public class ConvergenceTests
         scene.PeerRoutes.AddRange(routes);
     }
 
-    private static string Run(Action<KernelScene>[] steps, int each)
+    private static string Run(Action<KernelScene>[] steps, int batchSize)
     {
         var scene = new KernelScene();
-        foreach (var stride in steps.Chunk(each))
+        foreach (var batch in steps.Chunk(batchSize))
         {
-            foreach (var step in stride)
+            foreach (var step in batch)
                 step(scene);
             scene.Reconcile();
         }
@@ -246,7 +246,7 @@ public class ConvergenceTests
         return scene.Kernel.ToString();
     }
 
-    private static KernelScene Scene(Action<KernelScene>[] steps)
+    private static KernelScene CreateScene(Action<KernelScene>[] steps)
     {
         var scene = new KernelScene();
         foreach (var step in steps)
@@ -258,7 +258,7 @@ public class ConvergenceTests
     /// <summary>
     /// Applies the setup steps as one batch and the undo steps as another. The nth operation fails once.
     /// </summary>
-    private static (string Text, int Attempts) Faulty(int n, int errno)
+    private static (string Text, int Attempts) RunWithFault(int n, int errno)
     {
         var scene = new KernelScene();
         if (n >= 0)
@@ -272,7 +272,7 @@ public class ConvergenceTests
         return (scene.Kernel.ToString(), scene.Kernel.Attempts);
     }
 
-    private static string Nothing()
+    private static string GetInitialState()
     {
         var scene = new KernelScene();
         foreach (var sandbox in new[] { "c5", "c6", "c7", "c8", "shared" })

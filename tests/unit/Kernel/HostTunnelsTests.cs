@@ -11,12 +11,12 @@ public sealed class HostTunnelsTests
     public void Tunnel_next_hop_collision_is_resolved_deterministically()
     {
         var (first, second) = ("2001:db8:60:995e:6496:4f48:d15c:6a07", "2001:db8:b4:be65:783f:c963:2e6a:4b45");
-        Assert.Equal([first], HostsOf(first, second));
-        Assert.Equal([first], HostsOf(second, first));
-        Assert.Equal([first, "2001:db8::1"], HostsOf("2001:db8::1", first));
+        Assert.Equal([first], GetTunnelHosts(first, second));
+        Assert.Equal([first], GetTunnelHosts(second, first));
+        Assert.Equal([first, "2001:db8::1"], GetTunnelHosts("2001:db8::1", first));
     }
 
-    private static IEnumerable<string> HostsOf(params string[] hosts) =>
+    private static IEnumerable<string> GetTunnelHosts(params string[] hosts) =>
         HostTunnels
             .Create(
                 new(Ip.Parse("2001:db8::5"), 4055),

@@ -46,15 +46,15 @@ internal sealed class KernelScene
             parent = link!;
         }
 
-        Tell(digit, new NetworkAttached(At(), Network(digit), spec, parent, Noon));
+        ApplyEvent(digit, new NetworkAttached(At(), Network(digit), spec, parent, Noon));
         if (parent.Made is ParentKind.Vlan or ParentKind.Dummy)
-            Tell(digit, new ParentLinkCreated(At(), parent));
-        Tell(digit, new BlockReceived(At(), P($"10.{digit}.0.0/26"), (long)++_epoch));
-        Tell(digit, new BlockReceived(At(), P($"2001:db8:{digit}000::/122"), (long)++_epoch));
+            ApplyEvent(digit, new ParentLinkCreated(At(), parent));
+        ApplyEvent(digit, new BlockReceived(At(), P($"10.{digit}.0.0/26"), (long)++_epoch));
+        ApplyEvent(digit, new BlockReceived(At(), P($"2001:db8:{digit}000::/122"), (long)++_epoch));
         return this;
     }
 
-    public void Detach(char digit) => Tell(digit, new NetworkDetached(At()));
+    public void Detach(char digit) => ApplyEvent(digit, new NetworkDetached(At()));
 
     /// <summary>Joins an endpoint to a network, by default in a new sandbox.</summary>
     /// <param name="parent">The name of an externally created parent link inside the sandbox.</param>
@@ -68,8 +68,8 @@ internal sealed class KernelScene
     {
         var id = PersistenceIds.Endpoint(Endpoint(endpoint));
         var path = $"/run/netns/{sandbox ?? $"c{endpoint}"}";
-        var inside = Kernel.ResolveSandbox(path).Sandbox ?? Kernel.AddSandbox(path);
-        if (parent is not null && Kernel.Observe([inside]).Sandboxes.Single().UnmanagedLinks.IsEmpty)
+        var resolvedSandbox = Kernel.ResolveSandbox(path).Sandbox ?? Kernel.AddSandbox(path);
+        if (parent is not null && Kernel.Observe([resolvedSandbox]).Sandboxes.Single().UnmanagedLinks.IsEmpty)
             Kernel.AddSandboxLink(path, parent);
         ImmutableArray<InterfaceAddress> addresses = [InterfaceAddress.Parse($"10.{network}.0.{(int)endpoint}/16")];
         if (ipv6)
@@ -80,7 +80,7 @@ internal sealed class KernelScene
             )
             .Apply(
                 id,
-                new EndpointJoined(At(), inside, Link($"eth{network}"))
+                new EndpointJoined(At(), resolvedSandbox, Link($"eth{network}"))
                 {
                     Parent = parent is null ? null : Link(parent),
                 }
@@ -95,9 +95,9 @@ internal sealed class KernelScene
 
     /// <summary>Observes the kernel and applies the delta until it is empty, as the reconciler does.</summary>
     /// <returns>The number of rounds that applied operations.</returns>
-    public int Reconcile(int atMost = 6)
+    public int Reconcile(int maxRounds = 6)
     {
-        for (var round = 0; round < atMost; round++)
+        for (var round = 0; round < maxRounds; round++)
         {
             var delta = Delta();
             if (delta.Ops.IsEmpty)
@@ -106,15 +106,15 @@ internal sealed class KernelScene
         }
 
         Assert.Empty(Delta().Ops);
-        return atMost;
+        return maxRounds;
     }
 
     public ObservedKernel Observe() =>
         Kernel.Observe([.. View.Endpoints.Values.Select(e => e.Sandbox).OfType<Sandbox>().Distinct()]);
 
     /// <summary>Returns the pending operations as iproute2 commands.</summary>
-    public string[] Words() => [.. Delta().Ops.Select(o => KernelText.Format(o))];
+    public string[] GetPendingCommands() => [.. Delta().Ops.Select(o => KernelText.Format(o))];
 
-    private void Tell(char network, HostNetworkEvent e) =>
+    private void ApplyEvent(char network, HostNetworkEvent e) =>
         View = View.Apply(PersistenceIds.HostNetwork(HostA, Network(network)), e);
 }

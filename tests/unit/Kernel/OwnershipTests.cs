@@ -43,9 +43,9 @@ public class OwnershipTests
     [InlineData("mine", false, false)]
     [InlineData("", false, false)]
     [InlineData(null, false, false)]
-    public void Owned_aliases_and_slave_aliases_are_recognized(string? alias, bool ours, bool slave)
+    public void Owned_aliases_and_slave_aliases_are_recognized(string? alias, bool isOwned, bool slave)
     {
-        Assert.Equal(ours, Ownership.IsOurAlias(alias));
+        Assert.Equal(isOwned, Ownership.IsOurAlias(alias));
         Assert.Equal(slave, Ownership.IsSlaveAlias(alias, out var network, out var endpoint));
         Assert.Equal(slave ? (Network('1'), Endpoint('2')) : default, (network, endpoint));
     }
@@ -116,8 +116,8 @@ public class OwnershipTests
     [InlineData("0.0.0.0/0", "10.1.0.1", "eth0", "default via 10.1.0.1 dev eth0 proto 3")]
     [InlineData("::/0", "fe80::1", "eth0", "default via fe80::1 dev eth0 proto 3 metric 1024")]
     [InlineData("10.1.0.0/26", "fe80::1", "eth0", "10.1.0.0/26 via inet6 fe80::1 dev eth0 proto 3")]
-    public void Routes_use_iproute2_notation(string destination, string? via, string device, string words) =>
-        Assert.Equal(words, Route.InContainer(P(destination), via is null ? null : I(via), Link(device)).ToString());
+    public void Routes_use_iproute2_notation(string destination, string? via, string device, string expected) =>
+        Assert.Equal(expected, Route.InContainer(P(destination), via is null ? null : I(via), Link(device)).ToString());
 
     [Fact]
     public void Unreachable_routes_cover_the_pools_and_local_blocks_of_routed_networks()

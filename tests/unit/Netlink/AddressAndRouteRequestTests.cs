@@ -20,9 +20,9 @@ public class AddressAndRouteRequestTests
     )]
     public void Address_request_matches_the_bytes_that_Docker_sends(string address, string body)
     {
-        var ours = Hex.Of((ref w, s) => AddressMessages.Add(ref w, s, 5, InterfaceAddress.Parse(address)));
-        Assert.Equal(body, ours[32..]);
-        Assert.Equal("14000106", ours[8..16]);
+        var actual = Hex.Encode((ref w, s) => AddressMessages.Add(ref w, s, 5, InterfaceAddress.Parse(address)));
+        Assert.Equal(body, actual[32..]);
+        Assert.Equal("14000106", actual[8..16]);
     }
 
     [Theory]
@@ -31,7 +31,7 @@ public class AddressAndRouteRequestTests
     public void Prefixes_of_length_31_and_32_have_no_broadcast_address(string address, string body) =>
         Assert.Equal(
             Hex.Golden(body),
-            Hex.Of((ref w, s) => AddressMessages.Add(ref w, s, 5, InterfaceAddress.Parse(address)))[32..]
+            Hex.Encode((ref w, s) => AddressMessages.Add(ref w, s, 5, InterfaceAddress.Parse(address)))[32..]
         );
 
     [Fact]
@@ -61,7 +61,7 @@ public class AddressAndRouteRequestTests
                 0800 0600 75100000                     # PRIORITY 4213
                 """
             ),
-            Hex.Of((ref w, s) => RouteMessages.Add(ref w, s, Peer("10.2.0.0/26", "10.0.0.2"), 5))
+            Hex.Encode((ref w, s) => RouteMessages.Add(ref w, s, Peer("10.2.0.0/26", "10.0.0.2"), 5))
         );
 
     [Fact]
@@ -108,7 +108,7 @@ public class AddressAndRouteRequestTests
                 0800 0600 75100000
                 """
             ),
-            Hex.Of((ref w, s) => RouteMessages.Delete(ref w, s, Peer("10.2.0.0/26", "10.0.0.2")))
+            Hex.Encode((ref w, s) => RouteMessages.Delete(ref w, s, Peer("10.2.0.0/26", "10.0.0.2")))
         );
 
     [Fact]
@@ -116,15 +116,15 @@ public class AddressAndRouteRequestTests
     {
         Assert.Equal(
             Hex.Golden("1c000000 1a00 0103 07000000 00000000 \n 0a000000fed5000000000000"),
-            Hex.Of((ref w, s) => RouteMessages.Dump(ref w, s, IpFamily.V6, (213, 0, AnyTable: false)))
+            Hex.Encode((ref w, s) => RouteMessages.Dump(ref w, s, IpFamily.V6, (213, 0, AnyTable: false)))
         );
         Assert.Equal(
             Hex.Golden("24000000 1a00 0103 07000000 00000000 \n 02000000fe00000000000000 \n 0800 0400 05000000"),
-            Hex.Of((ref w, s) => RouteMessages.Dump(ref w, s, IpFamily.V4, (0, 5, AnyTable: false)))
+            Hex.Encode((ref w, s) => RouteMessages.Dump(ref w, s, IpFamily.V4, (0, 5, AnyTable: false)))
         );
         Assert.Equal(
             Hex.Golden("18000000 1600 0103 07000000 00000000 \n 0000000005000000"),
-            Hex.Of((ref w, s) => AddressMessages.Dump(ref w, s, 5))
+            Hex.Encode((ref w, s) => AddressMessages.Dump(ref w, s, 5))
         );
     }
 
@@ -138,7 +138,7 @@ public class AddressAndRouteRequestTests
                 0800 0100 0a000002                     # DST
                 """
             ),
-            Hex.Of((ref w, s) => NeighbourMessages.Get(ref w, s, 5, Ip.Parse("10.0.0.2")))
+            Hex.Encode((ref w, s) => NeighbourMessages.Get(ref w, s, 5, Ip.Parse("10.0.0.2")))
         );
 
     /// <summary>
@@ -155,11 +155,11 @@ public class AddressAndRouteRequestTests
                 1400 0100 fe800000000000000000000000000002
                 """
             ),
-            Hex.Of((ref w, s) => NeighbourMessages.Verify(ref w, s, 5, Ip.Parse("fe80::2")))
+            Hex.Encode((ref w, s) => NeighbourMessages.Verify(ref w, s, 5, Ip.Parse("fe80::2")))
         );
 
     private static string Body(Route route, int index) =>
-        Hex.Of((ref w, s) => RouteMessages.Add(ref w, s, route, index))[32..];
+        Hex.Encode((ref w, s) => RouteMessages.Add(ref w, s, route, index))[32..];
 
     private static Route Peer(string prefix, string hop) =>
         Route.ToPeer(Prefix.Parse(prefix, CultureInfo.InvariantCulture), Ip.Parse(hop), Eth0);

@@ -6,7 +6,7 @@ namespace IpvlanActors.Tests.Unit.Netlink;
 /// <summary>Helpers for golden bytes in hex, with one attribute per line. <c>#</c> starts a comment.</summary>
 internal static class Hex
 {
-    public static string Of(Request request)
+    public static string Encode(Request request)
     {
         var buffer = new byte[4096];
         var writer = new NetlinkWriter(buffer);

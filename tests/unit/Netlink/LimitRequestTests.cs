@@ -28,7 +28,7 @@ public class LimitRequestTests
                 0800 0600 d0121300                              #   BURST 1,250,000 bytes
                 """
             ),
-            Hex.Of((ref w, s) => TbfMessages.Replace(ref w, s, 5, Limit))
+            Hex.Encode((ref w, s) => TbfMessages.Replace(ref w, s, 5, Limit))
         );
 
     [Fact]
@@ -51,7 +51,7 @@ public class LimitRequestTests
                 0800 0500 ffffffff                              #         RESULT: continue
                 """
             ),
-            Hex.Of((ref w, s) => PoliceMessages.Add(ref w, s, 5, Limit))
+            Hex.Encode((ref w, s) => PoliceMessages.Add(ref w, s, 5, Limit))
         );
 
     /// <summary>The request stands in for the reply, because the kernel returns the attributes it received.</summary>
@@ -74,7 +74,7 @@ public class LimitRequestTests
 
     private static T? Read<T>(Request request, Parse<T> parse)
     {
-        var reader = new NetlinkReader(Convert.FromHexString(Hex.Of(request)));
+        var reader = new NetlinkReader(Convert.FromHexString(Hex.Encode(request)));
         Assert.True(reader.Next(out var message));
         Assert.True(parse(message, out var item));
         return item;

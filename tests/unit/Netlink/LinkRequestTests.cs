@@ -23,7 +23,7 @@ public class LinkRequestTests
                 0900 0100 64756d6d79 000000            #   KIND dummy, without a zero byte
                 """
             ),
-            Hex.Of((ref w, s) => LinkRequests.CreateDummy(ref w, s, 1 << 30, LinkName.Parse("di-d35d01039931")))
+            Hex.Encode((ref w, s) => LinkRequests.CreateDummy(ref w, s, 1 << 30, LinkName.Parse("di-d35d01039931")))
         );
 
     [Fact]
@@ -43,7 +43,7 @@ public class LinkRequestTests
                 0600 0100 0a000000           #     ID 10
                 """
             ),
-            Hex.Of((ref w, s) => LinkRequests.CreateVlan(ref w, s, 1 << 30, 3, (LinkName.Parse("eth0.10"), id)))
+            Hex.Encode((ref w, s) => LinkRequests.CreateVlan(ref w, s, 1 << 30, 3, (LinkName.Parse("eth0.10"), id)))
         );
     }
 
@@ -72,7 +72,7 @@ public class LinkRequestTests
                 0600 0200 {flagHex} 0000                     #     FLAGS
                 """
             ),
-            Hex.Of((ref w, s) => LinkRequests.CreateSlave(ref w, s, 4, 29, Slave(mode, flag)))
+            Hex.Encode((ref w, s) => LinkRequests.CreateSlave(ref w, s, 4, 29, Slave(mode, flag)))
         );
 
     [Fact]
@@ -88,7 +88,7 @@ public class LinkRequestTests
                 0800 1400 613a6200                     # alias a:b
                 """
             ),
-            Hex.Of((ref w, s) => LinkRequests.Change(ref w, s, 5, new LinkChange(Eth0, "a:b", 1400, 42, true)))
+            Hex.Encode((ref w, s) => LinkRequests.Change(ref w, s, 5, new LinkChange(Eth0, "a:b", 1400, 42, true)))
         );
 
     [Fact]
@@ -104,7 +104,7 @@ public class LinkRequestTests
                 0800 1600 01000000                     #       ARP_NOTIFY 1
                 """
             ),
-            Hex.Of((ref w, s) => LinkRequests.Change(ref w, s, 5, new LinkChange(ArpNotify: true)))
+            Hex.Encode((ref w, s) => LinkRequests.Change(ref w, s, 5, new LinkChange(ArpNotify: true)))
         );
 
     [Fact]
@@ -117,7 +117,7 @@ public class LinkRequestTests
                 0900 0300 6574683000 000000
                 """
             ),
-            Hex.Of((ref w, s) => LinkRequests.SetUp(ref w, s, Eth0))
+            Hex.Encode((ref w, s) => LinkRequests.SetUp(ref w, s, Eth0))
         );
 
     [Fact]
@@ -125,13 +125,13 @@ public class LinkRequestTests
     {
         Assert.Equal(
             Hex.Golden("20000000 1100 0100 07000000 00000000 \n 00 00 0000 05000000 00000000 00000000"),
-            Hex.Of((ref w, s) => LinkRequests.Delete(ref w, s, 5))
+            Hex.Encode((ref w, s) => LinkRequests.Delete(ref w, s, 5))
         );
         Assert.Equal(
             Hex.Golden(
                 "28000000 1100 0100 07000000 00000000 \n 00 00 0000 00000000 00000000 00000000 \n 0800 1b00 2a000000"
             ),
-            Hex.Of((ref w, s) => LinkRequests.DeleteGroup(ref w, s, 42))
+            Hex.Encode((ref w, s) => LinkRequests.DeleteGroup(ref w, s, 42))
         );
     }
 
@@ -147,13 +147,13 @@ public class LinkRequestTests
                 0900 0300 6574683000 000000
                 """
             ),
-            Hex.Of((ref w, s) => LinkRequests.Get(ref w, s, Eth0))
+            Hex.Encode((ref w, s) => LinkRequests.Get(ref w, s, Eth0))
         );
         Assert.Equal(
             Hex.Golden(
                 "28000000 1200 0103 07000000 00000000 \n 00 00 0000 00000000 00000000 00000000 \n 0800 1d00 08000000"
             ),
-            Hex.Of(LinkRequests.Dump)
+            Hex.Encode(LinkRequests.Dump)
         );
     }
 
@@ -178,20 +178,24 @@ public class LinkRequestTests
     public void Link_attributes_match_those_that_Docker_sends(string kind, string docker)
     {
         Assert.True(VlanId.TryCreate(10, out var id));
-        var ours = kind switch
+        var actual = kind switch
         {
-            "vlan" => Hex.Of((ref w, s) => LinkRequests.CreateVlan(ref w, s, 0, 3, (LinkName.Parse("eth0.10"), id))),
-            "dummy" => Hex.Of((ref w, s) => LinkRequests.CreateDummy(ref w, s, 0, LinkName.Parse("di-d35d01039931"))),
-            _ => Hex.Of(
+            "vlan" => Hex.Encode(
+                (ref w, s) => LinkRequests.CreateVlan(ref w, s, 0, 3, (LinkName.Parse("eth0.10"), id))
+            ),
+            "dummy" => Hex.Encode(
+                (ref w, s) => LinkRequests.CreateDummy(ref w, s, 0, LinkName.Parse("di-d35d01039931"))
+            ),
+            _ => Hex.Encode(
                 (ref w, s) => LinkRequests.CreateSlave(ref w, s, 4, 29, Slave(IpvlanMode.L3, IpvlanFlag.Bridge))
             ),
         };
-        string[] apart = kind == "ipvlan" ? ["3=", "13=", "28="] : ["13="];
-        Assert.Equal(Attributes(docker, 16, apart), Attributes(ours, 32, apart));
+        string[] ignored = kind == "ipvlan" ? ["3=", "13=", "28="] : ["13="];
+        Assert.Equal(Attributes(docker, 16, ignored), Attributes(actual, 32, ignored));
     }
 
     /// <summary>Returns the attributes as sorted <c>type=hex</c> strings, ignoring NLA_F_NESTED.</summary>
-    private static string[] Attributes(string hex, int header, string[] apart)
+    private static string[] Attributes(string hex, int header, string[] ignored)
     {
         var found = new List<string>();
         var reader = new IpvlanActors.Netlink.Wire.AttributeReader(Convert.FromHexString(hex).AsSpan(header));
@@ -204,7 +208,7 @@ public class LinkRequestTests
         return
         [
             .. found
-                .Where(f => !apart.Any(a => f.StartsWith(a, StringComparison.Ordinal)))
+                .Where(f => !ignored.Any(a => f.StartsWith(a, StringComparison.Ordinal)))
                 .Order(StringComparer.Ordinal),
         ];
     }

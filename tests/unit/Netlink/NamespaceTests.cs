@@ -8,13 +8,13 @@ namespace IpvlanActors.Tests.Unit.Netlink;
 public class NamespaceTests
 {
     /// <summary>This PID exceeds PID_MAX_LIMIT, so the process cannot exist.</summary>
-    private const string Ended = "/proc/99999999/ns/net";
+    private const string ExitedProcessPath = "/proc/99999999/ns/net";
 
     [Fact]
     public void Namespace_is_found_through_another_process_after_the_original_process_exits()
     {
         using var own = NetworkNamespace.OpenCurrent();
-        var sandbox = own.Identity with { Path = Ended };
+        var sandbox = own.Identity with { Path = ExitedProcessPath };
 
         Assert.Equal(
             FaultClass.NotFound,
@@ -29,7 +29,7 @@ public class NamespaceTests
     [Fact]
     public void Namespace_without_processes_is_not_found()
     {
-        var sandbox = new Sandbox(Ended, 1, NetworkNamespace.BootId);
+        var sandbox = new Sandbox(ExitedProcessPath, 1, NetworkNamespace.BootId);
         Assert.Equal(
             FaultClass.NotFound,
             Assert.Throws<NetlinkException>(() => NetworkNamespace.Find(sandbox, "look")).Fault.Class

@@ -40,7 +40,7 @@ public class ReaderTests
         0800 0400 01000000                           # OIF: lo
         """;
 
-    private const string Refusal = """
+    private const string ErrorMessage = """
         4c000000 0200 0003 07000000 00000000         # ERROR, CAPPED|ACK_TLVS
         efffffff 30000000 1000 0506 07000000 00000000
         2700 0100 38303231713a20564c414e2064657669636520616c7265616479206578697374732e00 00
@@ -55,13 +55,13 @@ public class ReaderTests
         """;
 
     private static readonly Gen<string> Golden = Gen.Int[0, 3]
-        .Select(i => new[] { Slave, Blackhole6, Refusal, Neighbour }[i]);
+        .Select(i => new[] { Slave, Blackhole6, ErrorMessage, Neighbour }[i]);
     private static readonly Gen<ushort> Types = Gen.Int[0, 5].Select(i => new ushort[] { 2, 3, 16, 20, 24, 28 }[i]);
 
     [Fact]
     public void Parses_an_ipvlan_link()
     {
-        var link = One<LinkReply>(Slave, LinkReplies.TryParse).Link;
+        var link = ParseSingle<LinkReply>(Slave, LinkReplies.TryParse).Link;
         Assert.Equal(
             (5, "eth0", "ipvlan", "ipvland", 4, 1400),
             (link.Index, link.Name.Value, link.Kind, link.Alias, link.ParentIndex, link.Mtu)
@@ -73,14 +73,14 @@ public class ReaderTests
     [Fact]
     public void IPv6_blackhole_route_has_no_device()
     {
-        var route = One<RouteReply>(Blackhole6, RouteMessages.TryParse).ToRoute(null);
+        var route = ParseSingle<RouteReply>(Blackhole6, RouteMessages.TryParse).ToRoute(null);
         Assert.Equal("blackhole 2001:db8:1::/64 proto 213 metric 4214", route.ToString());
     }
 
     [Fact]
     public void Parses_a_failed_neighbour()
     {
-        var neighbour = One<NeighbourReply>(Neighbour, NeighbourMessages.TryParse);
+        var neighbour = ParseSingle<NeighbourReply>(Neighbour, NeighbourMessages.TryParse);
         Assert.Equal(new NeighbourReply(5, Ip.Parse("10.0.0.2"), Neigh.NUD_FAILED), neighbour);
         Assert.Equal(NeighbourState.Failed, neighbour.State);
     }
@@ -102,22 +102,22 @@ public class ReaderTests
     public void Routes_and_addresses_round_trip()
     {
         var peer = Route.ToPeer(Prefix.Parse("10.2.0.0/26"), Ip.Parse("fe80::2"), LinkName.Parse("eth0"));
-        var bytes = Convert.FromHexString(Hex.Of((ref w, s) => RouteMessages.Add(ref w, s, peer, 5)));
-        Assert.Equal(peer, One<RouteReply>(bytes, RouteMessages.TryParse).ToRoute(peer.Device));
+        var bytes = Convert.FromHexString(Hex.Encode((ref w, s) => RouteMessages.Add(ref w, s, peer, 5)));
+        Assert.Equal(peer, ParseSingle<RouteReply>(bytes, RouteMessages.TryParse).ToRoute(peer.Device));
         var address = InterfaceAddress.Parse("10.1.0.2/16");
-        bytes = Convert.FromHexString(Hex.Of((ref w, s) => AddressMessages.Add(ref w, s, 5, address)));
-        Assert.Equal(new ObservedAddress(5, address), One<ObservedAddress>(bytes, AddressMessages.TryParse));
+        bytes = Convert.FromHexString(Hex.Encode((ref w, s) => AddressMessages.Add(ref w, s, 5, address)));
+        Assert.Equal(new ObservedAddress(5, address), ParseSingle<ObservedAddress>(bytes, AddressMessages.TryParse));
         bytes[18] |= IfAddr.IFA_F_TENTATIVE;
         Assert.Equal(
             new ObservedAddress(5, address) { Tentative = true },
-            One<ObservedAddress>(bytes, AddressMessages.TryParse)
+            ParseSingle<ObservedAddress>(bytes, AddressMessages.TryParse)
         );
     }
 
     [Fact]
     public void Error_reply_yields_the_errno_and_the_kernel_message()
     {
-        var reader = new NetlinkReader(Hex.Bytes(Refusal));
+        var reader = new NetlinkReader(Hex.Bytes(ErrorMessage));
         Assert.True(reader.Next(out var message));
         Assert.True(message.TryReadError(out var errno, out var text));
         Assert.Equal((Errno.EEXIST, "8021q: VLAN device already exists."), (errno, text));
@@ -153,17 +153,18 @@ public class ReaderTests
     public void Truncated_messages_do_not_throw()
     {
         foreach (
-            var whole in (byte[][])[Hex.Bytes(Slave), Hex.Bytes(Blackhole6), Hex.Bytes(Refusal), Hex.Bytes(Neighbour)]
+            var whole in (byte[][])
+                [Hex.Bytes(Slave), Hex.Bytes(Blackhole6), Hex.Bytes(ErrorMessage), Hex.Bytes(Neighbour)]
         )
         {
             for (var length = 0; length < whole.Length; length++)
             {
                 // Use an exact-size buffer so that an overread throws. Then repeat with the header length set to match.
-                var cut = whole[..length];
-                ReadAll(cut);
+                var truncated = whole[..length];
+                ReadAll(truncated);
                 if (length >= 16)
-                    BitConverter.TryWriteBytes(cut, length);
-                ReadAll(cut);
+                    BitConverter.TryWriteBytes(truncated, length);
+                ReadAll(truncated);
             }
         }
     }
@@ -223,9 +224,9 @@ public class ReaderTests
         down[16 + 8] ^= 1; // IFF_UP
         Assert.Equal(KernelChanges.Links, reader.Read(down));
         Assert.Equal(KernelChanges.Links, reader.Read(Hex.Bytes(Slave)));
-        var gone = Hex.Bytes(Slave);
-        gone[4] = (byte)Rtnetlink.RTM_DELLINK;
-        Assert.Equal(KernelChanges.Links, reader.Read(gone));
+        var deleted = Hex.Bytes(Slave);
+        deleted[4] = (byte)Rtnetlink.RTM_DELLINK;
+        Assert.Equal(KernelChanges.Links, reader.Read(deleted));
         Assert.Equal(KernelChanges.Links, reader.Read(Hex.Bytes(Slave)));
         Assert.Equal(KernelChanges.All, reader.OnOverrun());
         Assert.Equal(KernelChanges.Links, reader.Read(Hex.Bytes(Slave)));
@@ -241,7 +242,7 @@ public class ReaderTests
         );
         Assert.Equal(
             "< ERROR flags 300 seq 7 errno 17 8021q: VLAN device already exists.\n",
-            NetlinkText.Describe("<", Hex.Bytes(Refusal))
+            NetlinkText.Describe("<", Hex.Bytes(ErrorMessage))
         );
     }
 
@@ -264,9 +265,9 @@ public class ReaderTests
         NetlinkText.Describe("<", bytes);
     }
 
-    private static T One<T>(string hex, Parse<T> parse) => One(Hex.Bytes(hex), parse);
+    private static T ParseSingle<T>(string hex, Parse<T> parse) => ParseSingle(Hex.Bytes(hex), parse);
 
-    private static T One<T>(byte[] bytes, Parse<T> parse)
+    private static T ParseSingle<T>(byte[] bytes, Parse<T> parse)
     {
         var reader = new NetlinkReader(bytes);
         Assert.True(reader.Next(out var message));

@@ -56,7 +56,7 @@ public class UapiTests
         typeof(tc_tunnel_key),
     ];
 
-    private static readonly Type[] Numbers =
+    private static readonly Type[] ConstantTypes =
     [
         typeof(Nl),
         typeof(Rtnetlink),
@@ -93,7 +93,7 @@ public class UapiTests
     public void Constants_match_the_kernel_headers()
     {
         var program = new StringBuilder(Headers);
-        foreach (var field in Numbers.SelectMany(t => t.GetFields(BindingFlags.Public | BindingFlags.Static)))
+        foreach (var field in ConstantTypes.SelectMany(t => t.GetFields(BindingFlags.Public | BindingFlags.Static)))
         {
             program.AppendLine(
                 $"_Static_assert(({CType(field.FieldType)})({field.Name}) == {field.GetRawConstantValue()}, "

@@ -13,36 +13,36 @@ namespace IpvlanActors.Tests.Unit.Netlink;
 /// </summary>
 public class VanishingLinkTests
 {
-    private static readonly TimeSpan Long = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(2);
     private static readonly NetworkId Network = NetworkId.Parse(new string('a', 32));
 
     [Fact]
     public void Namespace_is_not_reported_as_gone_when_links_are_deleted_during_a_scan()
     {
-        var looks = InNewNamespace(() =>
+        var scans = InNewNamespace(() =>
         {
             using var kernel = new LinuxKernel();
             using var other = new LinuxKernel(asMacvlan: true);
-            var here = kernel
+            var sandbox = kernel
                 .ResolveSandbox($"/proc/{new DirectoryInfo("/proc/thread-self").LinkTarget}/ns/net")
                 .Sandbox!;
-            using var end = new CancellationTokenSource(Long);
-            var changes = new Thread(() => ComeAndGo(other, here, end.Token));
+            using var cancellation = new CancellationTokenSource(Duration);
+            var changes = new Thread(() => ChurnLinks(other, sandbox, cancellation.Token));
             changes.Start();
-            var seen = new List<ObservedSandbox>();
-            while (!end.IsCancellationRequested)
-                seen.Add(kernel.ObserveSandbox(here));
+            var observations = new List<ObservedSandbox>();
+            while (!cancellation.IsCancellationRequested)
+                observations.Add(kernel.ObserveSandbox(sandbox));
             changes.Join();
-            return seen;
+            return observations;
         });
 
-        if (looks is null)
+        if (scans is null)
             return;
-        Assert.True(looks.Exists(l => !l.Slaves.IsEmpty), "no scan observed an ipvlan link");
-        Assert.DoesNotContain(looks, l => !l.Exists);
+        Assert.True(scans.Exists(l => !l.Slaves.IsEmpty), "no scan observed an ipvlan link");
+        Assert.DoesNotContain(scans, l => !l.Exists);
     }
 
-    private static void ComeAndGo(LinuxKernel kernel, Sandbox here, CancellationToken end)
+    private static void ChurnLinks(LinuxKernel kernel, Sandbox sandbox, CancellationToken cancellation)
     {
         List<Slave> slaves =
         [
@@ -51,7 +51,7 @@ public class VanishingLinkTests
                 .Select(n => new Slave(
                     Network,
                     EndpointId.Parse(new string((char)('0' + n), 32)),
-                    here,
+                    sandbox,
                     LinkName.Parse($"gone{n}"),
                     LinkName.Parse("veth0"),
                     IpvlanMode.L2,
@@ -61,11 +61,11 @@ public class VanishingLinkTests
                     []
                 )),
         ];
-        while (!end.IsCancellationRequested)
+        while (!cancellation.IsCancellationRequested)
         {
             kernel.Apply([.. slaves.Select(s => new PlugSlave(s))]);
             foreach (var slave in slaves)
-                kernel.Apply([new UnplugSlave(slave.Network, slave.Endpoint, here)]);
+                kernel.Apply([new UnplugSlave(slave.Network, slave.Endpoint, sandbox)]);
         }
     }
 
@@ -82,7 +82,7 @@ public class VanishingLinkTests
         {
             try
             {
-                result = unshare(CLONE_NEWNET) == 0 && HasParent() ? work() : null;
+                result = unshare(CLONE_NEWNET) == 0 && TryCreateParent() ? work() : null;
             }
             catch (Exception e)
             {
@@ -95,13 +95,13 @@ public class VanishingLinkTests
     }
 
     /// <summary>Creates the parent link. The child process inherits the calling thread's namespace.</summary>
-    private static bool HasParent()
+    private static bool TryCreateParent()
     {
         const string Tool = "/usr/sbin/ip";
         if (!File.Exists(Tool))
             return false;
-        using var made = Process.Start(Tool, "link add veth0 type veth peer name veth1");
-        made.WaitForExit();
-        return made.ExitCode == 0;
+        using var process = Process.Start(Tool, "link add veth0 type veth peer name veth1");
+        process.WaitForExit();
+        return process.ExitCode == 0;
     }
 }

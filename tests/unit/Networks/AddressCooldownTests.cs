@@ -11,7 +11,7 @@ public class AddressCooldownTests
     [Fact]
     public void Released_address_is_reused_only_after_its_cooldown()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
+        var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithFirstBlocks();
         scene.Allocate('1');
         scene.Now = 10;
         scene.Release('1');
@@ -25,7 +25,7 @@ public class AddressCooldownTests
     [Fact]
     public void Address_in_cooldown_can_be_requested_explicitly()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
+        var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithFirstBlocks();
         scene.Allocate('1');
         scene.Release('1');
         Assert.Equal(["10.1.0.2/24"], scene.Allocate('2', "10.1.0.2"));
@@ -34,7 +34,7 @@ public class AddressCooldownTests
     [Fact]
     public void Earliest_released_address_is_reused_when_no_other_is_free()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/29", "block_size=29")).WithAllBlocks();
+        var scene = new HostNetworkScene(Spec("10.1.0.0/29", "block_size=29")).WithFirstBlocks();
         foreach (var endpoint in "12345")
             scene.Allocate(endpoint);
         foreach (var endpoint in "42")
@@ -58,12 +58,12 @@ public class AddressCooldownTests
     [Fact]
     public void New_block_is_preferred_to_an_address_in_cooldown()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/24", "block_size=30")).With("10.1.0.0/30");
+        var scene = new HostNetworkScene(Spec("10.1.0.0/24", "block_size=30")).WithBlocks("10.1.0.0/30");
         scene.Allocate('1');
         scene.Allocate('2');
         scene.Release('1');
-        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), null), scene.Need('3'));
-        scene.With("10.1.0.4/30");
+        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), null), scene.FindBlockToClaim('3'));
+        scene.WithBlocks("10.1.0.4/30");
         Assert.Equal(["10.1.0.4/24"], scene.Allocate('3'));
     }
 }

@@ -11,7 +11,7 @@ public class AllocationTests
     [Fact]
     public void Lowest_free_address_other_than_the_gateway_is_allocated()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64", "parent=eth0")).WithAllBlocks();
+        var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64", "parent=eth0")).WithFirstBlocks();
         Assert.Equal(["10.1.0.2/24", "2001:db8::2/64"], scene.Allocate('1'));
         Assert.Equal(["10.1.0.3/24", "2001:db8::3/64"], scene.Allocate('2'));
     }
@@ -19,22 +19,22 @@ public class AllocationTests
     [Fact]
     public void Events_record_the_address_endpoint_and_allocation_kind()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64")).WithAllBlocks();
+        var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64")).WithFirstBlocks();
         Assert.Equal(
             [
                 new AddressAllocated(At(), I("10.1.0.9"), Endpoint('1'), "web-1", AddressKind.Explicit),
                 new AddressAllocated(At(), I("2001:db8::2"), Endpoint('1'), "web-1", AddressKind.Dynamic),
             ],
-            scene.Do(scene.Asked('1', "10.1.0.9"))
+            scene.Execute(scene.CreateRequest('1', "10.1.0.9"))
         );
         Assert.Equal(
             [
                 new AddressReleased(At(), I("10.1.0.9"), Endpoint('1')),
                 new AddressReleased(At(), I("2001:db8::2"), Endpoint('1')),
             ],
-            scene.Do(new ReleaseAddresses(At(), Endpoint('1')))
+            scene.Execute(new ReleaseAddresses(At(), Endpoint('1')))
         );
-        Assert.Empty(scene.Do(new ReleaseAddresses(At(), Endpoint('1'))));
+        Assert.Empty(scene.Execute(new ReleaseAddresses(At(), Endpoint('1'))));
     }
 
     [Theory]
@@ -42,37 +42,39 @@ public class AllocationTests
     [InlineData("10.2.0.0/24 10.1.0.0/24", "10.2.0.2/24 10.1.0.2/24")]
     [InlineData("10.1.0.0/24 10.1.0.2/32", "10.1.0.3/24 10.1.0.2/24")]
     [InlineData("::/0 10.1.0.9/32 10.1.0.8/32", "10.1.0.9/24 10.1.0.8/24 2001:db8::2/64")]
-    public void Addresses_are_allocated_in_request_order_with_IPv4_first(string wishes, string addresses)
+    public void Addresses_are_allocated_in_request_order_with_IPv4_first(string requested, string addresses)
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/24 10.2.0.0/24 2001:db8::/64", "parent=eth0")).WithAllBlocks();
-        var asked = scene.Asked('1') with { RequestedAddresses = [.. wishes.Split(' ').Select(P)] };
-        Assert.Null(AddressSelector.FindBlockToClaim(asked, scene.State));
-        scene.Do(asked);
+        var scene = new HostNetworkScene(
+            Spec("10.1.0.0/24 10.2.0.0/24 2001:db8::/64", "parent=eth0")
+        ).WithFirstBlocks();
+        var command = scene.CreateRequest('1') with { RequestedAddresses = [.. requested.Split(' ').Select(P)] };
+        Assert.Null(AddressSelector.FindBlockToClaim(command, scene.State));
+        scene.Execute(command);
         Assert.Equal(addresses.Split(' '), scene.State.GetAddresses(Endpoint('1')).Select(a => a.ToString()));
-        Assert.Empty(scene.Do(asked));
+        Assert.Empty(scene.Execute(command));
     }
 
     [Fact]
     public void Second_address_needs_a_new_block_when_the_first_fills_the_local_blocks()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/28", "parent=eth0 block_size=30")).With("10.1.0.0/30");
-        var two = scene.Asked('1') with { RequestedAddresses = [P("0.0.0.0/0"), P("0.0.0.0/0")] };
+        var scene = new HostNetworkScene(Spec("10.1.0.0/28", "parent=eth0 block_size=30")).WithBlocks("10.1.0.0/30");
+        var two = scene.CreateRequest('1') with { RequestedAddresses = [P("0.0.0.0/0"), P("0.0.0.0/0")] };
         Assert.Null(AddressSelector.FindBlockToClaim(two with { RequestedAddresses = [P("0.0.0.0/0")] }, scene.State));
-        scene.Do(scene.Asked('2')); // takes .2, leaving only .3 free in the block
+        scene.Execute(scene.CreateRequest('2')); // takes .2, leaving only .3 free in the block
         Assert.Equal(new BlockNeed(P("10.1.0.0/28"), null), AddressSelector.FindBlockToClaim(two, scene.State));
-        scene.With("10.1.0.4/30");
-        scene.Do(two);
+        scene.WithBlocks("10.1.0.4/30");
+        scene.Execute(two);
         Assert.Equal(["10.1.0.3/28", "10.1.0.4/28"], scene.State.GetAddresses(Endpoint('1')).Select(a => a.ToString()));
     }
 
     [Fact]
     public void Unknown_subnet_fails_the_whole_request()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
-        var asked = scene.Asked('1') with { RequestedAddresses = [P("10.1.0.0/24"), P("10.2.0.0/24")] };
+        var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithFirstBlocks();
+        var command = scene.CreateRequest('1') with { RequestedAddresses = [P("10.1.0.0/24"), P("10.2.0.0/24")] };
         Refused(
             RefusalCodes.AddressInvalid,
-            scene.Try(asked),
+            scene.Decide(command),
             "10.2.0.0/24 is not a subnet of network n",
             "(10.1.0.0/24)",
             "Request one of its subnets"
@@ -82,16 +84,16 @@ public class AllocationTests
     [Fact]
     public void Repeated_allocation_for_an_endpoint_has_no_effect()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
+        var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithFirstBlocks();
         scene.Allocate('1');
-        Assert.Empty(scene.Do(scene.Asked('1')));
-        Assert.Empty(scene.Do(scene.Asked('1', "10.1.0.9")));
+        Assert.Empty(scene.Execute(scene.CreateRequest('1')));
+        Assert.Empty(scene.Execute(scene.CreateRequest('1', "10.1.0.9")));
     }
 
     [Fact]
     public void Endpoint_name_is_unavailable_until_its_addresses_are_released()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks();
+        var scene = new HostNetworkScene(Spec("10.1.0.0/24")).WithFirstBlocks();
         scene.Allocate('1');
         Refused(
             RefusalCodes.EndpointExists,
@@ -108,7 +110,7 @@ public class AllocationTests
     public void Reserved_and_local_host_addresses_are_skipped()
     {
         var request = Request("10.1.0.0/24") with { AuxAddresses = [new("a", "10.1.0.2"), new("b", "10.1.0.4")] };
-        var scene = new HostNetworkScene(Spec(request)) { Avoid = [I("10.1.0.3")] }.WithAllBlocks();
+        var scene = new HostNetworkScene(Spec(request)) { ExcludedAddresses = [I("10.1.0.3")] }.WithFirstBlocks();
         Assert.Equal(["10.1.0.5/24"], scene.Allocate('1'));
     }
 
@@ -118,7 +120,7 @@ public class AllocationTests
         var scene = new HostNetworkScene(Spec("10.1.0.0/24"))
         {
             OtherHosts = { [I("10.1.0.2")] = HostB, [I("10.1.0.4")] = HostB },
-        }.WithAllBlocks();
+        }.WithFirstBlocks();
         Assert.Equal(["10.1.0.3/24"], scene.Allocate('1'));
         Assert.Equal(["10.1.0.5/24"], scene.Allocate('2'));
         Refused(
@@ -129,9 +131,9 @@ public class AllocationTests
         );
         var lend = new LendOutAddress(At(), I("10.1.0.4"), Host('c'), 9, [])
         {
-            OtherHosts = scene.Asked('3').OtherHosts,
+            OtherHosts = scene.CreateRequest('3').OtherHosts,
         };
-        Refused(RefusalCodes.AddressInUse, scene.Try(lend), $"belongs to host {HostB}");
+        Refused(RefusalCodes.AddressInUse, scene.Decide(lend), $"belongs to host {HostB}");
     }
 
     [Theory]
@@ -194,44 +196,47 @@ public class AllocationTests
         "not in a block owned by this host"
     )]
     public void Request_for_an_unavailable_address_is_refused(
-        string wanted4,
-        string wanted6,
+        string requested4,
+        string requested6,
         string code,
         string rule,
-        string wayOut
+        string fix
     )
     {
         var scene = new HostNetworkScene(
             Spec(Request("10.1.0.0/24 2001:db8::/64") with { AuxAddresses = [new("router", "10.1.0.9")] })
         )
         {
-            Avoid = [I("10.1.0.7")],
-        }.WithAllBlocks();
+            ExcludedAddresses = [I("10.1.0.7")],
+        }.WithFirstBlocks();
         scene.Allocate('1');
-        Refused(code, scene.TryAllocate('2', wanted4, wanted6), wanted4 + wanted6, rule, wayOut);
-        Assert.Equal(code == RefusalCodes.AddressElsewhere, scene.Need('2', wanted4, wanted6) is not null);
+        Refused(code, scene.TryAllocate('2', requested4, requested6), requested4 + requested6, rule, fix);
+        Assert.Equal(
+            code == RefusalCodes.AddressElsewhere,
+            scene.FindBlockToClaim('2', requested4, requested6) is not null
+        );
     }
 
     [Fact]
     public void An_address_of_a_family_that_the_network_lacks_is_refused() =>
         Refused(
             RefusalCodes.AddressInvalid,
-            new HostNetworkScene(Spec("10.1.0.0/24")).WithAllBlocks().TryAllocate('1', "", "2001:db8::9"),
+            new HostNetworkScene(Spec("10.1.0.0/24")).WithFirstBlocks().TryAllocate('1', "", "2001:db8::9"),
             "no configured subnet contains IP address 2001:db8::9"
         );
 
     [Fact]
     public void Next_subnet_is_used_when_the_first_has_no_free_block()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/30 10.2.0.0/30")).With("10.1.0.0/30");
+        var scene = new HostNetworkScene(Spec("10.1.0.0/30 10.2.0.0/30")).WithBlocks("10.1.0.0/30");
         Assert.Equal(["10.1.0.2/30"], scene.Allocate('1'));
-        Assert.Equal(new BlockNeed(P("10.1.0.0/30"), null), scene.Need('2'));
+        Assert.Equal(new BlockNeed(P("10.1.0.0/30"), null), scene.FindBlockToClaim('2'));
         scene.Exhausted = [P("10.1.0.0/30")];
-        Assert.Equal(new BlockNeed(P("10.2.0.0/30"), null), scene.Need('2'));
-        scene.With("10.2.0.0/30");
+        Assert.Equal(new BlockNeed(P("10.2.0.0/30"), null), scene.FindBlockToClaim('2'));
+        scene.WithBlocks("10.2.0.0/30");
         Assert.Equal(["10.2.0.2/30"], scene.Allocate('2'));
         scene.Exhausted = [P("10.1.0.0/30"), P("10.2.0.0/30")];
-        Assert.Null(scene.Need('3'));
+        Assert.Null(scene.FindBlockToClaim('3'));
         Refused(RefusalCodes.AddressesExhausted, scene.TryAllocate('3'), "10.1.0.0/30, 10.2.0.0/30");
     }
 
@@ -247,11 +252,11 @@ public class AllocationTests
             "larger subnet"
         );
         scene.Lendable = [I("10.1.0.47"), I("10.1.0.31")];
-        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), I("10.1.0.47")), scene.Need('1'));
-        scene.With("10.1.0.47/32");
-        Assert.Null(scene.Need('1'));
+        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), I("10.1.0.47")), scene.FindBlockToClaim('1'));
+        scene.WithBlocks("10.1.0.47/32");
+        Assert.Null(scene.FindBlockToClaim('1'));
         Assert.Equal(["10.1.0.47/24"], scene.Allocate('1'));
-        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), I("10.1.0.31")), scene.Need('2'));
+        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), I("10.1.0.31")), scene.FindBlockToClaim('2'));
         scene.Release('1');
         Assert.Equal(["10.1.0.47/24"], scene.Allocate('2'));
         scene.Lendable = [];
@@ -259,7 +264,7 @@ public class AllocationTests
 
         scene.Release('2');
         scene.Exhausted = []; // a new block is now preferred to the borrowed address
-        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), null), scene.Need('3'));
+        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), null), scene.FindBlockToClaim('3'));
     }
 
     [Fact]
@@ -269,21 +274,21 @@ public class AllocationTests
         {
             Exhausted = [P("10.1.0.0/24")],
             Lendable = [I("10.1.0.47"), I("10.1.0.31")],
-        }.With("10.1.0.47/32");
-        var two = scene.Asked('1') with { RequestedAddresses = [P("0.0.0.0/0"), P("0.0.0.0/0")] };
+        }.WithBlocks("10.1.0.47/32");
+        var two = scene.CreateRequest('1') with { RequestedAddresses = [P("0.0.0.0/0"), P("0.0.0.0/0")] };
         Assert.Equal(
             new BlockNeed(P("10.1.0.0/24"), I("10.1.0.31")),
             AddressSelector.FindBlockToClaim(two, scene.State)
         );
-        scene.With("10.1.0.31/32");
+        scene.WithBlocks("10.1.0.31/32");
         Assert.Null(AddressSelector.FindBlockToClaim(two, scene.State));
-        Assert.Equal(2, scene.Do(two).Length);
+        Assert.Equal(2, scene.Execute(two).Length);
     }
 
     [Fact]
     public void IP_range_limits_dynamic_but_not_explicit_allocation()
     {
-        var scene = new HostNetworkScene(Spec(Request("10.1.0.0/24") with { Ranges = ["10.1.0.128/30"] })).With(
+        var scene = new HostNetworkScene(Spec(Request("10.1.0.0/24") with { Ranges = ["10.1.0.128/30"] })).WithBlocks(
             "10.1.0.128/28",
             "10.1.0.0/28"
         );
@@ -311,11 +316,11 @@ public class AllocationTests
                 : [p]
         )
         {
-            scene.With(block.ToString());
+            scene.WithBlocks(block.ToString());
         }
 
-        var given = addresses.Split(' ').Select((_, n) => scene.Allocate((char)('1' + n)).Single()).ToArray();
-        Assert.Equal(addresses, string.Join(' ', given));
+        var allocated = addresses.Split(' ').Select((_, n) => scene.Allocate((char)('1' + n)).Single()).ToArray();
+        Assert.Equal(addresses, string.Join(' ', allocated));
         scene.Exhausted = [P(subnet)];
         Refused(RefusalCodes.AddressesExhausted, scene.TryAllocate('9'));
     }
@@ -323,7 +328,7 @@ public class AllocationTests
     [Fact]
     public void Dual_stack_allocation_fails_when_one_family_is_exhausted()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64")).With("10.1.0.0/28");
+        var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64")).WithBlocks("10.1.0.0/28");
         scene.Exhausted = [P("2001:db8::/64")];
         Refused(RefusalCodes.AddressesExhausted, scene.TryAllocate('1'), "no available IPv6 addresses");
         Assert.Empty(scene.State.Holders);
@@ -333,22 +338,25 @@ public class AllocationTests
     public void Blocks_are_requested_one_family_at_a_time()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64"));
-        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), null), scene.Need('1'));
-        scene.With("10.1.0.0/28");
-        Assert.Equal(new BlockNeed(P("2001:db8::/64"), null), scene.Need('1'));
-        Assert.Equal(new BlockNeed(P("2001:db8::/64"), I("2001:db8::9")), scene.Need('1', "", "2001:db8::9"));
-        scene.With("2001:db8::/122");
-        Assert.Null(scene.Need('1'));
-        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), I("10.1.0.99")), scene.Need('1', "10.1.0.99"));
+        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), null), scene.FindBlockToClaim('1'));
+        scene.WithBlocks("10.1.0.0/28");
+        Assert.Equal(new BlockNeed(P("2001:db8::/64"), null), scene.FindBlockToClaim('1'));
+        Assert.Equal(
+            new BlockNeed(P("2001:db8::/64"), I("2001:db8::9")),
+            scene.FindBlockToClaim('1', "", "2001:db8::9")
+        );
+        scene.WithBlocks("2001:db8::/122");
+        Assert.Null(scene.FindBlockToClaim('1'));
+        Assert.Equal(new BlockNeed(P("10.1.0.0/24"), I("10.1.0.99")), scene.FindBlockToClaim('1', "10.1.0.99"));
     }
 
     [Fact]
     public void Repeated_or_refused_request_needs_no_block()
     {
-        var scene = new HostNetworkScene(Spec("10.1.0.0/30")).With("10.1.0.0/30");
+        var scene = new HostNetworkScene(Spec("10.1.0.0/30")).WithBlocks("10.1.0.0/30");
         scene.Allocate('1');
-        Assert.Null(scene.Need('1'));
-        Assert.Null(AddressSelector.FindBlockToClaim(scene.Asked('2', name: "web-1"), scene.State));
-        Assert.Null(AddressSelector.FindBlockToClaim(scene.Asked('2'), HostNetworkDecider.Initial));
+        Assert.Null(scene.FindBlockToClaim('1'));
+        Assert.Null(AddressSelector.FindBlockToClaim(scene.CreateRequest('2', name: "web-1"), scene.State));
+        Assert.Null(AddressSelector.FindBlockToClaim(scene.CreateRequest('2'), HostNetworkDecider.Initial));
     }
 }

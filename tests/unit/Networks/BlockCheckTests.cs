@@ -14,7 +14,7 @@ public class BlockCheckTests
 {
     private readonly HostNetworkScene _scene = new(Spec("10.1.0.0/24", "parent=eth0"));
 
-    public BlockCheckTests() => _scene.Do(new ReceiveBlock(At(), P("10.1.0.0/28"), 5));
+    public BlockCheckTests() => _scene.Execute(new ReceiveBlock(At(), P("10.1.0.0/28"), 5));
 
     [Fact]
     public void Block_with_matching_owner_and_epoch_needs_no_action() =>
@@ -27,7 +27,7 @@ public class BlockCheckTests
         _scene.Allocate('1');
         Assert.Equal(
             [new BlockReceived(At(), P("10.1.0.0/28"), 7)],
-            _scene.Do(Check(7, ("10.1.0.0/28", HostA, 7)).Single())
+            _scene.Execute(Check(7, ("10.1.0.0/28", HostA, 7)).Single())
         );
         Assert.Single(_scene.State.Blocks[P("10.1.0.0/28")].Used);
     }
@@ -52,8 +52,8 @@ public class BlockCheckTests
     {
         _scene.Allocate('1');
         Assert.True(_scene.State.Owns(_scene.State.GetAddresses(Endpoint('1'))));
-        Assert.Equal([new BlockLost(At(), P("10.1.0.0/28"), 5)], _scene.Do(Check(5).Single()));
-        Assert.Empty(_scene.Do(new LoseBlock(At(), P("10.1.0.0/28"), 5)));
+        Assert.Equal([new BlockLost(At(), P("10.1.0.0/28"), 5)], _scene.Execute(Check(5).Single()));
+        Assert.Empty(_scene.Execute(new LoseBlock(At(), P("10.1.0.0/28"), 5)));
 
         Assert.False(_scene.State.Owns(_scene.State.GetAddresses(Endpoint('1'))));
         Assert.Equal(["web-1"], _scene.State.GetHolderNames(P("10.1.0.0/28")));
@@ -64,7 +64,7 @@ public class BlockCheckTests
             "revoked from this host",
             "Remove the endpoint"
         );
-        Assert.NotNull(_scene.Need('2'));
+        Assert.NotNull(_scene.FindBlockToClaim('2'));
 
         _scene.Release('1');
         Assert.Empty(_scene.State.Lost);
@@ -74,8 +74,8 @@ public class BlockCheckTests
     public void Regained_block_keeps_its_allocations()
     {
         _scene.Allocate('1');
-        _scene.Do(new LoseBlock(At(), P("10.1.0.0/28"), 5));
-        _scene.Do(new ReceiveBlock(At(), P("10.1.0.0/28"), 9));
+        _scene.Execute(new LoseBlock(At(), P("10.1.0.0/28"), 5));
+        _scene.Execute(new ReceiveBlock(At(), P("10.1.0.0/28"), 9));
         Assert.Empty(_scene.State.Lost);
         Assert.Empty(Accepted(_scene.TryAllocate('1')));
         Assert.Equal(["10.1.0.3/24"], _scene.Allocate('2'));
@@ -84,10 +84,10 @@ public class BlockCheckTests
     [Fact]
     public void Grant_with_a_stale_epoch_is_ignored()
     {
-        _scene.Do(new SurrenderBlocks(At()));
-        Assert.Empty(_scene.Do(new ReceiveBlock(At(), P("10.1.0.0/28"), 5)));
-        Assert.Empty(_scene.Do(new ReceiveBlock(At(), P("10.1.0.16/28"), 4)));
-        Assert.Single(_scene.Do(new ReceiveBlock(At(), P("10.1.0.0/28"), 6)));
+        _scene.Execute(new SurrenderBlocks(At()));
+        Assert.Empty(_scene.Execute(new ReceiveBlock(At(), P("10.1.0.0/28"), 5)));
+        Assert.Empty(_scene.Execute(new ReceiveBlock(At(), P("10.1.0.16/28"), 4)));
+        Assert.Single(_scene.Execute(new ReceiveBlock(At(), P("10.1.0.0/28"), 6)));
     }
 
     [Fact]
@@ -103,9 +103,9 @@ public class BlockCheckTests
     [Fact]
     public void Lent_address_is_not_allocated_until_the_registry_ends_the_loan()
     {
-        Assert.Equal([new AddressLentOut(At(), I("10.1.0.2"), HostB, 8)], _scene.Do(Lend("10.1.0.2", 8)));
-        Assert.Empty(_scene.Do(Lend("10.1.0.2", 8)));
-        Refused(RefusalCodes.NotReady, _scene.Try(Lend("10.1.0.2", 7)), "a newer loan");
+        Assert.Equal([new AddressLentOut(At(), I("10.1.0.2"), HostB, 8)], _scene.Execute(Lend("10.1.0.2", 8)));
+        Assert.Empty(_scene.Execute(Lend("10.1.0.2", 8)));
+        Refused(RefusalCodes.NotReady, _scene.Decide(Lend("10.1.0.2", 7)), "a newer loan");
         Assert.Equal(["10.1.0.3/24"], _scene.Allocate('1'));
         Refused(
             RefusalCodes.AddressElsewhere,
@@ -119,7 +119,7 @@ public class BlockCheckTests
         Assert.Equal([new TakeBackAddress(At(), I("10.1.0.2"), 8)], Check(8, ("10.1.0.0/28", HostA, 5)));
         Assert.Equal(
             [new AddressCameBack(At(), I("10.1.0.2"), 8)],
-            _scene.Do(Check(8, ("10.1.0.0/28", HostA, 5)).Single())
+            _scene.Execute(Check(8, ("10.1.0.0/28", HostA, 5)).Single())
         );
         Assert.Equal(["10.1.0.4/24"], _scene.Allocate('2')); // .2 is in cooldown
         _scene.Now = 30;
@@ -132,15 +132,19 @@ public class BlockCheckTests
         _scene.Allocate('1');
         Refused(
             RefusalCodes.AddressInUse,
-            _scene.Try(Lend("10.1.0.2", 8)),
+            _scene.Decide(Lend("10.1.0.2", 8)),
             "10.1.0.2 is assigned to endpoint web-1",
             HostA.ToString()
         );
-        Refused(RefusalCodes.AddressReserved, _scene.Try(Lend("10.1.0.1", 8)), "the gateway");
-        Refused(RefusalCodes.AddressElsewhere, _scene.Try(Lend("10.1.0.17", 8)), "not in a block owned by this host");
+        Refused(RefusalCodes.AddressReserved, _scene.Decide(Lend("10.1.0.1", 8)), "the gateway");
+        Refused(
+            RefusalCodes.AddressElsewhere,
+            _scene.Decide(Lend("10.1.0.17", 8)),
+            "not in a block owned by this host"
+        );
         Refused(
             RefusalCodes.AddressInUse,
-            _scene.Try(Lend("10.1.0.9", 8) with { ExcludedAddresses = [I("10.1.0.9")] }),
+            _scene.Decide(Lend("10.1.0.9", 8) with { ExcludedAddresses = [I("10.1.0.9")] }),
             "an interface of this host"
         );
     }
@@ -149,8 +153,8 @@ public class BlockCheckTests
     public void Borrowed_address_is_allocated_only_on_explicit_request()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24", "parent=eth0"));
-        scene.Do(new ReceiveBlock(At(), P("10.1.0.9/32"), 8));
-        Assert.Equal(new(P("10.1.0.0/24"), null), scene.Need('1'));
+        scene.Execute(new ReceiveBlock(At(), P("10.1.0.9/32"), 8));
+        Assert.Equal(new(P("10.1.0.0/24"), null), scene.FindBlockToClaim('1'));
         Assert.Equal(["10.1.0.9/24"], scene.Allocate('2', "10.1.0.9"));
     }
 

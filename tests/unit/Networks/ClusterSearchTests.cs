@@ -26,14 +26,14 @@ public sealed class ClusterSearchTests
         for (var seed = 0; seed < 300; seed++)
         {
             var world = new SearchWorld(hosts, seed) { Loss = 0.3 };
-            world.Run(TimeSpan.FromMinutes(2), changes: 0.02);
+            world.Run(TimeSpan.FromMinutes(2), churnRate: 0.02);
             Assert.True(world.Violation is null, $"seed {seed}: {world.Violation}");
             for (var host = 0; host < hosts; host++)
                 world.Start(host);
             world.Loss = 0;
-            world.Run(TimeSpan.FromSeconds(30), changes: 0);
+            world.Run(TimeSpan.FromSeconds(30), churnRate: 0);
             Assert.True(world.Violation is null, $"seed {seed}: {world.Violation}");
-            Assert.True(world.IsOne, $"seed {seed}: the hosts did not converge after 30 s without faults");
+            Assert.True(world.HasConverged, $"seed {seed}: the hosts did not converge after 30 s without faults");
         }
     }
 
@@ -48,23 +48,29 @@ public sealed class ClusterSearchTests
             var world = new SearchWorld(hosts, seed);
             for (var host = 0; host < hosts; host++)
                 world.Start(host);
-            world.Run(TimeSpan.FromSeconds(5), changes: 0);
+            world.Run(TimeSpan.FromSeconds(5), churnRate: 0);
             Assert.True(
-                world is { IsOne: true, Formed: 1 },
-                $"seed {seed}: expected one cluster of all hosts ({world.Formed} formed)"
+                world is { HasConverged: true, FormedCount: 1 },
+                $"seed {seed}: expected one cluster of all hosts ({world.FormedCount} formed)"
             );
         }
     }
 
     [Fact]
     public void Host_without_seeds_forms_a_cluster_immediately() =>
-        Assert.Equal(SearchStep.Form, new ClusterSearch(default).Next(new(Says(One, One), [], MayForm: true), default));
+        Assert.Equal(
+            SearchStep.Form,
+            new ClusterSearch(default).Next(new(CreateReport(One, One), [], MayForm: true), default)
+        );
 
     [Fact]
     public void Former_member_never_forms_a_cluster_without_a_quorum()
     {
-        var facts = new SearchFacts(Says(One, One, Two, Three), ["two", "three"], MayForm: true) { TieBreaker = One };
-        Assert.Equal(SearchStep.KeepSearching, After(TimeSpan.FromDays(30), facts));
+        var facts = new SearchFacts(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true)
+        {
+            TieBreaker = One,
+        };
+        Assert.Equal(SearchStep.KeepSearching, GetStepAfter(TimeSpan.FromDays(30), facts));
     }
 
     /// <summary>
@@ -76,9 +82,12 @@ public sealed class ClusterSearchTests
         var late = ClusterSearch.ResponseTimeout + TimeSpan.FromSeconds(1);
         Assert.Equal(
             SearchStep.Form,
-            After(late, new(Says(One, One, Two), ["two"], MayForm: true) { TieBreaker = One })
+            GetStepAfter(late, new(CreateReport(One, One, Two), ["two"], MayForm: true) { TieBreaker = One })
         );
-        Assert.Equal(SearchStep.KeepSearching, After(late, new(Says(Two, One, Two), ["one"], MayForm: true)));
+        Assert.Equal(
+            SearchStep.KeepSearching,
+            GetStepAfter(late, new(CreateReport(Two, One, Two), ["one"], MayForm: true))
+        );
     }
 
     [Fact]
@@ -86,13 +95,16 @@ public sealed class ClusterSearchTests
     {
         var newcomer = new MembershipReport(One, default, 0, 0) { KnownHosts = [One], IsPristine = true };
         var late = ClusterSearch.ResponseTimeout + TimeSpan.FromSeconds(1);
-        Assert.Equal(SearchStep.KeepSearching, After(late, new(newcomer, ["two"], MayForm: false)));
-        Assert.Equal(SearchStep.KeepSearching, After(TimeSpan.FromSeconds(3), new(newcomer, ["two"], MayForm: true)));
-        Assert.Equal(SearchStep.Form, After(late, new(newcomer, ["two"], MayForm: true)));
+        Assert.Equal(SearchStep.KeepSearching, GetStepAfter(late, new(newcomer, ["two"], MayForm: false)));
+        Assert.Equal(
+            SearchStep.KeepSearching,
+            GetStepAfter(TimeSpan.FromSeconds(3), new(newcomer, ["two"], MayForm: true))
+        );
+        Assert.Equal(SearchStep.Form, GetStepAfter(late, new(newcomer, ["two"], MayForm: true)));
 
         var facts = new SearchFacts(newcomer, ["two"], MayForm: true);
         var search = new ClusterSearch(default)
-            .RecordReport("two", Says(Two, Two, Three), late, late)
+            .RecordReport("two", CreateReport(Two, Two, Three), late, late)
             .CastVote(facts, late);
         // The other host is a former member that is searching for its cluster.
         Assert.Equal((Two, SearchStep.KeepSearching), (search.VotedFor, search.Next(facts, late)));
@@ -101,17 +113,17 @@ public sealed class ClusterSearchTests
     [Fact]
     public void New_first_seed_founds_promptly_only_if_every_seed_refuses_or_is_a_non_member()
     {
-        var facts = new SearchFacts(Says(One, One), ["two", "three"], MayForm: true)
+        var facts = new SearchFacts(CreateReport(One, One), ["two", "three"], MayForm: true)
         {
             IsNew = true,
             RefusingPeers = ["two"],
             AcceptingSince = ImmutableDictionary<string, TimeSpan?>.Empty.Add("two", null),
         };
         var soon = ClusterSearch.ResponseTimeout;
-        Assert.Equal(SearchStep.KeepSearching, After(TimeSpan.FromSeconds(59), facts));
-        Assert.Equal(SearchStep.Form, After(TimeSpan.FromSeconds(60), facts));
-        Assert.Equal(SearchStep.Form, After(soon, facts with { RefusingPeers = ["two", "three"] }));
-        Assert.Equal(SearchStep.Form, After(soon, facts with { IsNew = false }));
+        Assert.Equal(SearchStep.KeepSearching, GetStepAfter(TimeSpan.FromSeconds(59), facts));
+        Assert.Equal(SearchStep.Form, GetStepAfter(TimeSpan.FromSeconds(60), facts));
+        Assert.Equal(SearchStep.Form, GetStepAfter(soon, facts with { RefusingPeers = ["two", "three"] }));
+        Assert.Equal(SearchStep.Form, GetStepAfter(soon, facts with { IsNew = false }));
         Assert.Equal(SearchStep.Form, WithReply(new(Three, default, 0, 0)));
         Assert.False(WithReply(new(Three, Id(8).Value, 1, 1) { ReachableCount = 2 }).ShouldForm);
 
@@ -122,16 +134,18 @@ public sealed class ClusterSearchTests
     [Fact]
     public void A_host_joins_its_own_cluster_and_no_other()
     {
-        var facts = new SearchFacts(Says(One, One, Two), ["two", "three"], MayForm: true);
+        var facts = new SearchFacts(CreateReport(One, One, Two), ["two", "three"], MayForm: true);
         var now = TimeSpan.FromSeconds(3);
-        var stranger = new MembershipReport(Three, Id(8).Value, 5, 9) { ReachableCount = 4 };
-        var search = new ClusterSearch(default).RecordReport("three", stranger, now, now).CastVote(facts, now);
+        var foreignReport = new MembershipReport(Three, Id(8).Value, 5, 9) { ReachableCount = 4 };
+        var search = new ClusterSearch(default).RecordReport("three", foreignReport, now, now).CastVote(facts, now);
         Assert.Equal(SearchStep.KeepSearching, search.Next(facts, now));
-        var agreed = search.RecordReport("two", Says(Two, One, Two) with { Promise = One }, now, now);
+        var agreed = search.RecordReport("two", CreateReport(Two, One, Two) with { Promise = One }, now, now);
         Assert.Equal(SearchStep.Form, agreed.Next(facts, now)); // the foreign cluster does not prevent forming
         Assert.Equal(
             new("two", ShouldForm: false),
-            search.RecordReport("two", Says(Two, One, Two) with { ReachableCount = 1 }, now, now).Next(facts, now)
+            search
+                .RecordReport("two", CreateReport(Two, One, Two) with { ReachableCount = 1 }, now, now)
+                .Next(facts, now)
         );
         Assert.Equal(
             new("three", ShouldForm: false),
@@ -142,22 +156,22 @@ public sealed class ClusterSearchTests
     [Fact]
     public void Exactly_one_of_two_competing_memberships_yields()
     {
-        var (few, many) = (
-            Says(One, One) with
+        var (smaller, larger) = (
+            CreateReport(One, One) with
             {
                 ReachableCount = 1,
                 OldestMember = "a",
             },
-            Says(Two, One) with
+            CreateReport(Two, One) with
             {
                 ReachableCount = 2,
                 OldestMember = "b",
             }
         );
-        Assert.Equal((true, false), (few.ShouldYieldTo(many), many.ShouldYieldTo(few)));
-        var registry = few with { Registry = One };
-        Assert.Equal((false, true), (registry.ShouldYieldTo(many), many.ShouldYieldTo(registry)));
-        var newer = many with { Term = 2 };
+        Assert.Equal((true, false), (smaller.ShouldYieldTo(larger), larger.ShouldYieldTo(smaller)));
+        var registry = smaller with { Registry = One };
+        Assert.Equal((false, true), (registry.ShouldYieldTo(larger), larger.ShouldYieldTo(registry)));
+        var newer = larger with { Term = 2 };
         Assert.Equal((true, false), (registry.ShouldYieldTo(newer), newer.ShouldYieldTo(registry)));
 
         var other = newer with { Cluster = Id(8).Value };
@@ -178,29 +192,32 @@ public sealed class ClusterSearchTests
     public void Membership_is_not_formed_while_a_silent_host_accepts_connections()
     {
         var now = 2 * ClusterSearch.ResponseTimeout;
-        var alone = new SearchFacts(Says(One, One, Two, Three), ["two", "three"], MayForm: true);
+        var alone = new SearchFacts(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true);
         var search = new ClusterSearch(default)
             .CastVote(alone, now)
-            .RecordReport("two", Says(Two, One, Two, Three) with { Promise = One }, now, now);
+            .RecordReport("two", CreateReport(Two, One, Two, Three) with { Promise = One }, now, now);
         Assert.Equal(SearchStep.KeepSearching, search.Next(alone, now)); // no TCP probe result yet
-        Assert.Equal(SearchStep.Form, search.Next(alone with { AcceptingSince = Of("three", null) }, now));
-        var late = alone with { AcceptingSince = Of("three", now - TimeSpan.FromSeconds(1)) };
+        Assert.Equal(
+            SearchStep.Form,
+            search.Next(alone with { AcceptingSince = CreateProbeResult("three", null) }, now)
+        );
+        var late = alone with { AcceptingSince = CreateProbeResult("three", now - TimeSpan.FromSeconds(1)) };
         Assert.Equal(SearchStep.KeepSearching, search.Next(late, now)); // the host may still reply
-        var silent = alone with { AcceptingSince = Of("three", now - ClusterSearch.ResponseTimeout) };
+        var silent = alone with { AcceptingSince = CreateProbeResult("three", now - ClusterSearch.ResponseTimeout) };
         Assert.Equal("three", search.Next(silent, now).UnresponsivePeer);
 
-        static ImmutableDictionary<string, TimeSpan?> Of(string address, TimeSpan? since) =>
+        static ImmutableDictionary<string, TimeSpan?> CreateProbeResult(string address, TimeSpan? since) =>
             ImmutableDictionary<string, TimeSpan?>.Empty.Add(address, since);
     }
 
     /// <summary>Returns the next step after the given time, with all other hosts down.</summary>
-    private static SearchStep After(TimeSpan time, SearchFacts facts)
+    private static SearchStep GetStepAfter(TimeSpan time, SearchFacts facts)
     {
         facts = facts with { AcceptingSince = facts.Peers.ToImmutableDictionary(o => o, _ => default(TimeSpan?)) };
         return new ClusterSearch(default).CastVote(facts, time).Next(facts, time);
     }
 
-    private static MembershipReport Says(HostId host, params HostId[] known) =>
+    private static MembershipReport CreateReport(HostId host, params HostId[] known) =>
         new(host, Cluster, 1, 7) { KnownHosts = [.. known] };
 
     private static HostId Id(int number) => new(new Guid(number, 0, 0, new byte[8]));

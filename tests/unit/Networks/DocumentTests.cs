@@ -121,9 +121,9 @@ public class DocumentTests
     [Fact]
     public void Default_IPv4_subnet_is_prepended_to_an_IPv6_network()
     {
-        var asked = Spec("2001:db8:abc2::/64", "parent=eth0.139", "2001:db8:abc2::22", "v6ipvlan139");
+        var requested = Spec("2001:db8:abc2::/64", "parent=eth0.139", "2001:db8:abc2::22", "v6ipvlan139");
         var reserved = Accepted(
-            RegistryDecider.Decide(new ReserveNetwork(At(), Network('1'), asked, []), RegistryDecider.Initial)
+            RegistryDecider.Decide(new ReserveNetwork(At(), Network('1'), requested, []), RegistryDecider.Initial)
         );
         Assert.Equal(
             ["10.64.0.0/18", "2001:db8:abc2::/64"],
@@ -170,7 +170,7 @@ public class DocumentTests
             "parent=eth0.140",
             "192.168.140.1 192.168.142.1 2001:db8:abc9::22"
         );
-        var host = new HostNetworkScene(spec).WithAllBlocks();
+        var host = new HostNetworkScene(spec).WithFirstBlocks();
         Assert.Equal(["192.168.140.2/24", "2001:db8:abc9::1/64"], host.Allocate('1'));
         Assert.Equal(["192.168.140.10/24", "2001:db8:abc9::2/64"], host.Allocate('2', "192.168.140.10"));
         Assert.Equal(

@@ -47,7 +47,9 @@ public class HostNetworkDeciderTests
     public void A_network_is_attached_once()
     {
         var scene = new HostNetworkScene(Small);
-        Assert.Empty(scene.Do(new AttachNetwork(At(9), Network('1'), Small, ParentLink.Given(Link("eth1")), Noon)));
+        Assert.Empty(
+            scene.Execute(new AttachNetwork(At(9), Network('1'), Small, ParentLink.Given(Link("eth1")), Noon))
+        );
         Assert.Equal(Link("eth0"), scene.State.Parent!.Name);
     }
 
@@ -57,12 +59,12 @@ public class HostNetworkDeciderTests
         var scene = new HostNetworkScene(Small);
         Assert.Equal(
             [new BlockReceived(At(), P("10.1.0.0/28"), 2)],
-            scene.Do(new ReceiveBlock(At(), P("10.1.0.0/28"), 2))
+            scene.Execute(new ReceiveBlock(At(), P("10.1.0.0/28"), 2))
         );
-        Assert.Empty(scene.Do(new ReceiveBlock(At(), P("10.1.0.0/28"), 2)));
-        Assert.Empty(scene.Do(new ReceiveBlock(At(), P("10.1.0.0/28"), 1)));
+        Assert.Empty(scene.Execute(new ReceiveBlock(At(), P("10.1.0.0/28"), 2)));
+        Assert.Empty(scene.Execute(new ReceiveBlock(At(), P("10.1.0.0/28"), 1)));
         scene.Allocate('1');
-        Assert.Single(scene.Do(new ReceiveBlock(At(), P("10.1.0.0/28"), 3)));
+        Assert.Single(scene.Execute(new ReceiveBlock(At(), P("10.1.0.0/28"), 3)));
         Assert.Equal(3, scene.State.Blocks[P("10.1.0.0/28")].Epoch);
         Assert.Single(scene.State.Blocks[P("10.1.0.0/28")].Used);
     }
@@ -75,7 +77,7 @@ public class HostNetworkDeciderTests
             var command in new HostNetworkCommand[]
             {
                 new ReceiveBlock(At(), P("10.1.0.0/28"), 1),
-                new HostNetworkScene(Small).Asked('1'),
+                new HostNetworkScene(Small).CreateRequest('1'),
             }
         )
         {
@@ -102,13 +104,13 @@ public class HostNetworkDeciderTests
     [Fact]
     public void Blocks_are_surrendered_only_when_no_address_is_allocated()
     {
-        var scene = new HostNetworkScene(Small).With("10.1.0.0/28", "10.1.0.16/28");
+        var scene = new HostNetworkScene(Small).WithBlocks("10.1.0.0/28", "10.1.0.16/28");
         scene.Allocate('1');
         foreach (var command in new HostNetworkCommand[] { new SurrenderBlocks(At()), new DetachNetwork(At()) })
         {
             Refused(
                 RefusalCodes.NetworkInUse,
-                scene.Try(command),
+                scene.Decide(command),
                 "network n has active endpoints",
                 "name:\"web-1\" id:\"111111111111\"",
                 "Remove them first"
@@ -119,38 +121,40 @@ public class HostNetworkDeciderTests
 
         Assert.Equal(
             [new BlockSurrendered(At(), P("10.1.0.0/28"), 1), new BlockSurrendered(At(), P("10.1.0.16/28"), 2)],
-            scene.Do(new SurrenderBlocks(At()))
+            scene.Execute(new SurrenderBlocks(At()))
         );
-        Assert.Empty(scene.Do(new SurrenderBlocks(At())));
+        Assert.Empty(scene.Execute(new SurrenderBlocks(At())));
         Assert.True(scene.State.IsAttached);
     }
 
     [Fact]
     public void In_use_error_lists_five_endpoints_and_counts_the_rest()
     {
-        var scene = new HostNetworkScene(Small).With("10.1.0.0/28");
+        var scene = new HostNetworkScene(Small).WithBlocks("10.1.0.0/28");
         foreach (var endpoint in "1234567")
             scene.Allocate(endpoint);
-        var why = Refused(
+        var refusal = Refused(
             RefusalCodes.NetworkInUse,
-            scene.Try(new DetachNetwork(At())),
+            scene.Decide(new DetachNetwork(At())),
             "web-1",
             "web-5",
             "and 2 more"
         );
-        Assert.DoesNotContain("web-6", why.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("web-6", refusal.Text, StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_detached_network_leaves_nothing_and_can_be_attached_again()
     {
-        var scene = new HostNetworkScene(Small).With("10.1.0.0/28");
+        var scene = new HostNetworkScene(Small).WithBlocks("10.1.0.0/28");
         Assert.Equal(
             [new BlockSurrendered(At(), P("10.1.0.0/28"), 1), new NetworkDetached(At())],
-            scene.Do(new DetachNetwork(At()))
+            scene.Execute(new DetachNetwork(At()))
         );
         Assert.Equal(HostNetworkDecider.Initial, scene.State);
-        Assert.Empty(scene.Do(new DetachNetwork(At())));
-        Assert.Single(scene.Do(new AttachNetwork(At(), Network('1'), Small, ParentLink.Given(Link("eth0")), Noon)));
+        Assert.Empty(scene.Execute(new DetachNetwork(At())));
+        Assert.Single(
+            scene.Execute(new AttachNetwork(At(), Network('1'), Small, ParentLink.Given(Link("eth0")), Noon))
+        );
     }
 }

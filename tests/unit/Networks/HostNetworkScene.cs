@@ -15,14 +15,14 @@ internal sealed class HostNetworkScene
     public HostNetworkScene(NetworkSpec spec, ParentLink? parent = null)
     {
         Spec = spec;
-        Do(new AttachNetwork(At(), Network('1'), spec, parent ?? ParentLink.Given(Link("eth0")), Noon));
+        Execute(new AttachNetwork(At(), Network('1'), spec, parent ?? ParentLink.Given(Link("eth0")), Noon));
     }
 
     public NetworkSpec Spec { get; }
 
     public HostNetworkState State { get; private set; } = HostNetworkDecider.Initial;
 
-    public ImmutableArray<Ip> Avoid { get; set; } = [];
+    public ImmutableArray<Ip> ExcludedAddresses { get; set; } = [];
 
     public Dictionary<Ip, HostId> OtherHosts { get; } = [];
 
@@ -33,37 +33,44 @@ internal sealed class HostNetworkScene
     /// <summary>Seconds since noon.</summary>
     public double Now { get; set; }
 
-    public Decision<HostNetworkEvent> Try(HostNetworkCommand command) => HostNetworkDecider.Decide(command, State);
+    public Decision<HostNetworkEvent> Decide(HostNetworkCommand command) => HostNetworkDecider.Decide(command, State);
 
-    public HostNetworkEvent[] Do(HostNetworkCommand command)
+    public HostNetworkEvent[] Execute(HostNetworkCommand command)
     {
-        var events = Accepted(Try(command));
+        var events = Accepted(Decide(command));
         State = events.Aggregate(State, HostNetworkDecider.Evolve);
         return events;
     }
 
-    public HostNetworkScene With(params string[] blocks)
+    public HostNetworkScene WithBlocks(params string[] blocks)
     {
         foreach (var block in blocks)
-            Do(new ReceiveBlock(At(Now), P(block), ++_epoch));
+            Execute(new ReceiveBlock(At(Now), P(block), ++_epoch));
         return this;
     }
 
     /// <summary>Grants the first block of each subnet.</summary>
-    public HostNetworkScene WithAllBlocks()
+    public HostNetworkScene WithFirstBlocks()
     {
         foreach (var subnet in Spec.Subnets)
-            Do(new ReceiveBlock(At(Now), BlockPlan.FindFirstFree(subnet, Spec.Settings, _ => false)!.Value, ++_epoch));
+            Execute(
+                new ReceiveBlock(At(Now), BlockPlan.FindFirstFree(subnet, Spec.Settings, _ => false)!.Value, ++_epoch)
+            );
         return this;
     }
 
-    public AllocateAddresses Asked(char endpoint, string wanted4 = "", string wanted6 = "", string? name = null) =>
+    public AllocateAddresses CreateRequest(
+        char endpoint,
+        string requested4 = "",
+        string requested6 = "",
+        string? name = null
+    ) =>
         new(
             At(Now),
             Endpoint(endpoint),
             name ?? $"web-{endpoint}",
-            RequestedAddresses.OnePerFamily(Wanted(wanted4), Wanted(wanted6)),
-            Avoid,
+            RequestedAddresses.OnePerFamily(ParseOptionalIp(requested4), ParseOptionalIp(requested6)),
+            ExcludedAddresses,
             Exhausted,
             TimeSpan.FromSeconds(30)
         )
@@ -76,30 +83,34 @@ internal sealed class HostNetworkScene
     /// Allocates addresses and returns them in CIDR notation. Claims the blocks of explicitly requested addresses
     /// first.
     /// </summary>
-    public IEnumerable<string> Allocate(char endpoint, string wanted4 = "", string wanted6 = "")
+    public IEnumerable<string> Allocate(char endpoint, string requested4 = "", string requested6 = "")
     {
         while (
-            AddressSelector.FindBlockToClaim(Asked(endpoint, wanted4, wanted6), State)
-                is { RequestedAddress: { } wanted }
+            AddressSelector.FindBlockToClaim(CreateRequest(endpoint, requested4, requested6), State)
+                is { RequestedAddress: { } requested }
         )
-            Do(
-                new ReceiveBlock(At(Now), BlockPlan.GetBlock(wanted, Spec.FindSubnet(wanted)!, Spec.Settings), ++_epoch)
+            Execute(
+                new ReceiveBlock(
+                    At(Now),
+                    BlockPlan.GetBlock(requested, Spec.FindSubnet(requested)!, Spec.Settings),
+                    ++_epoch
+                )
             );
-        Do(Asked(endpoint, wanted4, wanted6));
+        Execute(CreateRequest(endpoint, requested4, requested6));
         return State.GetAddresses(Endpoint(endpoint)).Select(a => a.ToString());
     }
 
     public Decision<HostNetworkEvent> TryAllocate(
         char endpoint,
-        string wanted4 = "",
-        string wanted6 = "",
+        string requested4 = "",
+        string requested6 = "",
         string? name = null
-    ) => Try(Asked(endpoint, wanted4, wanted6, name));
+    ) => Decide(CreateRequest(endpoint, requested4, requested6, name));
 
-    public void Release(char endpoint) => Do(new ReleaseAddresses(At(Now), Endpoint(endpoint)));
+    public void Release(char endpoint) => Execute(new ReleaseAddresses(At(Now), Endpoint(endpoint)));
 
-    public BlockNeed? Need(char endpoint, string wanted4 = "", string wanted6 = "") =>
-        AddressSelector.FindBlockToClaim(Asked(endpoint, wanted4, wanted6), State);
+    public BlockNeed? FindBlockToClaim(char endpoint, string requested4 = "", string requested6 = "") =>
+        AddressSelector.FindBlockToClaim(CreateRequest(endpoint, requested4, requested6), State);
 
-    private static Ip? Wanted(string text) => text.Length == 0 ? null : I(text);
+    private static Ip? ParseOptionalIp(string text) => text.Length == 0 ? null : I(text);
 }

@@ -13,15 +13,15 @@ namespace IpvlanActors.Tests.Unit.Networks;
 /// <summary>Tests host state, the host view, the catalogue and persistence IDs.</summary>
 public class HostTests
 {
-    private static readonly string Part = PersistenceIds.HostNetwork(HostA, Network('1'));
+    private static readonly string HostNetworkId = PersistenceIds.HostNetwork(HostA, Network('1'));
     private static readonly NetworkSpec Small = Spec("10.1.0.0/24", "parent=eth0");
 
     [Fact]
     public void Host_is_created_once_and_counts_its_starts()
     {
-        var born = Accepted(HostDecider.Decide(new StartHost(At(), "boot-1"), HostDecider.Initial));
-        Assert.Equal([new HostBorn(At(), HostA), new HostStarted(At(), 1, "boot-1")], born);
-        var state = born.Aggregate(HostDecider.Initial, HostDecider.Evolve);
+        var events = Accepted(HostDecider.Decide(new StartHost(At(), "boot-1"), HostDecider.Initial));
+        Assert.Equal([new HostBorn(At(), HostA), new HostStarted(At(), 1, "boot-1")], events);
+        var state = events.Aggregate(HostDecider.Initial, HostDecider.Evolve);
         Assert.Equal(
             [new HostStarted(At(9), 2, "boot-2")],
             Accepted(HostDecider.Decide(new StartHost(At(9), "boot-2"), state))
@@ -69,7 +69,7 @@ public class HostTests
     [Fact]
     public void View_is_built_from_the_events_of_this_host()
     {
-        var view = Story().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
+        var view = CreateHistory().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
         Assert.Equal(new HostState(HostA, 1, "boot"), view.Host);
         Assert.Equal(
             ["10.1.0.2/24"],
@@ -77,29 +77,29 @@ public class HostTests
         );
         Assert.Equal("web", Assert.Single(view.GetEndpoints(Network('1'))).Name);
         Assert.Empty(view.GetEndpoints(Network('2')));
-        Assert.Equal(Story().Length, view.Events);
+        Assert.Equal(CreateHistory().Length, view.Events);
     }
 
     [Fact]
     public void View_ignores_unrelated_events()
     {
-        var view = Story().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
+        var view = CreateHistory().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
         Assert.Same(view, view.Apply(PersistenceIds.Registry, new HostRegistered(At(), HostB, "h2")));
         Assert.Same(view, view.Apply(PersistenceIds.Network(Network('1')), new NetworkRemoved(At())));
         Assert.Same(view, view.Apply("nonsense", new NetworkDetached(At())));
-        Assert.Same(view, view.Apply(Part, new EndpointRemoved(At())));
-        Assert.Same(view, view.Apply(Part, "of a later version"));
+        Assert.Same(view, view.Apply(HostNetworkId, new EndpointRemoved(At())));
+        Assert.Same(view, view.Apply(HostNetworkId, "of a later version"));
     }
 
     [Fact]
     public void Removed_endpoints_and_networks_are_dropped_from_the_view()
     {
-        var view = Story().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
+        var view = CreateHistory().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
         view = view.Apply(PersistenceIds.Endpoint(Endpoint('2')), new EndpointRemoved(At()))
-            .Apply(Part, new NetworkDetached(At()));
+            .Apply(HostNetworkId, new NetworkDetached(At()));
         Assert.Empty(view.Endpoints);
         Assert.Empty(view.Networks);
-        Assert.Equal(Story().Length + 2, view.Events);
+        Assert.Equal(CreateHistory().Length + 2, view.Events);
     }
 
     [Fact]
@@ -155,7 +155,7 @@ public class HostTests
                 PersistenceIds.Registry,
                 PersistenceIds.Network(Network('1')),
                 PersistenceIds.Endpoint(Endpoint('2')),
-                Part,
+                HostNetworkId,
             ]
         );
     }
@@ -171,31 +171,31 @@ public class HostTests
     [InlineData("host-network-11111111111111111111111111111111", "part")]
     [InlineData("-network-11111111111111111111111111111111", "")]
     [InlineData("", "")]
-    public void Persistence_id_identifies_its_entity(string id, string whose)
+    public void Persistence_id_identifies_its_entity(string id, string entityKind)
     {
-        Assert.Equal(whose == "network", PersistenceIds.IsNetwork(id, out var network));
-        Assert.Equal(whose == "endpoint", PersistenceIds.IsEndpoint(id, out var endpoint));
-        Assert.Equal(whose == "part", PersistenceIds.IsHostNetwork(id, out var part));
+        Assert.Equal(entityKind == "network", PersistenceIds.IsNetwork(id, out var network));
+        Assert.Equal(entityKind == "endpoint", PersistenceIds.IsEndpoint(id, out var endpoint));
+        Assert.Equal(entityKind == "part", PersistenceIds.IsHostNetwork(id, out var hostNetwork));
         Assert.Equal(
             (
-                whose == "network" ? Network('1') : default,
-                whose == "endpoint" ? Endpoint('1') : default,
-                whose == "part" ? Network('1') : default
+                entityKind == "network" ? Network('1') : default,
+                entityKind == "endpoint" ? Endpoint('1') : default,
+                entityKind == "part" ? Network('1') : default
             ),
-            (network, endpoint, part)
+            (network, endpoint, hostNetwork)
         );
     }
 
     private static HostState Start(HostState state, string journal) =>
         Accepted(HostDecider.Decide(new StartHost(At(), "boot", journal), state)).Aggregate(state, HostDecider.Evolve);
 
-    private static (string Id, object Event)[] Story() =>
+    private static (string Id, object Event)[] CreateHistory() =>
         [
             (PersistenceIds.Host, new HostBorn(At(), HostA)),
             (PersistenceIds.Host, new HostStarted(At(), 1, "boot")),
-            (Part, new NetworkAttached(At(), Network('1'), Small, ParentLink.Given(Link("eth0")), Noon)),
-            (Part, new BlockReceived(At(), P("10.1.0.0/28"), 1)),
-            (Part, new AddressAllocated(At(), I("10.1.0.2"), Endpoint('2'), "web", AddressKind.Dynamic)),
+            (HostNetworkId, new NetworkAttached(At(), Network('1'), Small, ParentLink.Given(Link("eth0")), Noon)),
+            (HostNetworkId, new BlockReceived(At(), P("10.1.0.0/28"), 1)),
+            (HostNetworkId, new AddressAllocated(At(), I("10.1.0.2"), Endpoint('2'), "web", AddressKind.Dynamic)),
             (
                 PersistenceIds.Endpoint(Endpoint('2')),
                 new EndpointCreated(At(), Endpoint('2'), Network('1'), "web", [InterfaceAddress.Parse("10.1.0.2/24")])

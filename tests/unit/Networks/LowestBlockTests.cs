@@ -13,10 +13,10 @@ namespace IpvlanActors.Tests.Unit.Networks;
 /// </summary>
 public class LowestBlockTests
 {
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(20);
 
     /// <summary>The subnets are adjacent, so a run of owned blocks can cross the boundary between them.</summary>
-    private static readonly NetworkSpec Two = Spec(
+    private static readonly NetworkSpec TwoSubnets = Spec(
         Request("10.1.0.0/26 10.1.0.64/26", "parent=eth0 block_size=30") with
         {
             Ranges = ["10.1.0.96/27"],
@@ -32,14 +32,14 @@ public class LowestBlockTests
             .Sample(
                 steps =>
                 {
-                    var state = After(new CreateNetwork(At(), Network('1'), Two), NetworkDecider.Initial);
+                    var state = Execute(new CreateNetwork(At(), Network('1'), TwoSubnets), NetworkDecider.Initial);
                     for (var n = 0; n < steps.Length; n++)
                     {
-                        var (what, arg) = steps[n];
-                        var command = Any(what, arg / 3, At(n, Host("abc"[arg % 3])), state);
+                        var (action, arg) = steps[n];
+                        var command = CreateCommand(action, arg / 3, At(n, Host("abc"[arg % 3])), state);
                         if (command is ClaimBlock { RequestedAddress: null } claim)
                         {
-                            var lowest = Plain(claim, state);
+                            var lowest = FindByLinearScan(claim, state);
                             Assert.Equal(
                                 lowest,
                                 (NetworkDecider.Decide(claim, state) as Decision<NetworkEvent>.Accepted)
@@ -50,7 +50,7 @@ public class LowestBlockTests
                             (granted, exhausted) = lowest is null ? (granted, exhausted + 1) : (granted + 1, exhausted);
                         }
 
-                        state = After(command, state);
+                        state = Execute(command, state);
                     }
                 },
                 iter: 500,
@@ -62,26 +62,32 @@ public class LowestBlockTests
         );
     }
 
-    private static Domain.Addressing.Prefix? Plain(ClaimBlock claim, NetworkState state) =>
-        BlockPlan.FindFirstFree(Two.Subnets.Single(s => s.Prefix == claim.Subnet), Two.Settings, b =>
+    private static Domain.Addressing.Prefix? FindByLinearScan(ClaimBlock claim, NetworkState state) =>
+        BlockPlan.FindFirstFree(TwoSubnets.Subnets.Single(s => s.Prefix == claim.Subnet), TwoSubnets.Settings, b =>
             state.Blocks.ContainsKey(b) || state.HasLoansIn(b) || state.CooldownUntil(b, claim) is not null
         );
 
-    private static NetworkCommand Any(int what, int arg, Stamp stamp, NetworkState state)
+    private static NetworkCommand CreateCommand(int action, int arg, Stamp stamp, NetworkState state)
     {
-        var wanted = I("10.1.0.2").Offset((ulong)arg * 3);
-        var around = new ClaimBlock(stamp, Two.FindSubnet(wanted)!.Prefix, wanted, Rest, state.LastEpoch);
-        return what switch
+        var requested = I("10.1.0.2").Offset((ulong)arg * 3);
+        var addressClaim = new ClaimBlock(
+            stamp,
+            TwoSubnets.FindSubnet(requested)!.Prefix,
+            requested,
+            Cooldown,
+            state.LastEpoch
+        );
+        return action switch
         {
-            < 12 => new ClaimBlock(stamp, Two.Subnets[arg % 2].Prefix, null, Rest, state.LastEpoch),
-            < 14 => state.FindLender(around) is null ? around : new OfferAddress(stamp, around),
+            < 12 => new ClaimBlock(stamp, TwoSubnets.Subnets[arg % 2].Prefix, null, Cooldown, state.LastEpoch),
+            < 14 => state.FindLender(addressClaim) is null ? addressClaim : new OfferAddress(stamp, addressClaim),
             < 15 => new CloseOffers(stamp),
             < 19 => new ReleaseBlocks(stamp, [.. state.GetClaims(stamp.Host).Skip(arg % 5).Take(1 + (arg % 3))]),
             _ => new TakeBlocks(stamp, Host("abc"[arg % 3])),
         };
     }
 
-    private static NetworkState After(NetworkCommand command, NetworkState state) =>
+    private static NetworkState Execute(NetworkCommand command, NetworkState state) =>
         NetworkDecider.Decide(command, state) is Decision<NetworkEvent>.Accepted accepted
             ? accepted.Events.Aggregate(state, NetworkDecider.Evolve)
             : state;

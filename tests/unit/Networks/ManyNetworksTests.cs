@@ -25,10 +25,10 @@ namespace IpvlanActors.Tests.Unit.Networks;
 /// </summary>
 public class ManyNetworksTests
 {
-    private const int Many = 5_000;
+    private const int NetworkCount = 5_000;
 
     /// <summary>The maximum number of entries that one change may visit. A single lookup visits a few dozen.</summary>
-    private const int Few = 300;
+    private const int MaxVisits = 300;
 
     private static readonly string[] Options =
     [
@@ -58,7 +58,7 @@ public class ManyNetworksTests
                     var network = Id(id);
                     if (name < 0)
                     {
-                        state = Follow(state, new FreeNetworkName(At(), network, 2));
+                        state = Execute(state, new FreeNetworkName(At(), network, 2));
                         Assert.False(state.Networks.ContainsKey(network));
                         continue;
                     }
@@ -68,7 +68,7 @@ public class ManyNetworksTests
                         state.Networks.ContainsKey(network)
                         || (
                             !state.RemovedNetworks.Contains(network)
-                            && !state.Networks.Values.Any(n => Excludes(n, spec))
+                            && !state.Networks.Values.Any(n => Conflicts(n, spec))
                         );
                     var decision = RegistryDecider.Decide(new ReserveNetwork(At(), network, spec, []), state);
                     Assert.Equal(isFree, decision is Decision<RegistryEvent>.Accepted);
@@ -85,16 +85,16 @@ public class ManyNetworksTests
         Gen.Select(Gen.Int[1, 6], Gen.Int[0, 3], Gen.Int[1, 9])
             .Array[0, 30]
             .Sample(
-                words =>
+                reports =>
                 {
-                    var (told, plain) = (new ReportedNetworks(), new Dictionary<NetworkId, NetworkChanged>());
-                    foreach (var (id, kind, events) in words)
+                    var (reported, model) = (new ReportedNetworks(), new Dictionary<NetworkId, NetworkChanged>());
+                    foreach (var (id, kind, events) in reports)
                     {
                         var network = Id(id);
                         if (kind == 0)
                         {
-                            told.Remove(network);
-                            plain.Remove(network);
+                            reported.Remove(network);
+                            model.Remove(network);
                             continue;
                         }
 
@@ -103,17 +103,17 @@ public class ManyNetworksTests
                             new NetworkCreated(At(), network, Spec($"10.{id}.0.0/16"))
                         );
                         var changed = new NetworkChanged(network, kind == 1 ? NetworkDecider.Initial : created, events);
-                        if (kind == 1 && plain.ContainsKey(network))
+                        if (kind == 1 && model.ContainsKey(network))
                             continue; // a journal never becomes empty again
-                        told.UpdateJournal(changed);
-                        told.UpdateEntry(network);
-                        plain[network] = changed;
+                        reported.UpdateJournal(changed);
+                        reported.UpdateEntry(network);
+                        model[network] = changed;
                     }
 
-                    Assert.Equal(plain.Values.Sum(n => n.EventCount), told.EventCount);
+                    Assert.Equal(model.Values.Sum(n => n.EventCount), reported.EventCount);
                     Assert.Equal(
-                        plain.Values.Where(n => n.State.Exists).Select(n => n.Network).Order(),
-                        told.Entries.Keys
+                        model.Values.Where(n => n.State.Exists).Select(n => n.Network).Order(),
+                        reported.Entries.Keys
                     );
                 },
                 iter: 300
@@ -126,7 +126,7 @@ public class ManyNetworksTests
             .Sample(
                 steps =>
                 {
-                    var (view, plain) = (
+                    var (view, model) = (
                         HostView.Empty,
                         new Dictionary<NetworkId, (LinkName Parent, NetworkSpec Spec)>()
                     );
@@ -149,14 +149,14 @@ public class ManyNetworksTests
                             ),
                         };
                         if (kind == 0)
-                            plain.Remove(network);
+                            model.Remove(network);
                         else
-                            plain[network] = (parent.Name, spec);
-                        var wanted = Spec("10.99.0.0/16", "parent=eth0", name: "new");
-                        var isTaken = plain.Values.Any(p => p.Parent == Link("eth0") && p.Spec.Mode != wanted.Mode);
+                            model[network] = (parent.Name, spec);
+                        var requested = Spec("10.99.0.0/16", "parent=eth0", name: "new");
+                        var isTaken = model.Values.Any(p => p.Parent == Link("eth0") && p.Spec.Mode != requested.Mode);
                         Assert.Equal(
                             isTaken,
-                            view.FindParentConflict(ParentLink.Given(Link("eth0")), Id(99), wanted) is not null
+                            view.FindParentConflict(ParentLink.Given(Link("eth0")), Id(99), requested) is not null
                         );
                     }
                 },
@@ -166,15 +166,17 @@ public class ManyNetworksTests
     [Fact]
     public void Registry_adds_a_network_without_scanning_the_others()
     {
-        var state = Enumerable.Range(1, Many).Aggregate(RegistryDecider.Initial, (s, n) => Follow(s, Reserve(n)));
-        Assert.Equal(Many, state.Networks.Count);
-        Costs(Few, () => state = Follow(state, Reserve(Many + 1)));
-        Assert.Equal(Many + 1, state.Networks.Count);
-        Costs(Few, () =>
+        var state = Enumerable
+            .Range(1, NetworkCount)
+            .Aggregate(RegistryDecider.Initial, (s, n) => Execute(s, Reserve(n)));
+        Assert.Equal(NetworkCount, state.Networks.Count);
+        AssertVisitsAtMost(MaxVisits, () => state = Execute(state, Reserve(NetworkCount + 1)));
+        Assert.Equal(NetworkCount + 1, state.Networks.Count);
+        AssertVisitsAtMost(MaxVisits, () =>
             Refused(
                 RefusalCodes.SubnetTaken,
                 RegistryDecider.Decide(
-                    new ReserveNetwork(At(), Id(Many + 2), Spec("10.0.1.0/25", name: "other"), []),
+                    new ReserveNetwork(At(), Id(NetworkCount + 2), Spec("10.0.1.0/25", name: "other"), []),
                     state
                 ),
                 "n1"
@@ -187,10 +189,10 @@ public class ManyNetworksTests
     {
         var kernel = new FakeKernel();
         kernel.AddLink("eth0", "192.168.0.1/24");
-        var (told, view) = (new ReportedNetworks(), HostView.Empty);
-        foreach (var n in Enumerable.Range(1, Many))
-            (_, view) = (Create(told, n), view.With(Id(n), Attached(n)));
-        var before = Catalogue.Empty with { Version = Many, Networks = told.Entries };
+        var (reported, view) = (new ReportedNetworks(), HostView.Empty);
+        foreach (var n in Enumerable.Range(1, NetworkCount))
+            (_, view) = (Create(reported, n), view.With(Id(n), CreateAttachedState(n)));
+        var before = Catalogue.Empty with { Version = NetworkCount, Networks = reported.Entries };
         var models = new ReadModels(new HostViewStore(view));
         models.Catalogue.Current = before;
         Assert.Equal(Id(7), Assert.Single(models.FindNetworksByName("n7")));
@@ -199,75 +201,87 @@ public class ManyNetworksTests
         hops.Update(view, table.Basis.Kernel);
 
         var after = before;
-        Costs(Few, () => after = before with { Version = Many + 1, Networks = Create(told, Many + 1) });
-        var changes = ImmutableArray<Domain.Feeds.FeedChange>.Empty;
-        Costs(Few, () => changes = CatalogueItems.Diff(before, after));
-        Assert.Single(changes);
-        Costs(Few, () => Assert.Equal(Many + 1, CatalogueItems.Apply(before, Many + 1, changes).Networks.Count));
-        Costs(Few, () =>
-            Assert.Null(AttachRules.Check(Id(Many + 1), SpecOf(Many + 1), "h1", null, view, table.Basis.Kernel).Refusal)
+        AssertVisitsAtMost(MaxVisits, () =>
+            after = before with { Version = NetworkCount + 1, Networks = Create(reported, NetworkCount + 1) }
         );
-        Costs(Few, () => view = view.With(Id(Many + 1), Attached(Many + 1)));
-        Costs(Few, () => table.Rebase(table.Basis with { Catalogue = after, View = view }));
-        Costs(Few, () => hops.Update(view, table.Basis.Kernel));
+        var changes = ImmutableArray<Domain.Feeds.FeedChange>.Empty;
+        AssertVisitsAtMost(MaxVisits, () => changes = CatalogueItems.Diff(before, after));
+        Assert.Single(changes);
+        AssertVisitsAtMost(MaxVisits, () =>
+            Assert.Equal(NetworkCount + 1, CatalogueItems.Apply(before, NetworkCount + 1, changes).Networks.Count)
+        );
+        AssertVisitsAtMost(MaxVisits, () =>
+            Assert.Null(
+                AttachRules
+                    .Check(Id(NetworkCount + 1), CreateSpec(NetworkCount + 1), "h1", null, view, table.Basis.Kernel)
+                    .Refusal
+            )
+        );
+        AssertVisitsAtMost(MaxVisits, () =>
+            view = view.With(Id(NetworkCount + 1), CreateAttachedState(NetworkCount + 1))
+        );
+        AssertVisitsAtMost(MaxVisits, () => table.Rebase(table.Basis with { Catalogue = after, View = view }));
+        AssertVisitsAtMost(MaxVisits, () => hops.Update(view, table.Basis.Kernel));
         models.Catalogue.Current = after;
-        Costs(Few, () => Assert.Equal((Id(Many + 1), null), ReferenceResolver.ResolveNetwork($"n{Many + 1}", models)));
+        AssertVisitsAtMost(MaxVisits, () =>
+            Assert.Equal((Id(NetworkCount + 1), null), ReferenceResolver.ResolveNetwork($"n{NetworkCount + 1}", models))
+        );
     }
 
     [Fact]
     public void Default_route_is_queried_only_for_an_auto_parent()
     {
-        var looks = 0;
+        var lookups = 0;
         var nobody = ActorRefs.Nobody;
         var services = new NetworkServices(new(nobody, []), nobody, nobody, nobody, () =>
         {
-            looks++;
+            lookups++;
             return Link("eth0");
         });
         Assert.Null(services.GetAutoParent(Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"), "h1"));
         Assert.Null(services.GetAutoParent(Spec("10.1.0.0/16"), "h1"));
-        Assert.Equal(0, looks);
+        Assert.Equal(0, lookups);
         Assert.Equal(Link("eth0"), services.GetAutoParent(Spec("10.1.0.0/16", "parent=auto"), "h1"));
     }
 
-    private static SortedMap<NetworkId, CatalogueEntry> Create(ReportedNetworks told, int n)
+    private static SortedMap<NetworkId, CatalogueEntry> Create(ReportedNetworks reported, int n)
     {
-        told.UpdateJournal(
-            new(Id(n), NetworkDecider.Evolve(NetworkDecider.Initial, new NetworkCreated(At(), Id(n), SpecOf(n))), 1)
+        reported.UpdateJournal(
+            new(Id(n), NetworkDecider.Evolve(NetworkDecider.Initial, new NetworkCreated(At(), Id(n), CreateSpec(n))), 1)
         );
-        told.UpdateEntry(Id(n));
-        return told.Entries;
+        reported.UpdateEntry(Id(n));
+        return reported.Entries;
     }
 
-    private static HostNetworkState Attached(int n) =>
+    private static HostNetworkState CreateAttachedState(int n) =>
         HostNetworkDecider.Evolve(
             HostNetworkDecider.Initial,
-            new NetworkAttached(At(), Id(n), SpecOf(n), ParentLink.Given(Link("eth0")), Noon)
+            new NetworkAttached(At(), Id(n), CreateSpec(n), ParentLink.Given(Link("eth0")), Noon)
         );
 
-    private static void Costs(int atMost, Action change)
+    private static void AssertVisitsAtMost(int maxVisits, Action change)
     {
         var before = SortedMap.VisitedCount;
         change();
-        Assert.InRange(SortedMap.VisitedCount - before, 0, atMost);
+        Assert.InRange(SortedMap.VisitedCount - before, 0, maxVisits);
     }
 
-    private static ReserveNetwork Reserve(int n) => new(At(), Id(n), SpecOf(n), []);
+    private static ReserveNetwork Reserve(int n) => new(At(), Id(n), CreateSpec(n), []);
 
-    private static NetworkSpec SpecOf(int n) =>
+    private static NetworkSpec CreateSpec(int n) =>
         Spec($"10.{n / 250}.{n % 250}.0/24", "parent=eth0 ipvlan_mode=l3", name: $"n{n}");
 
-    private static RegistryState Follow(RegistryState state, RegistryCommand command) =>
+    private static RegistryState Execute(RegistryState state, RegistryCommand command) =>
         Accepted(RegistryDecider.Decide(command, state)).Aggregate(state, RegistryDecider.Evolve);
 
-    private static bool Excludes(NetworkSpec there, NetworkSpec wanted) =>
-        there.Name == wanted.Name
-        || there.Subnets.Any(s => wanted.Subnets.Any(w => w.Prefix.Overlaps(s.Prefix)))
+    private static bool Conflicts(NetworkSpec existing, NetworkSpec requested) =>
+        existing.Name == requested.Name
+        || existing.Subnets.Any(s => requested.Subnets.Any(w => w.Prefix.Overlaps(s.Prefix)))
         || (
-            IsOnHostLink(there)
-            && IsOnHostLink(wanted)
-            && there.Parents.Name == wanted.Parents.Name
-            && (there.Mode, there.Flag) != (wanted.Mode, wanted.Flag)
+            IsOnHostLink(existing)
+            && IsOnHostLink(requested)
+            && existing.Parents.Name == requested.Parents.Name
+            && (existing.Mode, existing.Flag) != (requested.Mode, requested.Flag)
         );
 
     private static bool IsOnHostLink(NetworkSpec spec) => spec is { IsIsolated: false, Parents.InContainer: false };

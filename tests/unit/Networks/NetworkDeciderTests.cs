@@ -8,72 +8,75 @@ namespace IpvlanActors.Tests.Unit.Networks;
 
 public class NetworkDeciderTests
 {
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(60);
     private readonly Prefix _subnet = P("10.1.0.0/24");
     private NetworkState _state = NetworkDecider.Initial;
 
     public NetworkDeciderTests() =>
-        Do(new CreateNetwork(At(), Network('1'), Spec("10.1.0.0/24 2001:db8::/64", "parent=eth0")));
+        Execute(new CreateNetwork(At(), Network('1'), Spec("10.1.0.0/24 2001:db8::/64", "parent=eth0")));
 
     [Fact]
     public void A_network_is_created_once()
     {
         Assert.True(_state.Exists);
-        Assert.Empty(Do(new CreateNetwork(At(), Network('1'), Spec("10.2.0.0/24"))));
+        Assert.Empty(Execute(new CreateNetwork(At(), Network('1'), Spec("10.2.0.0/24"))));
     }
 
     [Fact]
     public void Hosts_get_distinct_blocks_lowest_first_with_increasing_epochs()
     {
-        Assert.Equal([new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 1)], Do(Claim(HostA)));
-        Assert.Equal([new BlockClaimed(At(host: HostB), P("10.1.0.16/28"), HostB, 2)], Do(Claim(HostB)));
-        Assert.Equal([new BlockClaimed(At(), P("10.1.0.32/28"), HostA, 3)], Do(Claim(HostA, seen: 1)));
+        Assert.Equal([new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 1)], Execute(Claim(HostA)));
+        Assert.Equal([new BlockClaimed(At(host: HostB), P("10.1.0.16/28"), HostB, 2)], Execute(Claim(HostB)));
+        Assert.Equal([new BlockClaimed(At(), P("10.1.0.32/28"), HostA, 3)], Execute(Claim(HostA, lastSeenEpoch: 1)));
         Assert.Equal([new(P("10.1.0.0/28"), 1), new(P("10.1.0.32/28"), 3)], _state.GetClaims(HostA));
         Assert.Equal(
             new BlockClaimed(At(), P("2001:db8::/122"), HostA, 4),
-            Do(new ClaimBlock(At(), P("2001:db8::/64"), null, Rest)).Single()
+            Execute(new ClaimBlock(At(), P("2001:db8::/64"), null, Cooldown)).Single()
         );
     }
 
     [Fact]
     public void A_claim_whose_reply_was_lost_is_answered_with_the_same_block_at_a_new_epoch()
     {
-        Do(Claim(HostA));
-        Assert.Equal([new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 2)], Do(Claim(HostA)));
-        Assert.Equal(P("10.1.0.0/28"), _state.FindUndeliveredGrant(Claim(HostA, seen: 1)));
+        Execute(Claim(HostA));
+        Assert.Equal([new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 2)], Execute(Claim(HostA)));
+        Assert.Equal(P("10.1.0.0/28"), _state.FindUndeliveredGrant(Claim(HostA, lastSeenEpoch: 1)));
         Assert.Equal(new(P("10.1.0.0/28"), 2), _state.FindGrant(Claim(HostA)));
-        Assert.Empty(Do(Release(HostA, "10.1.0.0/28", 1)));
+        Assert.Empty(Execute(Release(HostA, "10.1.0.0/28", 1)));
         Assert.Equal(2, _state.LastEpoch);
         Assert.Null(_state.FindUndeliveredGrant(Claim(HostB)));
-        Assert.Null(_state.FindUndeliveredGrant(Claim(HostA, seen: 2)));
-        Assert.Null(_state.FindUndeliveredGrant(new(At(), P("2001:db8::/64"), null, Rest)));
+        Assert.Null(_state.FindUndeliveredGrant(Claim(HostA, lastSeenEpoch: 2)));
+        Assert.Null(_state.FindUndeliveredGrant(new(At(), P("2001:db8::/64"), null, Cooldown)));
     }
 
     [Fact]
     public void Latest_lost_grant_is_repeated_unless_the_host_no_longer_owns_its_block()
     {
-        Do(Claim(HostA));
-        Do(Claim(HostA, "10.1.0.77"));
-        Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 3)], Do(Claim(HostA)));
-        Do(Release(HostA, "10.1.0.64/28", 3));
+        Execute(Claim(HostA));
+        Execute(Claim(HostA, "10.1.0.77"));
+        Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 3)], Execute(Claim(HostA)));
+        Execute(Release(HostA, "10.1.0.64/28", 3));
         Assert.Null(_state.FindGrant(Claim(HostA)));
-        Assert.Equal([new BlockClaimed(At(), P("10.1.0.16/28"), HostA, 4)], Do(Claim(HostA)));
-        Do(Release(HostA, "10.1.0.16/28", 4));
-        Do(Claim(HostB, "10.1.0.17"));
+        Assert.Equal([new BlockClaimed(At(), P("10.1.0.16/28"), HostA, 4)], Execute(Claim(HostA)));
+        Execute(Release(HostA, "10.1.0.16/28", 4));
+        Execute(Claim(HostB, "10.1.0.17"));
         Assert.Null(_state.FindGrant(Claim(HostA)));
-        Assert.Equal([new BlockClaimed(At(), P("10.1.0.32/28"), HostA, 6)], Do(Claim(HostA)));
+        Assert.Equal([new BlockClaimed(At(), P("10.1.0.32/28"), HostA, 6)], Execute(Claim(HostA)));
     }
 
     [Fact]
     public void Claim_for_an_address_gets_the_enclosing_block()
     {
-        Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 1)], Do(Claim(HostA, "10.1.0.77")));
+        Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 1)], Execute(Claim(HostA, "10.1.0.77")));
         Assert.Equal(new(P("10.1.0.64/28"), 1), _state.FindGrant(Claim(HostA, "10.1.0.77")));
         // The host did not receive the first grant.
-        Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 2)], Do(Claim(HostA, "10.1.0.78", seen: 1)));
+        Assert.Equal(
+            [new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 2)],
+            Execute(Claim(HostA, "10.1.0.78", lastSeenEpoch: 1))
+        );
         Refused(
             RefusalCodes.AddressElsewhere,
-            Try(Claim(HostB, "10.1.0.78")),
+            Decide(Claim(HostB, "10.1.0.78")),
             "address 10.1.0.78",
             "block 10.1.0.64/28",
             $"host {HostA}",
@@ -84,14 +87,14 @@ public class NetworkDeciderTests
     [Theory]
     [InlineData("10.2.0.1")]
     [InlineData("2001:db8::1")]
-    public void Claim_for_an_address_outside_the_subnet_is_refused(string wanted) =>
-        Refused(RefusalCodes.AddressInvalid, Try(Claim(HostA, wanted)), wanted, "10.1.0.0/24");
+    public void Claim_for_an_address_outside_the_subnet_is_refused(string requested) =>
+        Refused(RefusalCodes.AddressInvalid, Decide(Claim(HostA, requested)), requested, "10.1.0.0/24");
 
     [Fact]
     public void A_subnet_of_another_network_is_refused() =>
         Refused(
             RefusalCodes.SubnetInvalid,
-            Try(new ClaimBlock(At(), P("10.2.0.0/24"), null, Rest)),
+            Decide(new ClaimBlock(At(), P("10.2.0.0/24"), null, Cooldown)),
             "10.2.0.0/24",
             "not a subnet of network n"
         );
@@ -100,53 +103,53 @@ public class NetworkDeciderTests
     public void Exhaustion_error_lists_the_block_owners()
     {
         ClaimAll(HostA, 15);
-        Do(Claim(HostB));
-        var why = Refused(
+        Execute(Claim(HostB));
+        var refusal = Refused(
             RefusalCodes.AddressesExhausted,
-            Try(Claim(HostB, seen: 16)),
+            Decide(Claim(HostB, lastSeenEpoch: 16)),
             "no free address block in subnet 10.1.0.0/24 of network n",
             $"host {HostA} owns 15 (240 addresses)",
             $"host {HostB} owns 1 (16 addresses)",
             "cluster forget"
         );
-        Assert.Contains("larger subnet", why.Text, StringComparison.Ordinal);
+        Assert.Contains("larger subnet", refusal.Text, StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_released_block_is_claimed_again_at_a_higher_epoch()
     {
-        Do(Claim(HostA));
-        Assert.Equal([new BlockReleased(At(), P("10.1.0.0/28"), 1)], Do(Release(HostA, "10.1.0.0/28", 1)));
-        Assert.Empty(Do(Release(HostA, "10.1.0.0/28", 1)));
-        Assert.Equal([new BlockClaimed(At(60, HostB), P("10.1.0.0/28"), HostB, 2)], Do(Claim(HostB, seconds: 60)));
-        Assert.Empty(Do(Release(HostA, "10.1.0.0/28", 1)));
-        Assert.Empty(Do(Release(HostB, "10.1.0.0/28", 1)));
+        Execute(Claim(HostA));
+        Assert.Equal([new BlockReleased(At(), P("10.1.0.0/28"), 1)], Execute(Release(HostA, "10.1.0.0/28", 1)));
+        Assert.Empty(Execute(Release(HostA, "10.1.0.0/28", 1)));
+        Assert.Equal([new BlockClaimed(At(60, HostB), P("10.1.0.0/28"), HostB, 2)], Execute(Claim(HostB, seconds: 60)));
+        Assert.Empty(Execute(Release(HostA, "10.1.0.0/28", 1)));
+        Assert.Empty(Execute(Release(HostB, "10.1.0.0/28", 1)));
     }
 
     [Fact]
     public void Host_cannot_release_a_block_of_another_host()
     {
-        Do(Claim(HostA));
-        Assert.Empty(Do(Release(HostB, "10.1.0.0/28", 1)));
+        Execute(Claim(HostA));
+        Assert.Empty(Execute(Release(HostB, "10.1.0.0/28", 1)));
         Assert.Single(_state.Blocks);
     }
 
     [Fact]
     public void A_network_is_removed_when_no_host_has_a_block()
     {
-        Do(Claim(HostA));
+        Execute(Claim(HostA));
         Refused(
             RefusalCodes.NetworkInUse,
-            Try(new RemoveNetwork(At())),
+            Decide(new RemoveNetwork(At())),
             "network n still has address blocks allocated to 1 host(s)"
         );
-        Do(Release(HostA, "10.1.0.0/28", 1));
-        Assert.Equal([new NetworkRemoved(At())], Do(new RemoveNetwork(At())));
-        Assert.Empty(Do(new RemoveNetwork(At())));
-        Assert.Empty(Do(Release(HostA, "10.1.0.0/28", 1)));
+        Execute(Release(HostA, "10.1.0.0/28", 1));
+        Assert.Equal([new NetworkRemoved(At())], Execute(new RemoveNetwork(At())));
+        Assert.Empty(Execute(new RemoveNetwork(At())));
+        Assert.Empty(Execute(Release(HostA, "10.1.0.0/28", 1)));
         Assert.False(_state.Exists);
-        Refused(RefusalCodes.NetworkUnknown, Try(Claim(HostA)), "has been removed");
-        Assert.Empty(Do(new CreateNetwork(At(), Network('1'), Spec("10.1.0.0/24"))));
+        Refused(RefusalCodes.NetworkUnknown, Decide(Claim(HostA)), "has been removed");
+        Assert.Empty(Execute(new CreateNetwork(At(), Network('1'), Spec("10.1.0.0/24"))));
     }
 
     [Fact]
@@ -155,26 +158,26 @@ public class NetworkDeciderTests
         _state = NetworkDecider.Evolve(_state, new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 9));
         _state = NetworkDecider.Evolve(_state, new BlockClaimed(At(), P("10.1.0.16/28"), HostA, 4));
         Assert.Equal(9, _state.LastEpoch);
-        Assert.Equal(10, Assert.IsType<BlockClaimed>(Do(Claim(HostB)).Single()).Epoch);
+        Assert.Equal(10, Assert.IsType<BlockClaimed>(Execute(Claim(HostB)).Single()).Epoch);
     }
 
     private void ClaimAll(HostId host, int count)
     {
         for (var n = 0; n < count; n++)
-            Do(new ClaimBlock(At(host: host), _subnet, null, Rest, _state.LastEpoch));
+            Execute(new ClaimBlock(At(host: host), _subnet, null, Cooldown, _state.LastEpoch));
     }
 
-    private ClaimBlock Claim(HostId host, string? wanted = null, long seen = 0, double seconds = 0) =>
-        new(At(seconds, host), _subnet, wanted is null ? null : I(wanted), Rest, seen);
+    private ClaimBlock Claim(HostId host, string? requested = null, long lastSeenEpoch = 0, double seconds = 0) =>
+        new(At(seconds, host), _subnet, requested is null ? null : I(requested), Cooldown, lastSeenEpoch);
 
     private static ReleaseBlocks Release(HostId host, string block, long epoch) =>
         new(At(host: host), [new(P(block), epoch)]);
 
-    private Decision<NetworkEvent> Try(NetworkCommand command) => NetworkDecider.Decide(command, _state);
+    private Decision<NetworkEvent> Decide(NetworkCommand command) => NetworkDecider.Decide(command, _state);
 
-    private NetworkEvent[] Do(NetworkCommand command)
+    private NetworkEvent[] Execute(NetworkCommand command)
     {
-        var events = Accepted(Try(command));
+        var events = Accepted(Decide(command));
         _state = events.Aggregate(_state, NetworkDecider.Evolve);
         return events;
     }

@@ -11,7 +11,7 @@ namespace IpvlanActors.Tests.Unit.Networks;
 public class NetworkOptionTests
 {
     private const string Host = "h1";
-    private const string TableHead = "| option | what it does | default |\n|---|---|---|\n";
+    private const string TableHeader = "| option | what it does | default |\n|---|---|---|\n";
 
     public static TheoryData<string> Compared => [.. NetworkOptions.All.Where(o => o.MustMatch).Select(o => o.Key)];
 
@@ -20,16 +20,16 @@ public class NetworkOptionTests
     public void Value_that_differs_from_the_existing_network_is_refused(string key)
     {
         var option = NetworkOptions.All.Single(o => o.Key == key);
-        foreach (var there in Samples(option))
+        foreach (var existing in Samples(option))
         {
-            var network = Spec(With(option, there));
-            foreach (var asked in Samples(option))
+            var network = Spec(CreateRequest(option, existing));
+            foreach (var requested in Samples(option))
             {
-                var differences = NetworkComparison.Compare(With(option, asked), network, Host);
-                if (asked == there)
+                var differences = NetworkComparison.Compare(CreateRequest(option, requested), network, Host);
+                if (requested == existing)
                     Assert.Empty(differences);
                 else
-                    Refused(RefusalCodes.NetworkDiffers, Assert.Single(differences), asked, there);
+                    Refused(RefusalCodes.NetworkDiffers, Assert.Single(differences), requested, existing);
             }
         }
     }
@@ -43,7 +43,7 @@ public class NetworkOptionTests
         var value = Samples(option).First(v => v != option.GetValue(plain.Options) && v != "eth0");
         Refused(
             RefusalCodes.NetworkDiffers,
-            Assert.Single(NetworkComparison.Compare(With(option, value), Spec(plain), Host)),
+            Assert.Single(NetworkComparison.Compare(CreateRequest(option, value), Spec(plain), Host)),
             value
         );
     }
@@ -60,8 +60,8 @@ public class NetworkOptionTests
     public void Different_spellings_of_a_value_compare_equal()
     {
         var network = Spec("10.1.0.0/16", "parent=eth0 host_access=yes com.docker.network.driver.mtu=1400");
-        var asked = Request(options: "host_access=true mtu=1400 ipvlan_mode=");
-        Assert.Empty(NetworkComparison.Compare(asked, network, Host));
+        var requested = Request(options: "host_access=true mtu=1400 ipvlan_mode=");
+        Assert.Empty(NetworkComparison.Compare(requested, network, Host));
     }
 
     [Fact]
@@ -75,11 +75,11 @@ public class NetworkOptionTests
     {
         const string File = "host/README.md";
         var readme = System.IO.File.ReadAllText(Path.Combine(Repository.Root, File));
-        var start = readme.IndexOf(TableHead, StringComparison.Ordinal);
-        Assert.True(start > 0, $"{File} has no table with this header:\n{TableHead}");
+        var start = readme.IndexOf(TableHeader, StringComparison.Ordinal);
+        Assert.True(start > 0, $"{File} has no table with this header:\n{TableHeader}");
         var end = readme.IndexOf("\n\n", start, StringComparison.Ordinal) + 1;
         var rows = string.Concat(NetworkOptions.All.Select(Row));
-        Repository.MustHave(File, $"{readme[..start]}{TableHead}{rows}{readme[end..]}");
+        Repository.AssertGeneratedFile(File, $"{readme[..start]}{TableHeader}{rows}{readme[end..]}");
     }
 
     private static string Row(NetworkOption option) =>
@@ -94,7 +94,7 @@ public class NetworkOptionTests
             _ => [.. option.Values],
         };
 
-    private static NetworkRequest With(NetworkOption option, string value)
+    private static NetworkRequest CreateRequest(NetworkOption option, string value)
     {
         var request = Request("10.1.0.0/16 2001:db8::/64", "parent=eth0");
         return request with

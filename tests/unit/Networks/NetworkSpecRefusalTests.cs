@@ -142,13 +142,8 @@ public class NetworkSpecRefusalTests
     )]
     [InlineData(RefusalCodes.OptionInvalid, "originate=never", "originate=never", "invalid option", "must be active")]
     [InlineData(RefusalCodes.OptionInvalid, "mtu=1279", "mtu=1279", "with an IPv6 subnet", "at least 1280")]
-    public void Invalid_network_option_is_refused(
-        string code,
-        string option,
-        string input,
-        string rule,
-        string wayOut
-    ) => Refused(code, Request("10.1.0.0/16 2001:db8::/64", option), input, rule, wayOut);
+    public void Invalid_network_option_is_refused(string code, string option, string input, string rule, string fix) =>
+        Refused(code, Request("10.1.0.0/16 2001:db8::/64", option), input, rule, fix);
 
     [Fact]
     public void Internal_network_with_a_parent_in_the_container_is_refused() =>
@@ -202,13 +197,8 @@ public class NetworkSpecRefusalTests
         "not supported",
         "Use non-overlapping subnets"
     )]
-    public void Invalid_subnet_is_refused(
-        string code,
-        string subnets,
-        string input,
-        string rule,
-        string wayOut
-    ) => Refused(code, Request(subnets), input, rule, wayOut);
+    public void Invalid_subnet_is_refused(string code, string subnets, string input, string rule, string fix) =>
+        Refused(code, Request(subnets), input, rule, fix);
 
     [Theory]
     [InlineData("10.1", "--gateway 10.1", "must be an IP address", "such as 192.168.1.1")]
@@ -234,8 +224,8 @@ public class NetworkSpecRefusalTests
         "the broadcast address of 10.1.0.0/16",
         "from 10.1.0.1 to 10.1.255.254"
     )]
-    public void Invalid_gateway_is_refused(string gateways, string input, string rule, string wayOut) =>
-        Refused(RefusalCodes.GatewayInvalid, Request("10.1.0.0/16", gateways: gateways), input, rule, wayOut);
+    public void Invalid_gateway_is_refused(string gateways, string input, string rule, string fix) =>
+        Refused(RefusalCodes.GatewayInvalid, Request("10.1.0.0/16", gateways: gateways), input, rule, fix);
 
     [Fact]
     public void Explicit_gateway_combined_with_gateway_none_is_refused() =>
@@ -263,7 +253,7 @@ public class NetworkSpecRefusalTests
         "already has --ip-range 10.1.1.0/24",
         "one per subnet"
     )]
-    public void Invalid_IP_range_is_refused(string ranges, string input, string rule, string wayOut) =>
+    public void Invalid_IP_range_is_refused(string ranges, string input, string rule, string fix) =>
         Refused(
             RefusalCodes.RangeInvalid,
             Request("10.1.0.0/16") with
@@ -272,7 +262,7 @@ public class NetworkSpecRefusalTests
             },
             input,
             rule,
-            wayOut
+            fix
         );
 
     [Theory]
@@ -284,12 +274,7 @@ public class NetworkSpecRefusalTests
     [InlineData("a=10.1.0.7", "--aux-address a=10.1.0.7", "gateway", "Remove the option")]
     [InlineData("a=10.1.0.0", "--aux-address a=10.1.0.0", "network", "Remove the option")]
     [InlineData("a=10.1.255.255", "--aux-address a=10.1.255.255", "broadcast", "Remove the option")]
-    public void Invalid_auxiliary_address_is_refused(
-        string aux,
-        string input,
-        string rule,
-        string wayOut
-    ) =>
+    public void Invalid_auxiliary_address_is_refused(string aux, string input, string rule, string fix) =>
         Refused(
             RefusalCodes.AuxAddressInvalid,
             Request("10.1.0.0/16", gateways: "10.1.0.7") with
@@ -298,7 +283,7 @@ public class NetworkSpecRefusalTests
             },
             input,
             rule,
-            wayOut
+            fix
         );
 
     [Theory]
@@ -380,11 +365,11 @@ public class NetworkSpecRefusalTests
         Assert.Equal(3, refusals.Count(r => r.Code == RefusalCodes.OptionInvalid));
     }
 
-    private static void Refused(string code, NetworkRequest request, params string[] words)
+    private static void Refused(string code, NetworkRequest request, params string[] fragments)
     {
         var (spec, refusals) = NetworkSpecReader.Read(request);
         Assert.Null(spec);
-        Support.Domains.Refused(code, Assert.Single(refusals), words);
+        Support.Domains.Refused(code, Assert.Single(refusals), fragments);
     }
 
     private static ImmutableArray<KeyValuePair<string, string>> Aux(params (string Name, string Address)[] pairs) =>

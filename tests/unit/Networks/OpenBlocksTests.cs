@@ -10,7 +10,7 @@ namespace IpvlanActors.Tests.Unit.Networks;
 /// <summary>Verifies that the index of blocks with free addresses always matches a full scan.</summary>
 public class OpenBlocksTests
 {
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(3);
 
     [Theory]
     [InlineData(1)]
@@ -45,16 +45,20 @@ public class OpenBlocksTests
                     state.FindBlock(address)?.Value.Lent.GetValueOrDefault(address)?.Epoch ?? 0
                 ),
                 4 => new LoseBlock(at, block, state.Blocks.GetValueOrDefault(block)?.Epoch ?? 0),
-                5 => new SurrenderIdle(at, [.. IdleBlocks.FindReleasable(state, at.At, Rest, [])], Rest, []),
+                5 => new SurrenderIdle(at, [.. IdleBlocks.FindReleasable(state, at.At, Cooldown, [])], Cooldown, []),
                 6 or 7 or 8 => new ReleaseAddresses(at, Endpoint(random.Next(60))),
-                _ => Ask(at, Endpoint(random.Next(60)), random.Next(3) == 0 ? Prefix.Single(address) : subnet.Prefix),
+                _ => CreateRequest(
+                    at,
+                    Endpoint(random.Next(60)),
+                    random.Next(3) == 0 ? Prefix.Single(address) : subnet.Prefix
+                ),
             };
-            if (command is AllocateAddresses { RequestedAddresses: [{ IsSingle: false }] } asked)
+            if (command is AllocateAddresses { RequestedAddresses: [{ IsSingle: false }] } request)
             {
                 Assert.Equal(
-                    Best(subnet, asked, state),
-                    AddressSelector.Choose(subnet.Prefix, asked, state).Address is { } chosen
-                        ? Freed(chosen, asked, state)
+                    FindBestCandidate(subnet, request, state),
+                    AddressSelector.Choose(subnet.Prefix, request, state).Address is { } chosen
+                        ? ToCandidate(chosen, request, state)
                         : null
                 );
             }
@@ -70,7 +74,7 @@ public class OpenBlocksTests
             state = events.Aggregate(state, HostNetworkDecider.Evolve);
             accepted++;
             foreach (var each in spec.Subnets)
-                Assert.Equal(Found(each, state), state.GetAvailableBlocks(each).Select(b => b.Key));
+                Assert.Equal(ScanAvailableBlocks(each, state), state.GetAvailableBlocks(each).Select(b => b.Key));
             foreach (var (holder, held) in state.Holders)
             {
                 Assert.All(held.Addresses, a =>
@@ -82,20 +86,20 @@ public class OpenBlocksTests
         Assert.InRange(accepted, 300, 1500);
     }
 
-    private static AllocateAddresses Ask(Stamp at, EndpointId endpoint, Prefix wish) =>
-        new(at, endpoint, $"e{endpoint.Short}", [wish], [], [], Rest);
+    private static AllocateAddresses CreateRequest(Stamp at, EndpointId endpoint, Prefix requested) =>
+        new(at, endpoint, $"e{endpoint.Short}", [requested], [], [], Cooldown);
 
     /// <summary>
     /// Returns the lowest free address that is past its cooldown or, failing that, the earliest release time. Returns
     /// null if no address is free.
     /// </summary>
-    private static (Ip? Address, DateTimeOffset Since)? Best(
+    private static (Ip? Address, DateTimeOffset Since)? FindBestCandidate(
         SubnetSpec subnet,
         AllocateAddresses c,
         HostNetworkState state
     )
     {
-        var free = Found(subnet, state)
+        var free = ScanAvailableBlocks(subnet, state)
             .SelectMany(b =>
                 Enumerable
                     .Range(0, 1 << b.HostBits)
@@ -103,17 +107,21 @@ public class OpenBlocksTests
                     .Where(a => state.FindBlock(a)!.Value.Key == b && IsFree(a, state.Blocks[b], subnet))
             )
             .Order()
-            .Select(a => Freed(a, c, state))
+            .Select(a => ToCandidate(a, c, state))
             .ToList();
         return free.Count == 0 ? null
-            : free.Find(f => f.Address is not null) is { Address: not null } rested ? rested
+            : free.Find(f => f.Address is not null) is { Address: not null } available ? available
             : free.MinBy(f => f.Since);
     }
 
     /// <returns>
     /// The address, or only its release time if it is in cooldown, so that addresses released together compare equal.
     /// </returns>
-    private static (Ip? Address, DateTimeOffset Since) Freed(Ip address, AllocateAddresses c, HostNetworkState state)
+    private static (Ip? Address, DateTimeOffset Since) ToCandidate(
+        Ip address,
+        AllocateAddresses c,
+        HostNetworkState state
+    )
     {
         var since = state.FindBlock(address)!.Value.Value.CoolingDown.GetValueOrDefault(address);
         return since + c.Cooldown <= c.Stamp.At ? (address, default) : (null, since);
@@ -129,7 +137,7 @@ public class OpenBlocksTests
             && !block.Lent.ContainsKey(address);
     }
 
-    private static IEnumerable<Prefix> Found(SubnetSpec subnet, HostNetworkState state)
+    private static IEnumerable<Prefix> ScanAvailableBlocks(SubnetSpec subnet, HostNetworkState state)
     {
         return state
             .Blocks.Where(b =>

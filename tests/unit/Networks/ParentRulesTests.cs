@@ -22,12 +22,12 @@ public class ParentRulesTests
     [InlineData("")]
     [InlineData("ipvlan_mode=l3")]
     public void Network_without_a_parent_gets_a_dummy_link_named_after_its_id(string options) =>
-        Assert.Equal(ParentLink.Dummy(Link("di-111111111111")), Chosen(options));
+        Assert.Equal(ParentLink.Dummy(Link("di-111111111111")), GetParent(options));
 
     [Fact]
     public void Internal_network_gets_a_dummy_link_even_if_a_parent_is_specified()
     {
-        var (link, _) = Choose(Spec(Request("10.1.0.0/16", "parent=nowhere") with { Internal = true }));
+        var (link, _) = Resolve(Spec(Request("10.1.0.0/16", "parent=nowhere") with { Internal = true }));
         Assert.Equal(ParentLink.Dummy(Link("di-111111111111")), link);
     }
 
@@ -38,18 +38,21 @@ public class ParentRulesTests
     public void Existing_link_is_used_as_is_regardless_of_its_name(string name)
     {
         _kernel.AddLink(name);
-        Assert.Equal(ParentLink.Given(Link(name)), Chosen($"parent={name}"));
+        Assert.Equal(ParentLink.Given(Link(name)), GetParent($"parent={name}"));
     }
 
     [Fact]
     public void Missing_sub_interface_is_created() =>
-        Assert.Equal(ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)), Chosen("parent=eth0.10"));
+        Assert.Equal(ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)), GetParent("parent=eth0.10"));
 
     [Fact]
     public void Sub_interface_is_created_on_a_base_link_with_a_dot_in_its_name()
     {
         _kernel.AddLink("eth0.7");
-        Assert.Equal(ParentLink.SubInterface(Link("eth0.7.10"), Link("eth0.7"), Vlan(10)), Chosen("parent=eth0.7.10"));
+        Assert.Equal(
+            ParentLink.SubInterface(Link("eth0.7.10"), Link("eth0.7"), Vlan(10)),
+            GetParent("parent=eth0.7.10")
+        );
     }
 
     [Fact]
@@ -59,17 +62,22 @@ public class ParentRulesTests
             new CreateVlan(Link("eth0.10"), Link("eth0"), Vlan(10), Ownership.VlanAlias),
             new CreateVlan(Link("eth0.20"), Link("eth0"), Vlan(20), "mine"),
         ]);
-        Assert.Equal(ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)), Chosen("parent=eth0.10"));
-        Assert.Equal(ParentLink.Given(Link("eth0.20")), Chosen("parent=eth0.20"));
+        Assert.Equal(ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)), GetParent("parent=eth0.10"));
+        Assert.Equal(ParentLink.Given(Link("eth0.20")), GetParent("parent=eth0.20"));
     }
 
     [Fact]
     public void Per_host_parent_overrides_the_global_parent()
     {
         _kernel.AddLink("ens5");
-        Assert.Equal(ParentLink.Given(Link("ens5")), Chosen("parent=eth0 parent@h1=ens5"));
-        Assert.Equal(ParentLink.Given(Link("eth0")), Chosen("parent=eth0 parent@h2=ens5"));
-        Refused(RefusalCodes.ParentMissing, Why("parent@h2=ens5"), "no parent interface for host h1", "parent@h1=LINK");
+        Assert.Equal(ParentLink.Given(Link("ens5")), GetParent("parent=eth0 parent@h1=ens5"));
+        Assert.Equal(ParentLink.Given(Link("eth0")), GetParent("parent=eth0 parent@h2=ens5"));
+        Refused(
+            RefusalCodes.ParentMissing,
+            GetRefusal("parent@h2=ens5"),
+            "no parent interface for host h1",
+            "parent@h1=LINK"
+        );
     }
 
     [Theory]
@@ -77,20 +85,20 @@ public class ParentRulesTests
     [InlineData("parent=eth0 parent_in=container", "eth0")]
     [InlineData("parent=eth0.10 parent@h1=auto parent_in=container", "auto")]
     public void Parent_in_a_container_need_not_exist_on_the_host(string options, string name) =>
-        Assert.Equal(ParentLink.InContainer(Link(name)), Chosen(options));
+        Assert.Equal(ParentLink.InContainer(Link(name)), GetParent(options));
 
     [Fact]
     public void Auto_parent_resolves_to_the_link_of_the_default_route()
     {
         Refused(
             RefusalCodes.ParentMissing,
-            Why("parent=auto"),
+            GetRefusal("parent=auto"),
             "parent=auto",
             "no default route",
             "'-o parent=LINK'"
         );
         _auto = Link("eth0");
-        Assert.Equal(ParentLink.Given(Link("eth0")), Chosen("parent=auto"));
+        Assert.Equal(ParentLink.Given(Link("eth0")), GetParent("parent=auto"));
     }
 
     [Theory]
@@ -172,12 +180,12 @@ public class ParentRulesTests
         "VLAN 40 on eth0 already exists as foo",
         "Use '-o parent=foo'"
     )]
-    public void Invalid_parent_is_refused(string name, string code, string input, string rule, string wayOut)
+    public void Invalid_parent_is_refused(string name, string code, string input, string rule, string fix)
     {
         _kernel.AddLink("down0");
         _kernel.SetLink("down0", up: false);
         _kernel.Apply([new CreateVlan(Link("foo"), Link("eth0"), Vlan(40), "")]);
-        Refused(code, Why($"parent={name}"), input, rule, wayOut);
+        Refused(code, GetRefusal($"parent={name}"), input, rule, fix);
     }
 
     [Fact]
@@ -186,7 +194,7 @@ public class ParentRulesTests
         _kernel.RenameLink("lo", "loop");
         Refused(
             RefusalCodes.ParentInvalid,
-            Why("parent=loop"),
+            GetRefusal("parent=loop"),
             "parent loop",
             "loopback interface",
             "Use an Ethernet interface"
@@ -194,7 +202,7 @@ public class ParentRulesTests
         _auto = Link("loop");
         Refused(
             RefusalCodes.ParentInvalid,
-            Why("parent=auto"),
+            GetRefusal("parent=auto"),
             "parent loop",
             "loopback interface",
             "Use an Ethernet interface"
@@ -206,7 +214,7 @@ public class ParentRulesTests
     [InlineData("macvtap")]
     public void Parent_with_macvlan_interfaces_is_refused(string kind)
     {
-        var observed = Observed();
+        var observed = Observe();
         var eth0 = observed.Link(Link("eth0"))!;
         observed = observed with
         {
@@ -222,14 +230,20 @@ public class ParentRulesTests
         };
         foreach (var options in new[] { "parent=eth0", "parent=auto" })
         {
-            var (_, why) = ParentRules.Resolve(
+            var (_, refusal) = ParentRules.Resolve(
                 Network('1'),
                 Spec("10.1.0.0/16", options),
                 "h1",
                 Link("eth0"),
                 observed
             );
-            Refused(RefusalCodes.ParentInUse, why, "parent eth0", $"{kind} interface mac0", "Use a different parent");
+            Refused(
+                RefusalCodes.ParentInUse,
+                refusal,
+                "parent eth0",
+                $"{kind} interface mac0",
+                "Use a different parent"
+            );
         }
     }
 
@@ -238,24 +252,30 @@ public class ParentRulesTests
     [InlineData("bond", "bond0", "use bond0 as the parent")]
     [InlineData("openvswitch", "ovs-system", "ovs-vsctl port-to-br eth0")]
     [InlineData("vrf", "blue", null)]
-    public void Parent_with_a_master_is_refused_unless_the_master_is_a_VRF(string kind, string name, string? wayOut)
+    public void Parent_with_a_master_is_refused_unless_the_master_is_a_VRF(string kind, string name, string? fix)
     {
-        var observed = Observed();
+        var observed = Observe();
         var eth0 = observed.Link(Link("eth0"))!;
         var master = eth0 with { Index = 99, Name = Link(name), Kind = kind };
         observed = observed with { Links = [.. observed.Links.Replace(eth0, eth0 with { MasterIndex = 99 }), master] };
-        var (link, why) = ParentRules.Resolve(Network('1'), Spec("10.1.0.0/16", "parent=eth0"), "h1", null, observed);
-        if (wayOut is null)
+        var (link, refusal) = ParentRules.Resolve(
+            Network('1'),
+            Spec("10.1.0.0/16", "parent=eth0"),
+            "h1",
+            null,
+            observed
+        );
+        if (fix is null)
             Assert.Equal(ParentLink.Given(Link("eth0")), link);
         else
-            Refused(RefusalCodes.ParentInUse, why, "parent eth0", $"port of {name}", wayOut);
+            Refused(RefusalCodes.ParentInUse, refusal, "parent eth0", $"port of {name}", fix);
     }
 
     [Fact]
     public void Parent_is_found_by_its_alternative_name()
     {
         const string name = "enp0s31f6";
-        var observed = Observed();
+        var observed = Observe();
         var eth0 = observed.Link(Link("eth0"))!;
         observed = observed with { Links = observed.Links.Replace(eth0, eth0 with { AltNames = $"other {name}" }) };
         Assert.Equal(ParentLink.Given(Link("eth0")), ParentRules.ResolveByName(name, observed).Link);
@@ -269,11 +289,11 @@ public class ParentRulesTests
     [Fact]
     public void Conflicting_modes_on_one_parent_are_refused_on_attach()
     {
-        var view = Attached('2', Spec("10.2.0.0/16", "parent=auto", name: "other"), ParentLink.Given(Link("eth0")));
-        var (_, why) = Attach(Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"), view);
+        var view = CreateView('2', Spec("10.2.0.0/16", "parent=auto", name: "other"), ParentLink.Given(Link("eth0")));
+        var (_, refusal) = Attach(Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"), view);
         Refused(
             RefusalCodes.ParentInUse,
-            why,
+            refusal,
             "parent eth0",
             "network other in mode l2/bridge",
             "n requires l3/bridge"
@@ -285,7 +305,7 @@ public class ParentRulesTests
     [Fact]
     public void Parent_in_a_container_does_not_conflict_with_host_links()
     {
-        var view = Attached(
+        var view = CreateView(
             '2',
             Spec("10.2.0.0/16", "parent=eth0 parent_in=container", name: "other"),
             ParentLink.InContainer(Link("eth0"))
@@ -299,7 +319,7 @@ public class ParentRulesTests
         Assert.NotNull(
             Attach(
                 Spec("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3"),
-                Attached('1', Spec("10.1.0.0/16", "parent=eth0"), ParentLink.Given(Link("eth0")))
+                CreateView('1', Spec("10.1.0.0/16", "parent=eth0"), ParentLink.Given(Link("eth0")))
             ).Link
         );
 
@@ -331,30 +351,30 @@ public class ParentRulesTests
         );
 
     private (ParentLink? Link, Refusal? Refusal) Attach(NetworkSpec spec, HostView view) =>
-        AttachRules.Check(Network('1'), spec, "h1", _auto, view, Observed());
+        AttachRules.Check(Network('1'), spec, "h1", _auto, view, Observe());
 
-    private static HostView Attached(char network, NetworkSpec spec, ParentLink parent) =>
+    private static HostView CreateView(char network, NetworkSpec spec, ParentLink parent) =>
         HostView.Empty.Apply(
             PersistenceIds.HostNetwork(HostA, Network(network)),
             new NetworkAttached(At(), Network(network), spec, parent, Noon)
         );
 
-    private ParentLink Chosen(string options)
+    private ParentLink GetParent(string options)
     {
-        var (link, refusal) = Choose(Spec("10.1.0.0/16", options));
+        var (link, refusal) = Resolve(Spec("10.1.0.0/16", options));
         Assert.Null(refusal);
         return link!;
     }
 
-    private Refusal? Why(string options)
+    private Refusal? GetRefusal(string options)
     {
-        var (link, refusal) = Choose(Spec("10.1.0.0/16", options));
+        var (link, refusal) = Resolve(Spec("10.1.0.0/16", options));
         Assert.Null(link);
         return refusal;
     }
 
-    private (ParentLink? Link, Refusal? Refusal) Choose(NetworkSpec spec) =>
-        ParentRules.Resolve(Network('1'), spec, "h1", _auto, Observed());
+    private (ParentLink? Link, Refusal? Refusal) Resolve(NetworkSpec spec) =>
+        ParentRules.Resolve(Network('1'), spec, "h1", _auto, Observe());
 
-    private ObservedKernel Observed() => _kernel.Observe([]);
+    private ObservedKernel Observe() => _kernel.Observe([]);
 }

@@ -15,41 +15,41 @@ public class RegistryDeciderTests
     [Fact]
     public void Repeated_host_registration_is_recorded_only_if_the_name_changes()
     {
-        Assert.Equal([new HostRegistered(At(), HostA, "h1")], Do(new RegisterHost(At(), "h1")));
-        Assert.Empty(Do(new RegisterHost(At(9), "h1")));
-        Assert.Equal([new HostRegistered(At(9), HostA, "h2")], Do(new RegisterHost(At(9), "h2")));
+        Assert.Equal([new HostRegistered(At(), HostA, "h1")], Execute(new RegisterHost(At(), "h1")));
+        Assert.Empty(Execute(new RegisterHost(At(9), "h1")));
+        Assert.Equal([new HostRegistered(At(9), HostA, "h2")], Execute(new RegisterHost(At(9), "h2")));
         Assert.Equal("h2", _state.Hosts[HostA].Name);
     }
 
     [Fact]
     public void Host_incarnation_is_recorded_and_never_decreases()
     {
-        Assert.Equal([new HostRegistered(At(), HostA, "h1", 3)], Do(new RegisterHost(At(), "h1", 3)));
-        Assert.Empty(Do(new RegisterHost(At(1), "h1", 3)));
-        Assert.Empty(Do(new RegisterHost(At(2), "h1", 2)));
-        Assert.Equal([new HostRegistered(At(3), HostA, "h1", 4)], Do(new RegisterHost(At(3), "h1", 4)));
-        Assert.Equal([new HostRegistered(At(4), HostA, "h9", 4)], Do(new RegisterHost(At(4), "h9", 1)));
+        Assert.Equal([new HostRegistered(At(), HostA, "h1", 3)], Execute(new RegisterHost(At(), "h1", 3)));
+        Assert.Empty(Execute(new RegisterHost(At(1), "h1", 3)));
+        Assert.Empty(Execute(new RegisterHost(At(2), "h1", 2)));
+        Assert.Equal([new HostRegistered(At(3), HostA, "h1", 4)], Execute(new RegisterHost(At(3), "h1", 4)));
+        Assert.Equal([new HostRegistered(At(4), HostA, "h9", 4)], Execute(new RegisterHost(At(4), "h9", 1)));
         Assert.Equal((4, 0), (_state.GetIncarnation(HostA), _state.GetIncarnation(HostB)));
     }
 
     [Fact]
     public void Forgetting_a_host_is_idempotent_and_it_can_register_again()
     {
-        Do(new RegisterHost(At(), "h1"));
-        Assert.Equal([new HostForgotten(At(host: HostB), HostA)], Do(new ForgetHost(At(host: HostB), HostA)));
-        Assert.Empty(Do(new ForgetHost(At(host: HostB), HostA)));
+        Execute(new RegisterHost(At(), "h1"));
+        Assert.Equal([new HostForgotten(At(host: HostB), HostA)], Execute(new ForgetHost(At(host: HostB), HostA)));
+        Assert.Empty(Execute(new ForgetHost(At(host: HostB), HostA)));
         Assert.Empty(_state.Hosts);
-        Assert.Single(Do(new RegisterHost(At(), "h1")));
+        Assert.Single(Execute(new RegisterHost(At(), "h1")));
     }
 
     [Fact]
     public void Network_reservation_is_idempotent_and_a_duplicate_name_is_refused()
     {
-        Assert.Single(Do(Reserve('1', Spec("10.1.0.0/16"))));
-        Assert.Empty(Do(Reserve('1', Spec("10.1.0.0/16"))));
+        Assert.Single(Execute(Reserve('1', Spec("10.1.0.0/16"))));
+        Assert.Empty(Execute(Reserve('1', Spec("10.1.0.0/16"))));
         Refused(
             RefusalCodes.NetworkExists,
-            Try(Reserve('2', Spec("10.2.0.0/16"))),
+            Decide(Reserve('2', Spec("10.2.0.0/16"))),
             "network with name n already exists",
             "111111111111",
             "Use a different name"
@@ -64,10 +64,10 @@ public class RegistryDeciderTests
     [InlineData("2001:db8::/48")]
     public void Subnets_never_overlap_in_the_cluster(string subnets)
     {
-        Do(Reserve('1', Spec("10.1.0.0/16 2001:db8::/64", name: "first")));
+        Execute(Reserve('1', Spec("10.1.0.0/16 2001:db8::/64", name: "first")));
         Refused(
             RefusalCodes.SubnetTaken,
-            Try(Reserve('2', Spec(subnets))),
+            Decide(Reserve('2', Spec(subnets))),
             "overlaps",
             "of network first",
             "unique in the cluster",
@@ -81,8 +81,8 @@ public class RegistryDeciderTests
     [InlineData("parent=eth0 parent_in=container", "parent=eth0 ipvlan_mode=l3 parent_in=container")]
     public void Parents_in_containers_have_no_mode_conflicts(string first, string second)
     {
-        Do(Reserve('1', Spec("10.1.0.0/16", first, name: "first")));
-        Assert.Single(Do(Reserve('2', Spec("10.2.0.0/16", second))));
+        Execute(Reserve('1', Spec("10.1.0.0/16", first, name: "first")));
+        Assert.Single(Execute(Reserve('2', Spec("10.2.0.0/16", second))));
     }
 
     [Theory]
@@ -90,10 +90,10 @@ public class RegistryDeciderTests
     [InlineData("parent=eth0 ipvlan_flag=private")]
     public void Different_mode_or_flag_on_the_same_parent_is_refused(string options)
     {
-        Do(Reserve('1', Spec("10.1.0.0/16", "parent=eth0", name: "first")));
+        Execute(Reserve('1', Spec("10.1.0.0/16", "parent=eth0", name: "first")));
         Refused(
             RefusalCodes.ParentInUse,
-            Try(Reserve('2', Spec("10.2.0.0/16", options))),
+            Decide(Reserve('2', Spec("10.2.0.0/16", options))),
             "parent eth0",
             "network first in mode l2/bridge",
             "Use l2/bridge",
@@ -109,36 +109,36 @@ public class RegistryDeciderTests
     [InlineData("parent@h=eth0 ipvlan_mode=l3")]
     public void Networks_with_the_same_mode_or_different_parents_are_accepted(string options)
     {
-        Do(Reserve('1', Spec("10.1.0.0/16", "parent=eth0", name: "first")));
-        Assert.Single(Do(Reserve('2', Spec("10.2.0.0/16", options))));
+        Execute(Reserve('1', Spec("10.1.0.0/16", "parent=eth0", name: "first")));
+        Assert.Single(Execute(Reserve('2', Spec("10.2.0.0/16", options))));
     }
 
     [Fact]
     public void Isolated_network_causes_no_parent_conflict()
     {
-        Do(
+        Execute(
             Reserve(
                 '1',
                 Spec(Request("10.1.0.0/16", "parent=eth0 ipvlan_mode=l3", name: "first") with { Internal = true })
             )
         );
-        Assert.Single(Do(Reserve('2', Spec("10.2.0.0/16", "parent=eth0"))));
+        Assert.Single(Execute(Reserve('2', Spec("10.2.0.0/16", "parent=eth0"))));
     }
 
     [Fact]
     public void Default_subnets_skip_prefixes_in_use()
     {
-        Do(Reserve('1', Spec("10.64.0.0/24", name: "first")));
-        Assert.Equal("10.64.128.0/18", DefaultOf('2', "", P("10.64.64.1/32")));
-        Assert.Equal("10.64.64.0/18", DefaultOf('3', ""));
-        Assert.Equal("10.64.192.0/18", DefaultOf('4', "2001:db8::/64"));
+        Execute(Reserve('1', Spec("10.64.0.0/24", name: "first")));
+        Assert.Equal("10.64.128.0/18", ReserveDefaultSubnet('2', "", P("10.64.64.1/32")));
+        Assert.Equal("10.64.64.0/18", ReserveDefaultSubnet('3', ""));
+        Assert.Equal("10.64.192.0/18", ReserveDefaultSubnet('4', "2001:db8::/64"));
     }
 
     [Fact]
     public void Default_subnet_is_listed_first_and_marked_as_default()
     {
         var spec = Assert
-            .IsType<NetworkNameReserved>(Assert.Single(Do(Reserve('1', Spec("2001:db8::/64", "parent=eth0")))))
+            .IsType<NetworkNameReserved>(Assert.Single(Execute(Reserve('1', Spec("2001:db8::/64", "parent=eth0")))))
             .Spec;
         Assert.Equal(["10.64.0.0/18", "2001:db8::/64"], spec.Subnets.Select(s => s.Prefix.ToString()));
         Assert.Equal((true, false), (spec.Subnets[0].IsDefault, spec.Subnets[1].IsDefault));
@@ -147,49 +147,52 @@ public class RegistryDeciderTests
     [Fact]
     public void Explicit_subnet_is_required_when_the_default_pools_are_exhausted()
     {
-        ImmutableArray<Prefix> avoid = [P("10.64.0.0/12"), P("172.16.0.0/12")];
+        ImmutableArray<Prefix> excluded = [P("10.64.0.0/12"), P("172.16.0.0/12")];
         Refused(
             RefusalCodes.PoolsExhausted,
-            Try(new ReserveNetwork(At(), Network('1'), Spec(""), avoid)),
+            Decide(new ReserveNetwork(At(), Network('1'), Spec(""), excluded)),
             "all predefined address pools",
             "Specify --subnet"
         );
-        Assert.Single(Do(new ReserveNetwork(At(), Network('1'), Spec("10.1.0.0/16"), avoid)));
+        Assert.Single(Execute(new ReserveNetwork(At(), Network('1'), Spec("10.1.0.0/16"), excluded)));
     }
 
     [Fact]
     public void Freed_name_and_subnets_can_be_reused()
     {
-        Do(Reserve('1', Spec("10.1.0.0/16")));
-        Assert.Equal([new NetworkNameFreed(At(), Network('1'), 7)], Do(new FreeNetworkName(At(), Network('1'), 7)));
-        Assert.Empty(Do(new FreeNetworkName(At(), Network('1'), 7)));
+        Execute(Reserve('1', Spec("10.1.0.0/16")));
+        Assert.Equal(
+            [new NetworkNameFreed(At(), Network('1'), 7)],
+            Execute(new FreeNetworkName(At(), Network('1'), 7))
+        );
+        Assert.Empty(Execute(new FreeNetworkName(At(), Network('1'), 7)));
         Assert.Equal(7, _state.RetiredEvents);
-        Assert.Single(Do(Reserve('2', Spec("10.1.0.0/16"))));
-        Do(new FreeNetworkName(At(), Network('2'), 5));
+        Assert.Single(Execute(Reserve('2', Spec("10.1.0.0/16"))));
+        Execute(new FreeNetworkName(At(), Network('2'), 5));
         Assert.Equal(12, _state.RetiredEvents);
     }
 
     [Fact]
     public void A_network_is_found_by_its_exact_name()
     {
-        Do(Reserve('1', Spec("10.1.0.0/16", name: "web")));
+        Execute(Reserve('1', Spec("10.1.0.0/16", name: "web")));
         Assert.Equal(Network('1'), _state.FindByName("web"));
         Assert.Null(_state.FindByName("Web"));
     }
 
-    private string DefaultOf(char network, string subnets, params Prefix[] avoid)
+    private string ReserveDefaultSubnet(char network, string subnets, params Prefix[] excluded)
     {
-        var reserve = new ReserveNetwork(At(), Network(network), Spec(subnets, name: $"n{network}"), [.. avoid]);
-        return Assert.IsType<NetworkNameReserved>(Assert.Single(Do(reserve))).Spec.Subnets[0].Prefix.ToString();
+        var reserve = new ReserveNetwork(At(), Network(network), Spec(subnets, name: $"n{network}"), [.. excluded]);
+        return Assert.IsType<NetworkNameReserved>(Assert.Single(Execute(reserve))).Spec.Subnets[0].Prefix.ToString();
     }
 
     private static ReserveNetwork Reserve(char network, NetworkSpec spec) => new(At(), Network(network), spec, []);
 
-    private Decision<RegistryEvent> Try(RegistryCommand command) => RegistryDecider.Decide(command, _state);
+    private Decision<RegistryEvent> Decide(RegistryCommand command) => RegistryDecider.Decide(command, _state);
 
-    private RegistryEvent[] Do(RegistryCommand command)
+    private RegistryEvent[] Execute(RegistryCommand command)
     {
-        var events = Accepted(Try(command));
+        var events = Accepted(Decide(command));
         _state = events.Aggregate(_state, RegistryDecider.Evolve);
         return events;
     }

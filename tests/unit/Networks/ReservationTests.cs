@@ -13,18 +13,18 @@ public class ReservationTests
 {
     private readonly HostNetworkScene _scene = new HostNetworkScene(
         Spec("10.1.0.0/24 2001:db8::/64", "parent=eth0")
-    ).WithAllBlocks();
+    ).WithFirstBlocks();
 
     [Fact]
     public void Endpoint_takes_over_its_reserved_addresses()
     {
         Assert.Equal(
             [new AddressAllocated(At(), I("10.1.0.2"), Endpoint('8'), "web-8", AddressKind.Reserved)],
-            _scene.Do(Reservation('8', IpFamily.V4))
+            _scene.Execute(Reservation('8', IpFamily.V4))
         );
         Assert.Equal(
             [new AddressAllocated(At(), I("2001:db8::2"), Endpoint('9'), "web-9", AddressKind.Reserved)],
-            _scene.Do(Reservation('9', IpFamily.V6))
+            _scene.Execute(Reservation('9', IpFamily.V6))
         );
         Assert.Equal(Endpoint('8'), _scene.State.FindReservation(I("10.1.0.2")));
 
@@ -35,21 +35,21 @@ public class ReservationTests
                 new AddressReleased(At(), I("2001:db8::2"), Endpoint('9')),
                 new AddressAllocated(At(), I("2001:db8::2"), Endpoint('1'), "web-1", AddressKind.Explicit),
             ],
-            _scene.Do(TakingOver('1', "10.1.0.2", "2001:db8::2"))
+            _scene.Execute(CreateTakeover('1', "10.1.0.2", "2001:db8::2"))
         );
         Assert.Equal([Endpoint('1')], _scene.State.Holders.Keys);
         Assert.Null(_scene.State.FindReservation(I("10.1.0.2")));
-        Assert.Empty(_scene.Do(TakingOver('1', "10.1.0.2", "2001:db8::2")));
+        Assert.Empty(_scene.Execute(CreateTakeover('1', "10.1.0.2", "2001:db8::2")));
     }
 
     [Fact]
     public void Reserved_address_is_not_allocated_to_another_caller()
     {
-        _scene.Do(Reservation('8', IpFamily.V4));
+        _scene.Execute(Reservation('8', IpFamily.V4));
         Refused(RefusalCodes.AddressInUse, _scene.TryAllocate('1', "10.1.0.2"), "Address already in use: 10.1.0.2");
         Refused(
             RefusalCodes.AddressInUse,
-            _scene.Try(Reservation('7', IpFamily.V4, "10.1.0.2")),
+            _scene.Decide(Reservation('7', IpFamily.V4, "10.1.0.2")),
             "Address already in use: 10.1.0.2"
         );
         Assert.Equal(["10.1.0.3/24", "2001:db8::2/64"], _scene.Allocate('2'));
@@ -59,27 +59,31 @@ public class ReservationTests
     public void Address_held_by_an_endpoint_cannot_be_taken_over()
     {
         _scene.Allocate('1');
-        Refused(RefusalCodes.AddressInUse, _scene.Try(TakingOver('2', "10.1.0.2")), "assigned to endpoint web-1");
+        Refused(
+            RefusalCodes.AddressInUse,
+            _scene.Decide(CreateTakeover('2', "10.1.0.2")),
+            "assigned to endpoint web-1"
+        );
     }
 
     [Fact]
     public void Takeover_accepts_an_unreserved_address_of_a_single_family()
     {
-        _scene.Do(TakingOver('1', "10.1.0.9"));
+        _scene.Execute(CreateTakeover('1', "10.1.0.9"));
         Assert.Equal(["10.1.0.9/24"], _scene.State.GetAddresses(Endpoint('1')).Select(a => a.ToString()));
     }
 
     [Fact]
     public void Releasing_a_reservation_does_not_affect_endpoint_addresses()
     {
-        _scene.Do(Reservation('8', IpFamily.V4));
-        _scene.Do(TakingOver('1', "10.1.0.9"));
+        _scene.Execute(Reservation('8', IpFamily.V4));
+        _scene.Execute(CreateTakeover('1', "10.1.0.9"));
         Assert.Equal(
             [new AddressReleased(At(), I("10.1.0.2"), Endpoint('8'))],
-            _scene.Do(new ReleaseReservation(At(), I("10.1.0.2")))
+            _scene.Execute(new ReleaseReservation(At(), I("10.1.0.2")))
         );
-        Assert.Empty(_scene.Do(new ReleaseReservation(At(), I("10.1.0.2"))));
-        Assert.Empty(_scene.Do(new ReleaseReservation(At(), I("10.1.0.9"))));
+        Assert.Empty(_scene.Execute(new ReleaseReservation(At(), I("10.1.0.2"))));
+        Assert.Empty(_scene.Execute(new ReleaseReservation(At(), I("10.1.0.9"))));
         Assert.Equal([Endpoint('1')], _scene.State.Holders.Keys);
     }
 
@@ -88,30 +92,30 @@ public class ReservationTests
     {
         Assert.Equal(
             [new NetworkBound(At(), "27d5dd17595dc7f2", true)],
-            _scene.Do(new BindNetwork(At(), "27d5dd17595dc7f2", true))
+            _scene.Execute(new BindNetwork(At(), "27d5dd17595dc7f2", true))
         );
-        Assert.Empty(_scene.Do(new BindNetwork(At(), "27d5dd17595dc7f2", true)));
+        Assert.Empty(_scene.Execute(new BindNetwork(At(), "27d5dd17595dc7f2", true)));
         Refused(
             RefusalCodes.NetworkBound,
-            _scene.Try(new BindNetwork(At(), "another", true)),
+            _scene.Decide(new BindNetwork(At(), "another", true)),
             "is already bound to Docker network 27d5dd17595d on this host"
         );
-        Assert.Equal([new NetworkUnbound(At())], _scene.Do(new UnbindNetwork(At())));
-        Assert.Empty(_scene.Do(new UnbindNetwork(At())));
-        Assert.Single(_scene.Do(new BindNetwork(At(), "another", true)));
+        Assert.Equal([new NetworkUnbound(At())], _scene.Execute(new UnbindNetwork(At())));
+        Assert.Empty(_scene.Execute(new UnbindNetwork(At())));
+        Assert.Single(_scene.Execute(new BindNetwork(At(), "another", true)));
     }
 
-    private AllocateAddresses Reservation(char id, IpFamily family, string wanted = "") =>
-        _scene.Asked(id) with
+    private AllocateAddresses Reservation(char id, IpFamily family, string requested = "") =>
+        _scene.CreateRequest(id) with
         {
-            RequestedAddresses = [RequestedAddresses.ForFamily(family, wanted.Length > 0 ? I(wanted) : null)],
+            RequestedAddresses = [RequestedAddresses.ForFamily(family, requested.Length > 0 ? I(requested) : null)],
             IsReservation = true,
         };
 
-    private AllocateAddresses TakingOver(char endpoint, params string[] wanted) =>
-        _scene.Asked(endpoint) with
+    private AllocateAddresses CreateTakeover(char endpoint, params string[] requested) =>
+        _scene.CreateRequest(endpoint) with
         {
-            RequestedAddresses = [.. wanted.Select(w => Prefix.Single(I(w)))],
+            RequestedAddresses = [.. requested.Select(w => Prefix.Single(I(w)))],
             ConsumesReservation = true,
         };
 }

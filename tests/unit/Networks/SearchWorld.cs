@@ -11,12 +11,12 @@ namespace IpvlanActors.Tests.Unit.Networks;
 /// </summary>
 internal sealed class SearchWorld
 {
-    private const int StepsATick = 5;
+    private const int StepsPerTick = 5;
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(100);
 
     private readonly Random _random;
     private readonly Host[] _hosts;
-    private readonly List<(int At, int To, Action<Host> Do)> _wire = [];
+    private readonly List<(int At, int To, Action<Host> Do)> _inFlight = [];
     private int _memberships;
     private int _now;
 
@@ -32,9 +32,9 @@ internal sealed class SearchWorld
     /// <summary>A description of the violated invariant, or null if all invariants hold.</summary>
     public string? Violation { get; private set; }
 
-    public int Formed => _memberships;
+    public int FormedCount => _memberships;
 
-    public bool IsOne => _hosts.All(h => h.Membership > 0 && h.Membership == _hosts[0].Membership);
+    public bool HasConverged => _hosts.All(h => h.Membership > 0 && h.Membership == _hosts[0].Membership);
 
     private TimeSpan Now => _now * Step;
 
@@ -49,11 +49,11 @@ internal sealed class SearchWorld
 
     public void Stop(int host) => (_hosts[host].IsUp, _hosts[host].Membership) = (false, 0);
 
-    public void Run(TimeSpan time, double changes)
+    public void Run(TimeSpan time, double churnRate)
     {
         for (var end = Now + time; Now < end && Violation is null; _now++)
         {
-            if (_random.NextDouble() < changes)
+            if (_random.NextDouble() < churnRate)
             {
                 var host = _random.Next(_hosts.Length);
                 if (_hosts[host].IsUp)
@@ -62,11 +62,11 @@ internal sealed class SearchWorld
                     Start(host);
             }
 
-            var due = _wire.Where(w => w.At <= _now).ToList();
-            _wire.RemoveAll(w => w.At <= _now);
+            var due = _inFlight.Where(w => w.At <= _now).ToList();
+            _inFlight.RemoveAll(w => w.At <= _now);
             foreach (var (_, to, @do) in due.Where(d => _hosts[d.To].IsUp))
                 @do(_hosts[to]);
-            foreach (var host in _hosts.Where(h => h.IsUp && (_now + h.Number) % StepsATick == 0))
+            foreach (var host in _hosts.Where(h => h.IsUp && (_now + h.Number) % StepsPerTick == 0))
                 Tick(host);
         }
     }
@@ -75,89 +75,91 @@ internal sealed class SearchWorld
     {
         if (host.Membership == 0)
         {
-            var facts = Facts(host);
+            var facts = CreateFacts(host);
             host.Search = host.Search.CastVote(facts, Now);
             var step = host.Search.Next(facts, Now);
             if (step.ShouldForm)
                 Form(host);
             else if (step.Join is { } address)
-                Tell(int.Parse(address, CultureInfo.InvariantCulture), member => LetIn(member, host));
-            else if (step.UnresponsivePeer is { } silent && host.GivenUp.Add(silent))
+                Send(int.Parse(address, CultureInfo.InvariantCulture), member => Admit(member, host));
+            else if (step.UnresponsivePeer is { } silent && host.PresumedDown.Add(silent))
                 host.Search = new(Now); // reconnect
         }
 
         foreach (var other in _hosts.Where(o => o != host && (host.Membership == 0 || o.Membership != host.Membership)))
-            Ask(host, other.Number, Now);
+            ExchangeReports(host, other.Number, Now);
     }
 
-    private void Ask(Host host, int other, TimeSpan asked)
+    private void ExchangeReports(Host host, int other, TimeSpan requestedAt)
     {
-        var report = Report(host);
-        Tell(other, o =>
+        var report = CreateReport(host);
+        Send(other, o =>
         {
-            Hear(o, host.Number, report, asked: null);
-            var answer = Report(o);
-            Tell(host.Number, h => Hear(h, other, answer, asked));
+            OnReport(o, host.Number, report, requestedAt: null);
+            var reply = CreateReport(o);
+            Send(host.Number, h => OnReport(h, other, reply, requestedAt));
         });
     }
 
-    private void Hear(Host host, int from, MembershipReport report, TimeSpan? asked)
+    private void OnReport(Host host, int from, MembershipReport report, TimeSpan? requestedAt)
     {
         if (host.Membership == 0)
-            host.Search = host.Search.RecordReport($"{from}", report, asked, Now).CastVote(Facts(host), Now);
+            host.Search = host
+                .Search.RecordReport($"{from}", report, requestedAt, Now)
+                .CastVote(CreateFacts(host), Now);
         else if (
             report.IsMember
-            && report.OldestMember != Report(host).OldestMember
-            && Report(host).ShouldYieldTo(report)
+            && report.OldestMember != CreateReport(host).OldestMember
+            && CreateReport(host).ShouldYieldTo(report)
         )
             (host.Membership, host.Search) = (0, new(Now)); // restart the cluster connection
     }
 
     private void Form(Host host)
     {
-        var standing = _hosts
+        var majority = _hosts
             .Where(h => h.Membership > 0)
             .GroupBy(h => h.Membership)
             .FirstOrDefault(m => m.Count() > _hosts.Length / 2);
-        if (standing is not null)
+        if (majority is not null)
         {
             Violation =
                 $"at {Now} host {host.Number} formed a new cluster although hosts "
-                + $"{string.Join(", ", standing.Select(h => h.Number))} already had a quorum";
+                + $"{string.Join(", ", majority.Select(h => h.Number))} already had a quorum";
         }
 
         host.Membership = ++_memberships;
-        host.GivenUp.Clear();
+        host.PresumedDown.Clear();
     }
 
-    private static void LetIn(Host member, Host host)
+    private static void Admit(Host member, Host host)
     {
         if (member.Membership > 0 && host is { IsUp: true, Membership: 0 })
         {
             host.Membership = member.Membership;
-            host.GivenUp.Clear();
+            host.PresumedDown.Clear();
         }
     }
 
-    private void Tell(int to, Action<Host> @do)
+    private void Send(int to, Action<Host> @do)
     {
         if (_random.NextDouble() >= Loss)
-            _wire.Add((_now + 1 + _random.Next(Loss > 0 ? 12 : 2), to, @do));
+            _inFlight.Add((_now + 1 + _random.Next(Loss > 0 ? 12 : 2), to, @do));
     }
 
-    private SearchFacts Facts(Host host) =>
-        new(Report(host), [.. _hosts.Where(h => h != host).Select(h => $"{h.Number}")], MayForm: true)
+    private SearchFacts CreateFacts(Host host) =>
+        new(CreateReport(host), [.. _hosts.Where(h => h != host).Select(h => $"{h.Number}")], MayForm: true)
         {
             TieBreaker = _hosts[0].Id,
             AcceptingSince = _hosts
                 .Where(h => h != host)
                 .ToImmutableDictionary(
                     h => $"{h.Number}",
-                    h => h.IsUp && !host.GivenUp.Contains($"{h.Number}") ? h.UpSince : default(TimeSpan?)
+                    h => h.IsUp && !host.PresumedDown.Contains($"{h.Number}") ? h.UpSince : default(TimeSpan?)
                 ),
         };
 
-    private MembershipReport Report(Host host)
+    private MembershipReport CreateReport(Host host)
     {
         var members = _hosts.Where(h => host.Membership > 0 && h.Membership == host.Membership).ToList();
         return new(host.Id, new(1, 0, 0, new byte[8]), 1, 7)
@@ -186,6 +188,6 @@ internal sealed class SearchWorld
         public ClusterSearch Search { get; set; } = new(TimeSpan.Zero);
 
         /// <summary>Peers that already caused a reconnect and are now treated as down.</summary>
-        public HashSet<string> GivenUp { get; } = [];
+        public HashSet<string> PresumedDown { get; } = [];
     }
 }

@@ -16,46 +16,46 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
 {
     private const string Subnet = "10.1.0.0/24";
 
-    private readonly ClusterHost _one;
-    private readonly ClusterHost _two;
+    private readonly ClusterHost _host1;
+    private readonly ClusterHost _host2;
 
     public ClusterRecoveryTests()
     {
         var ports = FreePort.Take(2);
-        _one = new("h1", "10.0.0.1", ports[0], ports) { Machine = "m1" };
-        _two = new("h2", "10.0.0.2", ports[1], ports) { Machine = "m2" };
+        _host1 = new("h1", "10.0.0.1", ports[0], ports) { Machine = "m1" };
+        _host2 = new("h2", "10.0.0.2", ports[1], ports) { Machine = "m2" };
     }
 
-    public Task InitializeAsync() => _one.Start();
+    public Task InitializeAsync() => _host1.Start();
 
     public async Task DisposeAsync()
     {
-        await _two.DisposeAsync();
-        await _one.DisposeAsync();
+        await _host2.DisposeAsync();
+        await _host1.DisposeAsync();
     }
 
     [Fact]
     public async Task Host_with_a_higher_standalone_version_removes_no_network_when_it_joins()
     {
-        var shop = await Create(_one, "shop");
-        await _one.Join("shop", "c1");
-        _two.Seeds = [_two.Port];
-        await _two.Start();
-        while (_two.ReadModels.Catalogue.Current.Version < _one.ReadModels.Catalogue.Current.Version + 20)
+        var shop = await Create(_host1, "shop");
+        await _host1.Join("shop", "c1");
+        _host2.Seeds = [_host2.Port];
+        await _host2.Start();
+        while (_host2.ReadModels.Catalogue.Current.Version < _host1.ReadModels.Catalogue.Current.Version + 20)
         {
-            await Create(_two, "trial");
-            Assert.IsType<NetworkReply>(await _two.Ask(new RemoveNetworkCommand("trial")));
+            await Create(_host2, "trial");
+            Assert.IsType<NetworkReply>(await _host2.Ask(new RemoveNetworkCommand("trial")));
         }
 
-        await CatalogueIsStored(_two);
-        await _two.Stop();
+        await WaitForStoredCatalogue(_host2);
+        await _host2.Stop();
 
-        _two.Seeds = _one.Seeds;
-        await _two.Start();
+        _host2.Seeds = _host1.Seeds;
+        await _host2.Start();
 
-        await Attached(_two, shop);
-        await _two.Join("shop", "c2");
-        await AllContainersAreRouted(2);
+        await WaitUntilAttached(_host2, shop);
+        await _host2.Join("shop", "c2");
+        await WaitUntilAllRouted(2);
     }
 
     [Theory]
@@ -64,130 +64,133 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
     public async Task Host_that_forgot_a_loan_keeps_its_containers_and_skips_the_lent_address(bool hasBackup)
     {
         await StartBoth();
-        var block = await _two.Join("web", "first");
-        var backup = _two.Backup();
-        await _one.Join("web", "fixed", "10.1.0.4");
-        await _two.Stop();
+        var block = await _host2.Join("web", "first");
+        var backup = _host2.Backup();
+        await _host1.Join("web", "fixed", "10.1.0.4");
+        await _host2.Stop();
 
         if (hasBackup)
-            _two.Restore(backup);
+            _host2.Restore(backup);
         else
-            _two.LoseJournal();
-        await _two.Start();
+            _host2.LoseJournal();
+        await _host2.Start();
 
-        await Eventually.True(() => !_two.ReadModels.IsFenced && _two.View.Endpoints.Count == 1, "h2 has recovered");
+        await Eventually.True(
+            () => !_host2.ReadModels.IsFenced && _host2.View.Endpoints.Count == 1,
+            "h2 has recovered"
+        );
         for (var n = 0; n < 4; n++)
-            Assert.Equal(block, await _two.Join("web", $"c{n}"));
-        await AllContainersAreRouted(6);
+            Assert.Equal(block, await _host2.Join("web", $"c{n}"));
+        await WaitUntilAllRouted(6);
     }
 
     [Fact]
     public async Task Recreated_network_survives_a_restore_of_the_registry()
     {
         var old = await StartBoth();
-        var backup = _one.Backup();
-        Assert.IsType<NetworkReply>(await _one.Ask(new RemoveNetworkCommand("web")));
-        await Eventually.True(() => !_two.View.Networks.ContainsKey(old), "h2 has detached the old network");
-        var web = await Create(_two, "web");
-        await _two.Join("web", "c2");
-        await _one.Stop();
+        var backup = _host1.Backup();
+        Assert.IsType<NetworkReply>(await _host1.Ask(new RemoveNetworkCommand("web")));
+        await Eventually.True(() => !_host2.View.Networks.ContainsKey(old), "h2 has detached the old network");
+        var web = await Create(_host2, "web");
+        await _host2.Join("web", "c2");
+        await _host1.Stop();
 
-        _one.Restore(backup);
-        await _one.Start();
+        _host1.Restore(backup);
+        await _host1.Start();
 
         await Eventually.True(
-            () => !_one.ReadModels.IsFenced && _one.View.Networks.Keys.SequenceEqual([web]),
+            () => !_host1.ReadModels.IsFenced && _host1.View.Networks.Keys.SequenceEqual([web]),
             "h1 has only the new network"
         );
-        await _one.Join("web", "c1");
-        await AllContainersAreRouted(2);
+        await _host1.Join("web", "c1");
+        await WaitUntilAllRouted(2);
     }
 
     [Fact]
     public async Task Registry_host_adopts_its_containers_after_losing_its_data()
     {
         await StartBoth();
-        await _one.Join("web", "c1");
-        await _two.Join("web", "c2");
-        await _one.Stop();
+        await _host1.Join("web", "c1");
+        await _host2.Join("web", "c2");
+        await _host1.Stop();
 
-        _one.LoseJournal();
-        await _one.Start();
+        _host1.LoseJournal();
+        await _host1.Start();
 
-        await AllContainersAreRouted(2);
-        await Eventually.True(() => _two.ReadModels.Catalogue.Current.Hosts.Count == 2, "the old identity is gone");
+        await WaitUntilAllRouted(2);
+        await Eventually.True(() => _host2.ReadModels.Catalogue.Current.Hosts.Count == 2, "the old identity is gone");
     }
 
     [Fact]
     public async Task Duplicate_address_is_reported_on_every_host_and_stops_allocation_only_in_its_block()
     {
-        var web = await Create(_one, "web");
-        await CatalogueIsStored(_one);
-        var beforeSecondHost = _one.Backup();
-        await _two.Start();
-        await Attached(_two, web);
-        var block = await _two.Join("web", "duplicate");
-        await _two.Join("web", "bystander");
-        await _two.Stop();
-        await _one.Stop();
-        _one.Restore(beforeSecondHost);
-        await _one.Start();
-        await Eventually.True(() => !_one.ReadModels.IsFenced, "h1 has recovered without knowing of h2");
-        Assert.Equal(block, await _one.Join("web", "original"));
+        var web = await Create(_host1, "web");
+        await WaitForStoredCatalogue(_host1);
+        var beforeSecondHost = _host1.Backup();
+        await _host2.Start();
+        await WaitUntilAttached(_host2, web);
+        var block = await _host2.Join("web", "duplicate");
+        await _host2.Join("web", "bystander");
+        await _host2.Stop();
+        await _host1.Stop();
+        _host1.Restore(beforeSecondHost);
+        await _host1.Start();
+        await Eventually.True(() => !_host1.ReadModels.IsFenced, "h1 has recovered without knowing of h2");
+        Assert.Equal(block, await _host1.Join("web", "original"));
 
-        await _two.Start();
+        await _host2.Start();
 
-        await EveryHostReports("10.1.0.2 is in use on h1 and h2");
-        Assert.All(_one.View.Endpoints.Values.Concat(_two.View.Endpoints.Values), e => Assert.True(e.IsJoined));
-        var refused = Assert.IsType<Refused>(await _one.TryJoin("web", "inside", "10.1.0.9"));
+        await WaitForProblemOnAllHosts("10.1.0.2 is in use on h1 and h2");
+        Assert.All(_host1.View.Endpoints.Values.Concat(_host2.View.Endpoints.Values), e => Assert.True(e.IsJoined));
+        var refused = Assert.IsType<Refused>(await _host1.TryJoin("web", "inside", "10.1.0.9"));
         Assert.Contains("ipvlanctl endpoint rm", refused.Reasons[0].Text, StringComparison.Ordinal);
-        Assert.NotEqual(block, await _two.Join("web", "outside"));
+        Assert.NotEqual(block, await _host2.Join("web", "outside"));
 
-        Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("duplicate")));
-        await AllContainersAreRouted(3);
+        Assert.IsType<EndpointReply>(await _host2.Ask(new RemoveEndpointCommand("duplicate")));
+        await WaitUntilAllRouted(3);
     }
 
     [Fact]
     public async Task Network_that_an_older_registry_removed_by_mistake_is_recovered_with_its_containers()
     {
         var web = await StartBoth();
-        var block = await _two.Join("web", "c2");
-        await _one.Stop();
-        var at = new Stamp(DateTimeOffset.UnixEpoch, _one.View.Host.Id!.Value);
+        var block = await _host2.Join("web", "c2");
+        await _host1.Stop();
+        var at = new Stamp(DateTimeOffset.UnixEpoch, _host1.View.Host.Id!.Value);
         JournalFile.Append(
-            Path.Combine(_one.Folder, "journal.db"),
+            Path.Combine(_host1.Folder, "journal.db"),
             (PersistenceIds.Network(web), new BlockReleased(at, block, 1)),
             (PersistenceIds.Network(web), new NetworkRemoved(at)),
             (PersistenceIds.Registry, new NetworkNameFreed(at, web, 4))
         );
-        await _one.Start();
-        await EveryHostReports($"ipvlanctl network recover {web.Short}");
+        await _host1.Start();
+        await WaitForProblemOnAllHosts($"ipvlanctl network recover {web.Short}");
 
-        var recovered = Assert.IsType<NetworkReply>(await _one.Ask(new RecoverNetworkCommand("web")));
+        var recovered = Assert.IsType<NetworkReply>(await _host1.Ask(new RecoverNetworkCommand("web")));
 
-        await Attached(_one, recovered.Network);
-        await _one.Join(web.Short, "c1");
-        await AllContainersAreRouted(2);
-        await _two.Join("web", "c3", "10.1.0.200");
-        await _one.Join("web", "c4", "10.1.0.201");
-        await AllContainersAreRouted(4);
+        await WaitUntilAttached(_host1, recovered.Network);
+        await _host1.Join(web.Short, "c1");
+        await WaitUntilAllRouted(2);
+        await _host2.Join("web", "c3", "10.1.0.200");
+        await _host1.Join("web", "c4", "10.1.0.201");
+        await WaitUntilAllRouted(4);
     }
 
     [Fact]
     public async Task Recovering_a_network_is_refused_when_its_subnet_has_been_reused()
     {
-        var web = await Create(_one, "web");
-        Assert.IsType<NetworkReply>(await _one.Ask(new RemoveNetworkCommand("web")));
-        await Create(_one, "other");
+        var web = await Create(_host1, "web");
+        Assert.IsType<NetworkReply>(await _host1.Ask(new RemoveNetworkCommand("web")));
+        await Create(_host1, "other");
         await Eventually.True(
-            () => _one.ReadModels.Catalogue.Current.Tombstones.IsRemoved(web),
+            () => _host1.ReadModels.Catalogue.Current.Tombstones.IsRemoved(web),
             "the catalogue has a tombstone for the network"
         );
 
-        var refused = Assert.IsType<Refused>(await _one.Ask(new RecoverNetworkCommand("web")));
+        var refused = Assert.IsType<Refused>(await _host1.Ask(new RecoverNetworkCommand("web")));
 
         Assert.Equal(RefusalCodes.SubnetTaken, refused.Reasons[0].Code);
-        await _one.Join("other", "c1");
+        await _host1.Join("other", "c1");
     }
 
     [Theory]
@@ -196,49 +199,49 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
     public async Task Restore_does_not_revive_a_removed_endpoint_whose_address_was_reused(bool onSameHost)
     {
         await StartBoth();
-        await _two.Join("web", "bystander");
-        await _two.Join("web", "old", "10.1.0.9");
-        var backup = _two.Backup();
-        Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("old")));
-        await (onSameHost ? _two : _one).Join("web", "new", "10.1.0.9");
-        await _two.Stop();
+        await _host2.Join("web", "bystander");
+        await _host2.Join("web", "old", "10.1.0.9");
+        var backup = _host2.Backup();
+        Assert.IsType<EndpointReply>(await _host2.Ask(new RemoveEndpointCommand("old")));
+        await (onSameHost ? _host2 : _host1).Join("web", "new", "10.1.0.9");
+        await _host2.Stop();
 
-        _two.Restore(backup);
-        await _two.Start();
+        _host2.Restore(backup);
+        await _host2.Start();
 
         Assert.Empty(
-            _two.Kernel.Observe([_two.Kernel.ResolveSandbox("/run/netns/old").Sandbox!]).Sandboxes.Single().Slaves
+            _host2.Kernel.Observe([_host2.Kernel.ResolveSandbox("/run/netns/old").Sandbox!]).Sandboxes.Single().Slaves
         );
         await Eventually.True(
-            () => !_two.ReadModels.IsFenced && _two.View.Endpoints.Values.All(e => e.Name != "old"),
+            () => !_host2.ReadModels.IsFenced && _host2.View.Endpoints.Values.All(e => e.Name != "old"),
             "the stale endpoint is removed"
         );
-        await AllContainersAreRouted(2);
+        await WaitUntilAllRouted(2);
     }
 
     [Fact]
     public async Task Removed_network_can_be_recovered_by_a_registry_that_never_had_it()
     {
         var web = await StartBoth();
-        Assert.IsType<NetworkReply>(await _one.Ask(new RemoveNetworkCommand("web")));
-        await Eventually.True(() => !_two.View.Networks.ContainsKey(web), "h2 has detached the network");
-        await PromotionTests.Promote(_two);
+        Assert.IsType<NetworkReply>(await _host1.Ask(new RemoveNetworkCommand("web")));
+        await Eventually.True(() => !_host2.View.Networks.ContainsKey(web), "h2 has detached the network");
+        await PromotionTests.Promote(_host2);
 
-        var recovered = Assert.IsType<NetworkReply>(await _two.Ask(new RecoverNetworkCommand("web")));
+        var recovered = Assert.IsType<NetworkReply>(await _host2.Ask(new RecoverNetworkCommand("web")));
 
-        await Attached(_one, recovered.Network);
-        Assert.Equal(Prefix.Parse(Subnet), _one.View.Networks[recovered.Network].Spec!.Subnets[0].Prefix);
+        await WaitUntilAttached(_host1, recovered.Network);
+        Assert.Equal(Prefix.Parse(Subnet), _host1.View.Networks[recovered.Network].Spec!.Subnets[0].Prefix);
     }
 
     [Fact]
     public async Task Backup_of_another_member_is_refused()
     {
         await StartBoth();
-        await Eventually.True(() => _two.View.Host.Cluster?.Members.Length == 2, "h2 remembers both hosts");
-        await _two.Stop();
+        await Eventually.True(() => _host2.View.Host.Cluster?.Members.Length == 2, "h2 remembers both hosts");
+        await _host2.Stop();
 
         var error = Assert.Throws<IOException>(() =>
-            JournalRestore.Run(Path.Combine(_two.Folder, "journal.db"), _one.Backup(), DateTimeOffset.UnixEpoch)
+            JournalRestore.Run(Path.Combine(_host2.Folder, "journal.db"), _host1.Backup(), DateTimeOffset.UnixEpoch)
         );
 
         Assert.Contains("belongs to h1", error.Message, StringComparison.Ordinal);
@@ -246,51 +249,54 @@ public sealed class ClusterRecoveryTests : IAsyncLifetime
 
     private async Task<NetworkId> StartBoth()
     {
-        await _two.Start();
-        var web = await Create(_one, "web");
-        await Attached(_two, web);
+        await _host2.Start();
+        var web = await Create(_host1, "web");
+        await WaitUntilAttached(_host2, web);
         return web;
     }
 
     private static async Task<NetworkId> Create(ClusterHost host, string name)
     {
         await Eventually.True(() => !host.ReadModels.Catalogue.Current.Hosts.IsEmpty, "the registry is up");
-        var creation = TestNode.Creation(name, Subnet, ("parent", "eth0"), ("ipvlan_mode", "l3"));
+        var creation = TestNode.BuildCreate(name, Subnet, ("parent", "eth0"), ("ipvlan_mode", "l3"));
         return Assert.IsType<NetworkReply>(await host.Ask(creation)).Network;
     }
 
-    private static Task Attached(ClusterHost host, NetworkId network) =>
+    private static Task WaitUntilAttached(ClusterHost host, NetworkId network) =>
         Eventually.True(() => host.View.Networks.ContainsKey(network), "the network is attached");
 
-    private static Task CatalogueIsStored(ClusterHost host) =>
+    private static Task WaitForStoredCatalogue(ClusterHost host) =>
         Eventually.True(
             () =>
-                StoredJournal.CatalogueIn(Path.Combine(host.Folder, "journal.db")).Version
+                StoredJournal.ReadCatalogue(Path.Combine(host.Folder, "journal.db")).Version
                 == host.ReadModels.Catalogue.Current.Version,
             "the catalogue is stored"
         );
 
-    private Task EveryHostReports(string text) =>
-        Eventually.Nothing(
+    private Task WaitForProblemOnAllHosts(string text) =>
+        Eventually.NoProblems(
             () =>
-                new[] { _one, _two }
+                new[] { _host1, _host2 }
                     .Select(h => "problems: " + string.Join(' ', NodeProblems.List(h.ReadModels)))
                     .Where(p => !p.Contains(text, StringComparison.Ordinal)),
             seconds: 60
         );
 
-    private async Task AllContainersAreRouted(int count)
+    private async Task WaitUntilAllRouted(int count)
     {
         await Eventually.True(
-            () => _one.View.Endpoints.Count + _two.View.Endpoints.Count == count,
+            () => _host1.View.Endpoints.Count + _host2.View.Endpoints.Count == count,
             "every container has an endpoint"
         );
-        await Eventually.Nothing(() => Unrouted(_one, _two).Concat(Unrouted(_two, _one)), seconds: 30);
-        var endpoints = _one.View.Endpoints.Values.Concat(_two.View.Endpoints.Values);
+        await Eventually.NoProblems(
+            () => FindRoutingProblems(_host1, _host2).Concat(FindRoutingProblems(_host2, _host1)),
+            seconds: 30
+        );
+        var endpoints = _host1.View.Endpoints.Values.Concat(_host2.View.Endpoints.Values);
         Assert.Equal(count, endpoints.DistinctBy(e => e.Addresses[0]).Count());
     }
 
-    private static IEnumerable<string> Unrouted(ClusterHost from, ClusterHost to)
+    private static IEnumerable<string> FindRoutingProblems(ClusterHost from, ClusterHost to)
     {
         var routes = from.Kernel.Observe([]).Routes.OrderByDescending(r => r.Destination.Length).ToList();
         return to

@@ -120,7 +120,7 @@ internal static class History
         {
             var world = new RecoveryWorld(new(bug, counts ?? []));
             foreach (var step in steps)
-                world.Do(step);
+                world.Apply(step);
             world.Finish();
             return null;
         }

@@ -56,14 +56,26 @@ public sealed class MergeCheckTests
     {
         var noRegistry = Joiner with { Other = Joiner.Other with { Registry = default } };
         Assert.Empty(noRegistry.Evaluate(Clean));
-        Refuses(RefusalCodes.RegistryUnreachable, noRegistry with { Own = Joiner.Own with { IsAlone = false } });
-        Refuses(RefusalCodes.ConfigurationInvalid, noRegistry with { Seeds = [] });
-        Refuses(RefusalCodes.ConfigurationInvalid, Joiner with { Incompatibility = "the journals differ." });
-        Refuses(RefusalCodes.NotReady, Joiner with { Other = Joiner.Other with { ReachableCount = 0 } });
-        Refuses(RefusalCodes.NotReady, Joiner with { Other = Joiner.Other with { Registry = new(Guid.NewGuid()) } });
-        Refuses(RefusalCodes.NotReady, Joiner with { Target = [Report(One) with { Catalogue = Catalogue.Empty }] });
+        AssertRefused(RefusalCodes.RegistryUnreachable, noRegistry with { Own = Joiner.Own with { IsAlone = false } });
+        AssertRefused(RefusalCodes.ConfigurationInvalid, noRegistry with { Seeds = [] });
+        AssertRefused(RefusalCodes.ConfigurationInvalid, Joiner with { Incompatibility = "the journals differ." });
+        AssertRefused(RefusalCodes.NotReady, Joiner with { Other = Joiner.Other with { ReachableCount = 0 } });
+        AssertRefused(
+            RefusalCodes.NotReady,
+            Joiner with
+            {
+                Other = Joiner.Other with { Registry = new(Guid.NewGuid()) },
+            }
+        );
+        AssertRefused(
+            RefusalCodes.NotReady,
+            Joiner with
+            {
+                Target = [Report(One) with { Catalogue = Catalogue.Empty }],
+            }
+        );
 
-        static void Refuses(string code, MergeCheck check) =>
+        static void AssertRefused(string code, MergeCheck check) =>
             Assert.Equal(code, Assert.Single(check.Evaluate(Clean)).Code);
     }
 

@@ -35,7 +35,7 @@ public class RecoverySimulationTests(ITestOutputHelper output)
             "NetworkConflict",
             "OrphanConflict",
         ];
-        Assert.All(exercised, what => Assert.True(counts.GetValueOrDefault(what) >= count / 2_000, what));
+        Assert.All(exercised, counter => Assert.True(counts.GetValueOrDefault(counter) >= count / 2_000, counter));
     }
 
     /// <summary>Shrunk histories that once failed.</summary>
@@ -77,7 +77,7 @@ public class RecoverySimulationTests(ITestOutputHelper output)
         {
             var world = new RecoveryWorld(new(Bug.None, []));
             foreach (var step in History.Generate(seed))
-                world.Do(step);
+                world.Apply(step);
             var (cluster, now) = (world.Hosts[0].Cluster, world.Hosts[0].Now);
             var reports = world.Hosts.Select(h => h.Report()).ToArray();
             HostReport[] repeated = [.. reports, .. reports];
@@ -92,6 +92,6 @@ public class RecoverySimulationTests(ITestOutputHelper output)
         }
     }
 
-    private static int Setting(string name, int otherwise) =>
-        int.TryParse(Environment.GetEnvironmentVariable(name), out var value) ? value : otherwise;
+    private static int Setting(string name, int defaultValue) =>
+        int.TryParse(Environment.GetEnvironmentVariable(name), out var value) ? value : defaultValue;
 }

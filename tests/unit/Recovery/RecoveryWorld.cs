@@ -38,14 +38,14 @@ internal sealed class RecoveryWorld
         _hosts = [.. Enumerable.Range(0, HostCount).Select(n => new SimHost(sim, $"h{n}"))];
         foreach (var host in _hosts)
         {
-            host.Cluster.StartRegistry(isDoubted: false);
+            host.Cluster.StartRegistry(needsRecovery: false);
             host.Cluster.Register(host);
         }
     }
 
     public IReadOnlyList<SimHost> Hosts => _hosts;
 
-    public void Do(HistoryStep step)
+    public void Apply(HistoryStep step)
     {
         var (host, choice) = (_hosts[step.Host], step.Choice);
         var cluster = host.Cluster;
@@ -74,20 +74,20 @@ internal sealed class RecoveryWorld
                 break;
             case Act.Failover when cluster.RegistryHost.Backup is { } replica:
                 cluster.Registry = replica.Registry;
-                cluster.StartRegistry(isDoubted: true);
+                cluster.StartRegistry(needsRecovery: true);
                 break;
             case Act.Promote:
                 cluster.RegistryHost = host;
-                cluster.StartRegistry(isDoubted: true);
+                cluster.StartRegistry(needsRecovery: true);
                 break;
             case Act.Forget when host != cluster.RegistryHost: // the machine is off, so its containers are gone
                 host.Containers.Clear();
                 host.Restart(host.Disk);
-                (host.IsCut, host.IsForgotten) = (true, true);
+                (host.IsPartitioned, host.IsForgotten) = (true, true);
                 cluster.Forget(host.Id);
                 break;
             case Act.Cut or Act.Heal:
-                host.IsCut = step.Act == Act.Cut;
+                host.IsPartitioned = step.Act == Act.Cut;
                 break;
             case Act.Merge when Pick(_hosts, choice).Cluster is var target && target != cluster:
                 Merge(cluster, target, isForced: choice % 4 == 3);
@@ -110,7 +110,7 @@ internal sealed class RecoveryWorld
     /// <summary>Heals all partitions and checks the invariants. Then resolves each conflict as it advises.</summary>
     public void Finish()
     {
-        Array.ForEach(_hosts, h => h.IsCut = false);
+        Array.ForEach(_hosts, h => h.IsPartitioned = false);
         foreach (var cluster in _hosts.Select(h => h.Cluster).Distinct())
         {
             for (var round = 0; ; round++)
@@ -167,11 +167,11 @@ internal sealed class RecoveryWorld
     private void Join(SimHost host, int choice, bool isFixed)
     {
         var (network, endpoint) = (Pick(host.Networks.Values, choice), EndpointId.From(_sim.NewId()));
-        Ip? wanted = isFixed ? network.Spec!.Subnets[0].Prefix.First.Offset((ulong)(2 + (choice % 7))) : null;
-        if (host.Allocate(network.Network, endpoint, wanted, losesGrant: choice % 11 == 10) is not { } address)
+        Ip? requested = isFixed ? network.Spec!.Subnets[0].Prefix.First.Offset((ulong)(2 + (choice % 7))) : null;
+        if (host.Allocate(network.Network, endpoint, requested, losesGrant: choice % 11 == 10) is not { } address)
             return;
         _sim.Count(host.Cluster.IsSplit ? "JoinWhileSplit" : "Join");
-        if (!host.Cluster.IsSplit && Users(host.Cluster, address).FirstOrDefault() is { } other)
+        if (!host.Cluster.IsSplit && HostsUsing(host.Cluster, address).FirstOrDefault() is { } other)
             Assert.Fail($"{address} was allocated twice, on {other.Name} and {host.Name}");
         host.Containers.Add(new(network.Network, endpoint, address));
     }
@@ -206,7 +206,7 @@ internal sealed class RecoveryWorld
     {
         host.Restart(disk);
         if (host == host.Cluster.RegistryHost)
-            host.Cluster.StartRegistry(isDoubted: true);
+            host.Cluster.StartRegistry(needsRecovery: true);
     }
 
     /// <summary>Lets the reachable hosts register until nothing changes any more.</summary>
@@ -258,14 +258,14 @@ internal sealed class RecoveryWorld
             if (catalogue.Conflicts.Any(c => c.Covers(address)))
                 continue;
             Assert.True(
-                Users(cluster, container.Address).Count() == 1,
+                HostsUsing(cluster, container.Address).Count() == 1,
                 $"{address} is in use twice, and no conflict is reported"
             );
 
             // A link marked with another ID of a unified network keeps its address, but cannot be adopted.
             var network = catalogue.GetKey(container.Network);
             Assert.True(
-                network != container.Network || !host.Strays.Contains(container),
+                network != container.Network || !host.OrphanedContainers.Contains(container),
                 $"{address} on {host.Name} was not adopted"
             );
             Assert.True(
@@ -298,7 +298,7 @@ internal sealed class RecoveryWorld
     private List<SimHost> Subset(SimHost host, int choice) =>
         [.. _hosts.Where((h, n) => h == host || (choice % 2 == 1 && (choice & (2 << n)) != 0))];
 
-    private static IEnumerable<SimHost> Users(SimCluster cluster, Ip address) =>
+    private static IEnumerable<SimHost> HostsUsing(SimCluster cluster, Ip address) =>
         cluster.Hosts.SelectMany(h => h.Containers.Where(c => c.Address == address).Select(_ => h));
 
     private static T Pick<T>(IEnumerable<T> items, int choice) => items.ElementAt(choice % items.Count());

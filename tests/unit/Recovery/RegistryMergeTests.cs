@@ -11,12 +11,12 @@ public class RegistryMergeTests
 {
     private static readonly NetworkId Web = Network('1');
 
-    private static readonly RegistrySnapshot Founded = RegistrySnapshot
+    private static readonly RegistrySnapshot Initialized = RegistrySnapshot
         .Empty.Apply(new ClusterFounded(At(), Host('c').Value, 1))
         .Apply(new HostRegistered(At(), HostA, "a"))
         .Apply(new HostRegistered(At(), HostB, "b"));
 
-    private static readonly RegistrySnapshot WithWeb = Create(Founded, Web)
+    private static readonly RegistrySnapshot WithWeb = Create(Initialized, Web)
         .Apply(Web, new BlockClaimed(At(), P("10.1.0.0/28"), HostB, 1));
 
     [Fact]
@@ -45,7 +45,7 @@ public class RegistryMergeTests
     [Fact]
     public void Full_recovery_waits_for_a_host_that_only_a_report_names()
     {
-        var result = Merge(Doubted(RegistrySnapshot.Empty), Report(HostA, CatalogueOf(WithWeb)));
+        var result = Merge(BeginRecovery(RegistrySnapshot.Empty), Report(HostA, CatalogueOf(WithWeb)));
 
         Assert.Equal(HostB, Assert.Single(result.Missing));
         Assert.True(result.After.State.IsDoubted);
@@ -60,7 +60,7 @@ public class RegistryMergeTests
             .Apply(new HostForgotten(At(), HostB))
             .Apply(new NetworkNameFreed(At(), Web, 4));
 
-        var state = Merge(Doubted(backup), Report(HostA, CatalogueOf(later))).After.State;
+        var state = Merge(BeginRecovery(backup), Report(HostA, CatalogueOf(later))).After.State;
 
         Assert.Empty(state.Revoked);
         Assert.Empty(state.Networks);
@@ -70,10 +70,14 @@ public class RegistryMergeTests
     [Fact]
     public void Renewed_revocation_survives_the_lifting_of_the_first_even_if_its_clock_was_behind()
     {
-        var lifted = Founded.Apply(new AccessRevoked(At(50), "ops")).Apply(new AccessAllowed(At(60), "ops"));
+        var lifted = Initialized.Apply(new AccessRevoked(At(50), "ops")).Apply(new AccessAllowed(At(60), "ops"));
         var renewed = lifted.Apply(new AccessRevoked(At(10), "ops"));
 
-        var result = Merge(Doubted(Founded), Report(HostA, CatalogueOf(lifted)), Report(HostB, CatalogueOf(renewed)));
+        var result = Merge(
+            BeginRecovery(Initialized),
+            Report(HostA, CatalogueOf(lifted)),
+            Report(HostB, CatalogueOf(renewed))
+        );
 
         Assert.Equal(At(10), result.After.State.Revoked["ops"]);
     }
@@ -106,7 +110,7 @@ public class RegistryMergeTests
             var (world, copy) = (new RecoveryWorld(new(Bug.None, [])), Catalogue.Empty);
             foreach (var step in History.Generate(seed))
             {
-                world.Do(step);
+                world.Apply(step);
                 var next = world.Hosts[0].Disk.Catalogue;
                 copy = CatalogueItems.Apply(copy, next.Version, CatalogueItems.Diff(copy, next));
                 Assert.Equal(next, copy);
@@ -119,7 +123,7 @@ public class RegistryMergeTests
             .Apply(new NetworkNameReserved(At(), id, Spec("10.1.0.0/24")))
             .Apply(id, new NetworkCreated(At(), id, Spec("10.1.0.0/24")));
 
-    private static RegistrySnapshot Doubted(RegistrySnapshot registry) =>
+    private static RegistrySnapshot BeginRecovery(RegistrySnapshot registry) =>
         registry.Apply(new RegistryDoubted(At(), "test", 0));
 
     private static Catalogue CatalogueOf(RegistrySnapshot registry) =>

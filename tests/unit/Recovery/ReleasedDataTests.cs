@@ -28,7 +28,7 @@ public sealed class ReleasedDataTests : IDisposable
     {
         var journals = Enumerable.Range(1, 3).Select(n => Unpack($"{release}-h{n}.db")).ToList();
         Assert.Empty(journals.SelectMany(j => JournalCheck.Run(j).Checks).SelectMany(c => c.Problems));
-        var stored = StoredJournal.RegistryIn(journals[0]);
+        var stored = StoredJournal.ReadRegistry(journals[0]);
         var reports = journals.ConvertAll(j => Report(j, areHostsUpgraded));
         var now = new Stamp(DateTimeOffset.UnixEpoch, reports[0].Host);
         Assert.True(Owners(stored).Count > 20);
@@ -55,7 +55,7 @@ public sealed class ReleasedDataTests : IDisposable
     {
         var report = HostReport.Create(
             HostJournal.LoadView(journal),
-            StoredJournal.CatalogueIn(journal),
+            StoredJournal.ReadCatalogue(journal),
             OrphanedLinks.None.ByNetwork
         );
         var parts = isUpgraded ? HostReportParts.Split(report) : HostReportParts.Split(report.Host, report.ToLegacy());

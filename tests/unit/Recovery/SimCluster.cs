@@ -49,17 +49,17 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         }
     }
 
-    public bool Reaches(SimHost host) => host == RegistryHost || (!host.IsCut && !RegistryHost.IsCut);
+    public bool Reaches(SimHost host) => host == RegistryHost || (!host.IsPartitioned && !RegistryHost.IsPartitioned);
 
     public bool Serves(SimHost host) =>
         Reaches(host) && !State.IsDoubted && _registered.Contains(host.Id) && State.Hosts.ContainsKey(host.Id);
 
-    public void StartRegistry(bool isDoubted)
+    public void StartRegistry(bool needsRecovery)
     {
         DropReports();
         _registered.Clear();
         Try(new InitializeCluster(RegistryHost.Now, Id, 0, Id));
-        if (isDoubted)
+        if (needsRecovery)
             Try(new BeginRegistryRecovery(RegistryHost.Now, "test", Registry.Version));
     }
 
@@ -82,7 +82,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
             || isNew
             || State.GetEarlierIdentities(host.Id).Any()
             || !host.Accept(Catalogue, isMerged: false)
-            || IsParty(host.Id)
+            || IsInConflict(host.Id)
             || CatalogueCheck.FindInconsistentNetworks(host.Disk.Catalogue, host.Disk.View, host.Unjournaled).Any()
         )
         {
@@ -96,8 +96,8 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
 
         _registered.Add(host.Id);
         (host.IsFenced, host.InFlight) = (false, null);
-        foreach (var stray in host.Strays.ToList())
-            host.Allocate(stray.Network, stray.Endpoint, stray.Address);
+        foreach (var orphan in host.OrphanedContainers.ToList())
+            host.Allocate(orphan.Network, orphan.Endpoint, orphan.Address);
     }
 
     public void Merge(bool crashes = false)
@@ -111,7 +111,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         if (crashes)
         {
             Registry = result.NetworkEvents.Aggregate(before, (r, n) => n.Aggregate(r, (s, e) => s.Apply(n.Key, e)));
-            StartRegistry(isDoubted: false);
+            StartRegistry(needsRecovery: false);
             Merge();
             return;
         }
@@ -127,7 +127,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         }
 
         IsSplit |= before.State.IsDoubted && Hosts.Exists(h => !_reports.ContainsKey(h.Id));
-        foreach (var (host, _) in _reports.Where(r => !IsParty(r.Key) || r.Value.Catalogue.Cluster != Id).ToList())
+        foreach (var (host, _) in _reports.Where(r => !IsInConflict(r.Key) || r.Value.Catalogue.Cluster != Id).ToList())
             _reports.Remove(host);
     }
 
@@ -168,7 +168,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
                     loan.Address,
                     loan.To,
                     loan.Epoch,
-                    [.. owner.Strays.Select(c => c.Address)]
+                    [.. owner.OrphanedContainers.Select(c => c.Address)]
                 )
             );
         Try(
@@ -184,7 +184,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
     public bool Remove(NetworkId id)
     {
         var claimants = StateOf(id).GetClaimants().ToList();
-        if (!StateOf(id).Exists || !claimants.TrueForAll(Surrenders))
+        if (!StateOf(id).Exists || !claimants.TrueForAll(TrySurrender))
             return false;
         foreach (var host in claimants)
             Try(id, new ReleaseBlocks(sim.Now(host), [.. StateOf(id).GetClaims(host)]));
@@ -194,7 +194,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
             Merge();
         return true;
 
-        bool Surrenders(HostId claimant) =>
+        bool TrySurrender(HostId claimant) =>
             Find(claimant) is { } host
             && host.Disk.Catalogue.Cluster == Id
             && !host.UnjournaledIn(id).Any()
@@ -223,7 +223,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
 
     private SimHost? Find(HostId host) => Hosts.Find(h => h.Id == host && Reaches(h));
 
-    private bool IsParty(HostId host) => State.Conflicts.Any(c => c.Hosts.Contains(host));
+    private bool IsInConflict(HostId host) => State.Conflicts.Any(c => c.Hosts.Contains(host));
 
     /// <summary>Alters a report so that the merge does what version 0.9 did with it.</summary>
     private HostReport WithBug(HostReport report)

@@ -16,5 +16,5 @@ internal sealed class SimContext(Bug bug, Dictionary<string, int> counts)
     /// <summary>Deterministic, but not sorted by age.</summary>
     public Guid NewId() => new(unchecked(++_ticks * 1_640_531_527), 1, 0, new byte[8]);
 
-    public void Count(string what) => counts[what] = counts.GetValueOrDefault(what) + 1;
+    public void Count(string counter) => counts[counter] = counts.GetValueOrDefault(counter) + 1;
 }

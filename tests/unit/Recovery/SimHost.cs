@@ -47,7 +47,7 @@ internal sealed class SimHost
 
     public List<Container> Containers { get; } = [];
 
-    public bool IsCut { get; set; }
+    public bool IsPartitioned { get; set; }
 
     public bool IsFenced { get; set; }
 
@@ -59,10 +59,10 @@ internal sealed class SimHost
 
     public SortedMap<NetworkId, HostNetworkState> Networks => Disk.View.Networks;
 
-    public IEnumerable<Container> Strays =>
+    public IEnumerable<Container> OrphanedContainers =>
         Containers.Where(c => Networks.GetValueOrDefault(c.Network)?.Holders.ContainsKey(c.Endpoint) != true);
 
-    public ILookup<NetworkId, Ip> Unjournaled => Strays.ToLookup(c => c.Network, c => c.Address);
+    public ILookup<NetworkId, Ip> Unjournaled => OrphanedContainers.ToLookup(c => c.Network, c => c.Address);
 
     public Stamp Now => _sim.Now(Id);
 
@@ -119,7 +119,7 @@ internal sealed class SimHost
     }
 
     /// <returns>The address, or null if the request was refused.</returns>
-    public Ip? Allocate(NetworkId network, EndpointId endpoint, Ip? wanted, bool losesGrant = false)
+    public Ip? Allocate(NetworkId network, EndpointId endpoint, Ip? requested, bool losesGrant = false)
     {
         if (IsFenced || !Networks.ContainsKey(network) || Disk.Catalogue.Tombstones.IsRemoved(network))
             return null;
@@ -127,8 +127,8 @@ internal sealed class SimHost
             Now,
             endpoint,
             endpoint.Value,
-            RequestedAddresses.OnePerFamily(wanted, null),
-            [.. Strays.Where(c => c.Endpoint != endpoint).Select(c => c.Address)],
+            RequestedAddresses.OnePerFamily(requested, null),
+            [.. OrphanedContainers.Where(c => c.Endpoint != endpoint).Select(c => c.Address)],
             [],
             TimeSpan.Zero
         )
@@ -199,8 +199,8 @@ internal sealed class SimHost
         _compared[id] = ComparedBlocks.Create(Id, Networks[id], entry, blocks);
         if (blocks.IsEmpty)
             return;
-        var strays = UnjournaledIn(id);
-        foreach (var command in BlockCheck.GetCommands(Now, Networks[id], entry, blocks, strays))
+        var unjournaled = UnjournaledIn(id);
+        foreach (var command in BlockCheck.GetCommands(Now, Networks[id], entry, blocks, unjournaled))
         {
             if (
                 (_sim.Bug, command)
@@ -225,7 +225,7 @@ internal sealed class SimHost
                     [
                         .. BlockCheck
                             .FindOrphanedClaims(Id, Networks[id], entry, blocks)
-                            .Where(c => !strays.Any(c.Block.Contains)),
+                            .Where(c => !unjournaled.Any(c.Block.Contains)),
                     ]
                 )
             );

@@ -9,7 +9,7 @@ namespace IpvlanActors.Tests.Unit.Recovery;
 /// <summary>Reads the inputs of a merge from a journal file.</summary>
 internal static class StoredJournal
 {
-    public static Catalogue CatalogueIn(string path)
+    public static Catalogue ReadCatalogue(string path)
     {
         using var journal = SqliteJournalView.Open(path);
         return journal.LoadSnapshot(PersistenceIds.Catalogue) is { } row
@@ -17,7 +17,7 @@ internal static class StoredJournal
             : Catalogue.Empty;
     }
 
-    public static RegistrySnapshot RegistryIn(string path)
+    public static RegistrySnapshot ReadRegistry(string path)
     {
         using var journal = SqliteJournalView.Open(path);
         var registry = Events(PersistenceIds.Registry)

@@ -34,40 +34,40 @@ public class HashMapTests
             .Sample(
                 steps =>
                 {
-                    var (map, plain) = (HashMap<Key, int>.Empty, new Dictionary<Key, int>());
-                    var earlier = new List<(HashMap<Key, int> Map, Dictionary<Key, int> Plain)>();
+                    var (map, model) = (HashMap<Key, int>.Empty, new Dictionary<Key, int>());
+                    var snapshots = new List<(HashMap<Key, int> Map, Dictionary<Key, int> Plain)>();
                     foreach (var changes in steps)
                     {
                         var builder = map.ToBuilder();
                         foreach (var (index, (key, value)) in changes.Index())
                         {
                             if (value < 0)
-                                Assert.Equal(plain.Remove(key), builder.Remove(key));
+                                Assert.Equal(model.Remove(key), builder.Remove(key));
                             else
-                                builder[key] = plain[key] = value;
+                                builder[key] = model[key] = value;
                             Assert.True(
-                                plain.TryGetValue(key, out var right) == builder.TryGetValue(key, out var is_)
-                                    && right == is_
-                                    && plain.Count == builder.Count
+                                model.TryGetValue(key, out var expected) == builder.TryGetValue(key, out var actual)
+                                    && expected == actual
+                                    && model.Count == builder.Count
                             );
                             if (index == 20)
-                                earlier.Add((builder.ToImmutable(), new(plain))); // the builder remains in use
+                                snapshots.Add((builder.ToImmutable(), new(model))); // the builder remains in use
                         }
 
                         map = builder.ToImmutable();
-                        earlier.Add((map, new(plain)));
+                        snapshots.Add((map, new(model)));
                     }
 
-                    Assert.All(earlier, e => Same(e.Plain, e.Map));
+                    Assert.All(snapshots, e => AssertEquivalent(e.Plain, e.Map));
                 },
                 iter: 300
             );
 
-    private static void Same(Dictionary<Key, int> plain, HashMap<Key, int> map)
+    private static void AssertEquivalent(Dictionary<Key, int> model, HashMap<Key, int> map)
     {
-        Assert.Equal((plain.Count, plain.Count == 0), (map.Count, map.IsEmpty));
-        Assert.True(map.ToHashSet().SetEquals(plain));
-        Assert.True(plain.All(p => map[p.Key] == p.Value));
+        Assert.Equal((model.Count, model.Count == 0), (map.Count, map.IsEmpty));
+        Assert.True(map.ToHashSet().SetEquals(model));
+        Assert.True(model.All(p => map[p.Key] == p.Value));
         Assert.False(map.ContainsKey(new(-1, 0)));
     }
 

@@ -8,53 +8,57 @@ namespace IpvlanActors.Tests.Unit.Routes;
 
 public class RouteOriginTests
 {
-    private static readonly HopAdvertisement[] Own = [RouteScene.Hop("10.0.0.1"), RouteScene.Hop("2001:db8:1::1")];
+    private static readonly HopAdvertisement[] LocalHops =
+    [
+        RouteScene.Hop("10.0.0.1"),
+        RouteScene.Hop("2001:db8:1::1"),
+    ];
 
     [Theory]
     [InlineData("parent=eth0 ipvlan_mode=l3", true)]
     [InlineData("parent=eth0 ipvlan_mode=l3s", true)]
     [InlineData("parent=eth0", false)]
     [InlineData("ipvlan_mode=l3", false)]
-    public void Only_routed_networks_are_advertised(string options, bool told)
+    public void Only_routed_networks_are_advertised(string options, bool isAdvertised)
     {
         var scene = new RouteScene(options);
-        scene.Hold('1', "10.1.0.2");
-        Assert.Equal(told ? Own : [], Of(scene));
+        scene.Allocate('1', "10.1.0.2");
+        Assert.Equal(isAdvertised ? LocalHops : [], GetAdvertisements(scene));
     }
 
     [Fact]
     public void Hop_is_advertised_while_an_endpoint_exists_or_originate_is_always()
     {
         var scene = new RouteScene();
-        Assert.Empty(Of(scene));
-        scene.Hold('1', "10.1.0.2");
-        Assert.Equal(Own, Of(scene));
-        scene.Tell(new AddressReleased(At(), I("10.1.0.2"), Endpoint('1')));
-        Assert.Empty(Of(scene));
-        Assert.Equal(Own, Of(new("parent=eth0 ipvlan_mode=l3 originate=always")));
+        Assert.Empty(GetAdvertisements(scene));
+        scene.Allocate('1', "10.1.0.2");
+        Assert.Equal(LocalHops, GetAdvertisements(scene));
+        scene.ApplyEvents(new AddressReleased(At(), I("10.1.0.2"), Endpoint('1')));
+        Assert.Empty(GetAdvertisements(scene));
+        Assert.Equal(LocalHops, GetAdvertisements(new("parent=eth0 ipvlan_mode=l3 originate=always")));
     }
 
     [Fact]
     public void Each_family_has_a_next_hop_of_its_own_on_the_parent_link()
     {
         var scene = new RouteScene();
-        scene.Hold('1', "10.1.0.2");
+        scene.Allocate('1', "10.1.0.2");
         // An address on another link cannot be the next hop.
         scene.Kernel.RemoveAddress("eth0", "2001:db8:1::1/64");
         scene.Kernel.RemoveAddress("eth0", "fe80::1/64");
         scene.Kernel.AddLink("eth1", "2001:db8:2::1/64", "fe80::1/64");
-        Assert.Equal([Own[0]], Of(scene));
+        Assert.Equal([LocalHops[0]], GetAdvertisements(scene));
     }
 
     [Fact]
     public void Link_local_address_is_the_fallback_next_hop_for_both_families()
     {
         var scene = new RouteScene();
-        scene.Hold('1', "10.1.0.2");
+        scene.Allocate('1', "10.1.0.2");
         scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
         scene.Kernel.RemoveAddress("eth0", "2001:db8:1::1/64");
         scene.Kernel.AddAddress("eth0", "169.254.0.1/16"); // peers cannot tell which link this is on
-        Assert.Equal([RouteScene.Hop("fe80::1", IpFamily.V4), RouteScene.Hop("fe80::1")], Of(scene));
+        Assert.Equal([RouteScene.Hop("fe80::1", IpFamily.V4), RouteScene.Hop("fe80::1")], GetAdvertisements(scene));
     }
 
     [Theory]
@@ -63,9 +67,9 @@ public class RouteOriginTests
     public void Floating_address_does_not_change_the_next_hop(string own, string shared)
     {
         var scene = new RouteScene();
-        scene.Hold('1', "10.1.0.2");
+        scene.Allocate('1', "10.1.0.2");
         var hops = new LocalHopTracker();
-        Assert.Equal(Own, hops.Update(scene.View, scene.Kernel.Observe([])).Told);
+        Assert.Equal(LocalHops, hops.Update(scene.View, scene.Kernel.Observe([])).Told);
         // The kernel may list the floating address first.
         scene.Kernel.RemoveAddress("eth0", own);
         scene.Kernel.AddAddress("eth0", shared);
@@ -79,12 +83,12 @@ public class RouteOriginTests
     public void Secondary_or_single_host_address_is_a_next_hop_only_as_a_last_resort()
     {
         var scene = new RouteScene();
-        scene.Hold('1', "10.1.0.2");
+        scene.Allocate('1', "10.1.0.2");
         scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
         scene.Kernel.AddAddress("eth0", "10.0.0.100/32");
-        Assert.Contains(RouteScene.Hop("10.0.0.100"), Of(scene));
+        Assert.Contains(RouteScene.Hop("10.0.0.100"), GetAdvertisements(scene));
         scene.Kernel.AddAddress("eth0", "10.0.0.1/24");
-        Assert.Equal(Own, Of(scene));
+        Assert.Equal(LocalHops, GetAdvertisements(scene));
 
         scene.Kernel.AddAddress("eth0", "10.0.0.3/24");
         var kernel = scene.Kernel.Observe([]);
@@ -99,7 +103,7 @@ public class RouteOriginTests
     public void Tentative_address_is_not_used_as_a_next_hop()
     {
         var scene = new RouteScene();
-        scene.Hold('1', "10.1.0.2");
+        scene.Allocate('1', "10.1.0.2");
         scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
         var kernel = scene.Kernel.Observe([]);
         kernel = kernel with { Addresses = [.. kernel.Addresses.Select(a => a with { Tentative = true })] };
@@ -111,11 +115,11 @@ public class RouteOriginTests
     {
         var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 originate=always");
         scene.Kernel.SetLink("eth0", up: false);
-        Assert.Empty(Of(scene));
+        Assert.Empty(GetAdvertisements(scene));
         scene.Kernel.RemoveLink("eth0");
-        Assert.Empty(Of(scene));
+        Assert.Empty(GetAdvertisements(scene));
     }
 
-    private static HopAdvertisement[] Of(RouteScene scene) =>
+    private static HopAdvertisement[] GetAdvertisements(RouteScene scene) =>
         [.. new LocalHopTracker().Update(scene.View, scene.Kernel.Observe([])).Told];
 }

@@ -21,21 +21,21 @@ internal sealed class RouteScene
     public static readonly Prefix PeerBlock = P("10.1.0.64/26");
     public static readonly Prefix PeerBlock6 = P("2001:db8::40/122");
 
-    private readonly string _part = PersistenceIds.HostNetwork(HostA, Network('1'));
+    private readonly string _persistenceId = PersistenceIds.HostNetwork(HostA, Network('1'));
 
     public RouteScene(string options = "parent=eth0 ipvlan_mode=l3")
     {
         Kernel.AddLink("eth0", "10.0.0.1/24", "fe80::1/64", "2001:db8:1::1/64");
         Spec = Spec("10.1.0.0/16 2001:db8::/64", options);
         View = HostView.Empty.Apply(PersistenceIds.Host, new HostBorn(At(), HostA));
-        Tell(
+        ApplyEvents(
             new NetworkAttached(At(), Network('1'), Spec, ParentLink.Given(Link("eth0")), Noon),
             new BlockReceived(At(), OwnBlock, 1)
         );
         Catalogue = Catalogue.Empty with { Version = 1 };
-        Own(OwnBlock, HostA, 1);
-        Own(PeerBlock, HostB, 2);
-        Own(PeerBlock6, HostB, 3);
+        SetOwner(OwnBlock, HostA, 1);
+        SetOwner(PeerBlock, HostB, 2);
+        SetOwner(PeerBlock6, HostB, 3);
     }
 
     public NetworkSpec Spec { get; }
@@ -57,22 +57,22 @@ internal sealed class RouteScene
     public static HopAdvertisement Hop(string address, IpFamily? family = null) =>
         new(Network('1'), family ?? I(address).Family, I(address));
 
-    public void Tell(params HostNetworkEvent[] events) =>
-        View = events.Aggregate(View, (view, e) => view.Apply(_part, e));
+    public void ApplyEvents(params HostNetworkEvent[] events) =>
+        View = events.Aggregate(View, (view, e) => view.Apply(_persistenceId, e));
 
-    public void Own(Prefix block, HostId host, long epoch, bool isOffered = false) =>
+    public void SetOwner(Prefix block, HostId host, long epoch, bool isOffered = false) =>
         Set(block, new(host, epoch, isOffered));
 
     public void Free(Prefix block) => Set(block, null);
 
-    public void Hold(char endpoint, string address) =>
-        Tell(new AddressAllocated(At(), I(address), Endpoint(endpoint), $"web-{endpoint}", AddressKind.Dynamic));
+    public void Allocate(char endpoint, string address) =>
+        ApplyEvents(new AddressAllocated(At(), I(address), Endpoint(endpoint), $"web-{endpoint}", AddressKind.Dynamic));
 
     /// <summary>Returns host A's verdicts on host B's blocks after B has advertised the given hops.</summary>
-    public Dictionary<Prefix, RouteVerdict> Judge(params HopAdvertisement[] ads) =>
-        Heard(ads).Verdicts.GetValueOrDefault(HostB)?.ToDictionary() ?? [];
+    public Dictionary<Prefix, RouteVerdict> GetVerdicts(params HopAdvertisement[] ads) =>
+        CreateTable(ads).Verdicts.GetValueOrDefault(HostB)?.ToDictionary() ?? [];
 
-    public RouteTable Heard(params HopAdvertisement[] ads)
+    public RouteTable CreateTable(params HopAdvertisement[] ads)
     {
         var table = new RouteTable(Basis);
         table.Rebase(Basis);
@@ -84,7 +84,7 @@ internal sealed class RouteScene
     {
         var entry = Catalogue.Networks.GetValueOrDefault(Network('1'))
             ?? new(Spec, Noon, NetworkDecider.Initial.Blocks);
-        var blocks = owner is { } some ? entry.Blocks.SetItem(block, some) : entry.Blocks.Remove(block);
+        var blocks = owner is { } newOwner ? entry.Blocks.SetItem(block, newOwner) : entry.Blocks.Remove(block);
         Catalogue = Catalogue with
         {
             Version = Catalogue.Version + 1,

@@ -13,26 +13,29 @@ namespace IpvlanActors.Tests.Unit.Routes;
 
 public class RouteTableTests
 {
-    private static readonly Route There = Route.ToPeer(RouteScene.PeerBlock, I("10.0.0.2"), Link("eth0"));
+    private static readonly Route PeerRoute = Route.ToPeer(RouteScene.PeerBlock, I("10.0.0.2"), Link("eth0"));
     private readonly RouteScene _scene = new();
 
     [Fact]
     public void Route_is_added_as_soon_as_the_catalogue_lists_the_block_owner()
     {
-        var table = Started();
-        Assert.Equal(There, Assert.Single(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []).Adds));
+        var table = CreateTable();
+        Assert.Equal(
+            PeerRoute,
+            Assert.Single(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []).Adds)
+        );
         var next = P("10.1.0.128/26");
-        _scene.Own(next, HostB, 5);
-        Assert.Equal(There with { Destination = next }, Assert.Single(table.Rebase(_scene.Basis).Adds));
-        _scene.Own(next, Host('c'), 6); // host C has advertised no hops
+        _scene.SetOwner(next, HostB, 5);
+        Assert.Equal(PeerRoute with { Destination = next }, Assert.Single(table.Rebase(_scene.Basis).Adds));
+        _scene.SetOwner(next, Host('c'), 6); // host C has advertised no hops
         Assert.Equal(next, Assert.Single(table.Rebase(_scene.Basis).Removes).Destination);
-        Assert.Equal([There], table.Desired.Values);
+        Assert.Equal([PeerRoute], table.Desired.Values);
     }
 
     [Fact]
     public void Replacement_network_takes_over_the_routes_of_its_predecessor()
     {
-        var table = Started();
+        var table = CreateTable();
         table.ApplyPeerUpdate(
             HostB,
             isFullUpdate: true,
@@ -51,41 +54,41 @@ public class RouteTableTests
             ],
             []
         );
-        foreach (var (gone, come) in new[] { (Network('1'), Network('2')), (Network('2'), Network('0')) })
+        foreach (var (removed, added) in new[] { (Network('1'), Network('2')), (Network('2'), Network('0')) })
         {
             var catalogue = _scene.Catalogue with
             {
                 Version = 99,
                 Networks = _scene
                     .Catalogue.Networks.Remove(Network('1'))
-                    .Add(come, _scene.Catalogue.Networks[Network('1')]),
+                    .Add(added, _scene.Catalogue.Networks[Network('1')]),
             };
             var view = _scene.View.Apply(
-                PersistenceIds.HostNetwork(HostA, come),
-                new NetworkAttached(At(), come, _scene.Spec, ParentLink.Given(Link("eth0")), Noon)
+                PersistenceIds.HostNetwork(HostA, added),
+                new NetworkAttached(At(), added, _scene.Spec, ParentLink.Given(Link("eth0")), Noon)
             );
             table.Rebase(new(catalogue, view, _scene.Kernel.Observe([])));
-            Assert.Equal([There with { NextHop = I("10.0.0.3") }], table.Desired.Values);
-            Assert.DoesNotContain(gone, table.Verdicts[HostB].Values.Select(v => v.Network));
+            Assert.Equal([PeerRoute with { NextHop = I("10.0.0.3") }], table.Desired.Values);
+            Assert.DoesNotContain(removed, table.Verdicts[HostB].Values.Select(v => v.Network));
         }
     }
 
     [Fact]
     public void Existing_routes_are_kept_until_the_peer_sends_an_update()
     {
-        _scene.Kernel.AddRoute(There);
-        var table = Started();
-        Assert.Equal([There], table.Desired.Values);
-        Assert.Equal([There], table.RetainedRoutes);
+        _scene.Kernel.AddRoute(PeerRoute);
+        var table = CreateTable();
+        Assert.Equal([PeerRoute], table.Desired.Values);
+        Assert.Equal([PeerRoute], table.RetainedRoutes);
     }
 
     [Fact]
     public void Route_is_removed_when_a_full_peer_update_omits_it()
     {
-        _scene.Kernel.AddRoute(There);
-        var table = Started();
+        _scene.Kernel.AddRoute(PeerRoute);
+        var table = CreateTable();
         Assert.False(table.ApplyPeerUpdate(Host('c'), isFullUpdate: true, [], []).AffectKernel);
-        Assert.Equal(There, Assert.Single(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [], []).Removes));
+        Assert.Equal(PeerRoute, Assert.Single(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [], []).Removes));
         Assert.Empty(table.Desired);
         Assert.Empty(table.RetainedRoutes);
     }
@@ -93,55 +96,55 @@ public class RouteTableTests
     [Fact]
     public void Route_to_an_unowned_or_local_block_is_removed()
     {
-        _scene.Kernel.AddRoute(There with { Destination = P("10.1.0.128/26") });
-        Assert.Empty(Started().Desired);
+        _scene.Kernel.AddRoute(PeerRoute with { Destination = P("10.1.0.128/26") });
+        Assert.Empty(CreateTable().Desired);
 
         var scene = new RouteScene();
-        scene.Kernel.AddRoute(There);
+        scene.Kernel.AddRoute(PeerRoute);
         var table = new RouteTable(new(Catalogue.Empty, scene.View, scene.Kernel.Observe([])));
         table.Rebase(scene.Basis);
-        Assert.Equal([There], table.Desired.Values);
-        scene.Own(RouteScene.PeerBlock, HostA, 9);
-        Assert.Equal(There, Assert.Single(table.Rebase(scene.Basis).Removes));
+        Assert.Equal([PeerRoute], table.Desired.Values);
+        scene.SetOwner(RouteScene.PeerBlock, HostA, 9);
+        Assert.Equal(PeerRoute, Assert.Single(table.Rebase(scene.Basis).Removes));
     }
 
     /// <summary>On a busy machine, the first kernel scan can finish before the table is created.</summary>
     [Fact]
     public void Table_created_after_the_first_kernel_scan_keeps_existing_routes()
     {
-        _scene.Kernel.AddRoute(There);
-        var kept = new RouteBasis(Catalogue.Empty with { Version = 1 }, _scene.View, _scene.Kernel.Observe([]))
+        _scene.Kernel.AddRoute(PeerRoute);
+        var cached = new RouteBasis(Catalogue.Empty with { Version = 1 }, _scene.View, _scene.Kernel.Observe([]))
         {
             IsCatalogueCached = true,
         };
-        var table = new RouteTable(kept);
-        Assert.Empty(table.Rebase(kept).Removes);
-        Assert.Equal([There], table.Desired.Values);
+        var table = new RouteTable(cached);
+        Assert.Empty(table.Rebase(cached).Removes);
+        Assert.Equal([PeerRoute], table.Desired.Values);
     }
 
     [Fact]
     public void Cached_catalogue_does_not_remove_routes_to_blocks_that_it_lacks()
     {
-        _scene.Kernel.AddRoute(There);
+        _scene.Kernel.AddRoute(PeerRoute);
         var (old, kernel) = (Catalogue.Empty with { Version = 1 }, _scene.Kernel.Observe([]));
         var table = new RouteTable(new(Catalogue.Empty, _scene.View, kernel));
-        var kept = new RouteBasis(old, _scene.View, kernel) { IsCatalogueCached = true };
-        table.Rebase(kept);
-        Assert.Equal([There], table.Desired.Values);
-        Assert.Equal(There, Assert.Single(table.Rebase(kept with { IsCatalogueCached = false }).Removes));
+        var cached = new RouteBasis(old, _scene.View, kernel) { IsCatalogueCached = true };
+        table.Rebase(cached);
+        Assert.Equal([PeerRoute], table.Desired.Values);
+        Assert.Equal(PeerRoute, Assert.Single(table.Rebase(cached with { IsCatalogueCached = false }).Removes));
     }
 
     /// <summary>The block changed owner after the catalogue was cached, so the kernel's route is more recent.</summary>
     [Fact]
     public void Cached_catalogue_does_not_revert_a_route_to_a_previous_owner()
     {
-        var later = There with { NextHop = I("10.0.0.3") };
+        var later = PeerRoute with { NextHop = I("10.0.0.3") };
         _scene.Kernel.AddRoute(later);
         var table = new RouteTable(_scene.Basis with { IsCatalogueCached = true });
         table.Rebase(table.Basis);
         table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []);
         Assert.Equal([later], table.Desired.Values);
-        _scene.Own(RouteScene.PeerBlock, Host('c'), 9);
+        _scene.SetOwner(RouteScene.PeerBlock, Host('c'), 9);
         table.ApplyPeerUpdate(Host('c'), isFullUpdate: true, [RouteScene.Hop("10.0.0.3")], []);
         Assert.False(table.Rebase(_scene.Basis).AffectKernel);
         Assert.Equal([later], table.Desired.Values);
@@ -151,28 +154,28 @@ public class RouteTableTests
     [Fact]
     public void Advertised_route_replaces_the_existing_route()
     {
-        var old = There with { NextHop = I("10.0.0.9") };
+        var old = PeerRoute with { NextHop = I("10.0.0.9") };
         _scene.Kernel.AddRoute(old);
-        var changes = Started().ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []);
-        Assert.Equal((old, There), (Assert.Single(changes.Removes), Assert.Single(changes.Adds)));
+        var changes = CreateTable().ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []);
+        Assert.Equal((old, PeerRoute), (Assert.Single(changes.Removes), Assert.Single(changes.Adds)));
     }
 
     [Fact]
     public void Unreachable_routes_are_not_treated_as_peer_routes()
     {
         _scene.Kernel.AddRoute(Route.Unreachable(RouteScene.PeerBlock, Ownership.BlockUnreachableMetric));
-        Assert.Empty(Started().Desired);
+        Assert.Empty(CreateTable().Desired);
     }
 
     [Fact]
     public void Repeated_advertisement_changes_nothing()
     {
-        var table = Started();
+        var table = CreateTable();
         Assert.True(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []).AffectKernel);
         Assert.False(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Ad], []).AffectKernel);
         Assert.False(table.Rebase(_scene.Basis).AffectKernel);
         Assert.Equal(
-            There,
+            PeerRoute,
             Assert.Single(table.ApplyPeerUpdate(HostB, isFullUpdate: false, [], [RouteScene.Ad.Key]).Removes)
         );
         Assert.All(table.Verdicts[HostB].Values, v => Assert.False(v.IsAdvertised));
@@ -181,7 +184,7 @@ public class RouteTableTests
     [Fact]
     public void Rejection_is_reported_once_per_reason()
     {
-        var table = Started();
+        var table = CreateTable();
         Assert.Equal(
             RejectCodes.NextHop,
             Assert
@@ -191,15 +194,15 @@ public class RouteTableTests
         Assert.Empty(table.ApplyPeerUpdate(HostB, isFullUpdate: true, [RouteScene.Hop("10.9.0.2")], []).Rejected);
         _scene.Kernel.AddLink("eth1", "10.7.0.1/24"); // forces revalidation of all routes
         Assert.Empty(table.Rebase(_scene.Basis).Rejected);
-        _scene.Tell(new BlockReceived(At(), RouteScene.PeerBlock, 1));
+        _scene.ApplyEvents(new BlockReceived(At(), RouteScene.PeerBlock, 1));
         table.Rebase(_scene.Basis);
         Assert.Equal(
             RejectCodes.OwnBlock,
             Assert.Single(table.ApplyPeerUpdate(HostB, isFullUpdate: false, [RouteScene.Ad], []).Rejected).Why.Code
         );
-        _scene.Tell(new BlockSurrendered(At(), RouteScene.PeerBlock, 1));
+        _scene.ApplyEvents(new BlockSurrendered(At(), RouteScene.PeerBlock, 1));
         Assert.Empty(table.Rebase(_scene.Basis).Rejected);
-        Assert.Equal([There], table.Desired.Values);
+        Assert.Equal([PeerRoute], table.Desired.Values);
     }
 
     [Fact]
@@ -224,23 +227,23 @@ public class RouteTableTests
                 steps =>
                 {
                     var scene = new RouteScene();
-                    var (table, told) = (
+                    var (table, advertised) = (
                         new RouteTable(scene.Basis),
                         new Dictionary<HostId, Dictionary<HopKey, HopAdvertisement>>()
                     );
                     var kernel = new HashSet<Route>();
-                    foreach (var (what, host, ads, prefix, epoch) in steps)
-                        Follow(kernel, Step(scene, table, told, (what, host, ads, prefix, epoch)));
-                    Follow(kernel, table.Rebase(scene.Basis));
+                    foreach (var (action, host, ads, prefix, epoch) in steps)
+                        ApplyChanges(kernel, Step(scene, table, advertised, (action, host, ads, prefix, epoch)));
+                    ApplyChanges(kernel, table.Rebase(scene.Basis));
 
-                    var whole = new RouteTable(scene.Basis);
-                    foreach (var (host, ads) in told)
-                        whole.ApplyPeerUpdate(host, isFullUpdate: true, ads.Values, []);
-                    whole.Rebase(scene.Basis);
-                    Assert.Equal(whole.Desired.OrderBy(d => d.Key), table.Desired.OrderBy(d => d.Key));
+                    var rebuilt = new RouteTable(scene.Basis);
+                    foreach (var (host, ads) in advertised)
+                        rebuilt.ApplyPeerUpdate(host, isFullUpdate: true, ads.Values, []);
+                    rebuilt.Rebase(scene.Basis);
+                    Assert.Equal(rebuilt.Desired.OrderBy(d => d.Key), table.Desired.OrderBy(d => d.Key));
                     Assert.True(kernel.SetEquals(table.Desired.Values));
-                    Assert.Equal(whole.Verdicts.Keys, table.Verdicts.Keys);
-                    foreach (var (host, verdicts) in whole.Verdicts)
+                    Assert.Equal(rebuilt.Verdicts.Keys, table.Verdicts.Keys);
+                    foreach (var (host, verdicts) in rebuilt.Verdicts)
                         Assert.Equal(verdicts.OrderBy(v => v.Key), table.Verdicts[host].OrderBy(v => v.Key));
                     Assert.All(table.Desired.Keys, p =>
                         Assert.False(scene.View.Networks[Network('1')].Blocks.ContainsKey(p))
@@ -253,40 +256,40 @@ public class RouteTableTests
     private static RouteChanges Step(
         RouteScene scene,
         RouteTable table,
-        Dictionary<HostId, Dictionary<HopKey, HopAdvertisement>> told,
+        Dictionary<HostId, Dictionary<HopKey, HopAdvertisement>> advertised,
         (int What, HostId Host, HopAdvertisement[] Ads, Prefix Block, long Epoch) step
     )
     {
-        var held = told.TryGetValue(step.Host, out var ads) ? ads : told[step.Host] = [];
+        var peerHops = advertised.TryGetValue(step.Host, out var ads) ? ads : advertised[step.Host] = [];
         switch (step.What)
         {
             case 0 or 1 or 2:
                 foreach (var ad in step.Ads)
-                    held[ad.Key] = ad;
+                    peerHops[ad.Key] = ad;
                 return table.ApplyPeerUpdate(step.Host, isFullUpdate: false, step.Ads, []);
             case 3:
-                held.Clear();
+                peerHops.Clear();
                 foreach (var ad in step.Ads)
-                    held[ad.Key] = ad;
+                    peerHops[ad.Key] = ad;
                 return table.ApplyPeerUpdate(step.Host, isFullUpdate: true, step.Ads, []);
             case 4:
                 foreach (var ad in step.Ads)
-                    held.Remove(ad.Key);
+                    peerHops.Remove(ad.Key);
                 return table.ApplyPeerUpdate(step.Host, isFullUpdate: false, [], [.. step.Ads.Select(a => a.Key)]);
             case 5 or 6:
-                scene.Own(step.Block, step.Host, step.Epoch, isOffered: step.Epoch == 3);
+                scene.SetOwner(step.Block, step.Host, step.Epoch, isOffered: step.Epoch == 3);
                 break;
             case 7:
-                scene.Tell(new BlockReceived(At(), step.Block, step.Epoch));
+                scene.ApplyEvents(new BlockReceived(At(), step.Block, step.Epoch));
                 break;
             case 8:
-                scene.Tell(new BlockSurrendered(At(), step.Block, step.Epoch));
+                scene.ApplyEvents(new BlockSurrendered(At(), step.Block, step.Epoch));
                 break;
             case 9:
                 scene.Free(step.Block);
                 break;
             case 10:
-                scene.Tell(new AddressLentOut(At(), step.Block.First, step.Host, step.Epoch));
+                scene.ApplyEvents(new AddressLentOut(At(), step.Block.First, step.Host, step.Epoch));
                 break;
             default:
                 scene.Kernel.SetLink("eth0", up: step.Epoch != 1);
@@ -296,14 +299,14 @@ public class RouteTableTests
         return table.Rebase(scene.Basis);
     }
 
-    private static void Follow(HashSet<Route> kernel, RouteChanges changes)
+    private static void ApplyChanges(HashSet<Route> kernel, RouteChanges changes)
     {
         Assert.All(changes.Removes, r => Assert.True(kernel.Remove(r)));
         Assert.All(changes.Adds, a => Assert.True(kernel.Add(a)));
         Assert.Equal(kernel.Count, kernel.Select(r => r.Destination).Distinct().Count());
     }
 
-    private RouteTable Started()
+    private RouteTable CreateTable()
     {
         var table = new RouteTable(new(Catalogue.Empty, _scene.View, _scene.Kernel.Observe([])));
         table.Rebase(_scene.Basis);

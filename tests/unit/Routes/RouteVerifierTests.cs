@@ -14,7 +14,7 @@ public class RouteVerifierTests
     [Fact]
     public void Valid_hop_yields_routes_to_the_blocks_of_its_family()
     {
-        var verdicts = _scene.Judge(RouteScene.Ad);
+        var verdicts = _scene.GetVerdicts(RouteScene.Ad);
         Assert.Equal(
             "10.1.0.64/26 via 10.0.0.2 dev eth0 proto 213 metric 4213",
             verdicts[RouteScene.PeerBlock].Route?.ToString()
@@ -25,16 +25,18 @@ public class RouteVerifierTests
         );
         Assert.Equal(
             "2001:db8::40/122 via 2001:db8:1::2 dev eth0 proto 213 metric 4213",
-            _scene.Judge(RouteScene.Hop("2001:db8:1::2"))[RouteScene.PeerBlock6].Route?.ToString()
+            _scene.GetVerdicts(RouteScene.Hop("2001:db8:1::2"))[RouteScene.PeerBlock6].Route?.ToString()
         );
     }
 
     [Fact]
     public void Advertisement_does_not_affect_the_blocks_of_other_hosts()
     {
-        _scene.Own(P("10.1.0.128/26"), Host('c'), 4);
-        Assert.Equal([RouteScene.PeerBlock, RouteScene.PeerBlock6], _scene.Judge(RouteScene.Ad).Keys.Order());
-        Assert.DoesNotContain(_scene.Judge(RouteScene.Ad with { Network = Network('2') }).Values, v => v.IsAdvertised);
+        _scene.SetOwner(P("10.1.0.128/26"), Host('c'), 4);
+        Assert.Equal([RouteScene.PeerBlock, RouteScene.PeerBlock6], _scene.GetVerdicts(RouteScene.Ad).Keys.Order());
+        Assert.DoesNotContain(_scene.GetVerdicts(RouteScene.Ad with { Network = Network('2') }).Values, v =>
+            v.IsAdvertised
+        );
     }
 
     [Theory]
@@ -48,14 +50,14 @@ public class RouteVerifierTests
     public void Invalid_next_hop_is_rejected(string hop, string reason)
     {
         _scene.Kernel.AddLink("eth1", "10.8.0.1/24");
-        Rejected(RejectCodes.NextHop, reason, RouteScene.Hop(hop, IpFamily.V4));
+        AssertRejected(RejectCodes.NextHop, reason, RouteScene.Hop(hop, IpFamily.V4));
     }
 
     [Fact]
     public void A_link_local_hop_serves_both_families()
     {
         _scene.Kernel.AddLink("eth1", "fe80::2/64"); // same address on another link, so no conflict
-        var verdicts = _scene.Judge(RouteScene.Hop("fe80::2", IpFamily.V4), RouteScene.Hop("fe80::2"));
+        var verdicts = _scene.GetVerdicts(RouteScene.Hop("fe80::2", IpFamily.V4), RouteScene.Hop("fe80::2"));
         Assert.Equal(
             "10.1.0.64/26 via inet6 fe80::2 dev eth0 proto 213 metric 4213",
             verdicts[RouteScene.PeerBlock].Route?.ToString()
@@ -70,7 +72,7 @@ public class RouteVerifierTests
     public void Link_local_hop_is_rejected_when_the_parent_has_no_link_local_address()
     {
         _scene.Kernel.RemoveAddress("eth0", "fe80::1/64");
-        Rejected(
+        AssertRejected(
             RejectCodes.NextHop,
             "eth0 has no link-local address on this host. Enable IPv6 on the link",
             RouteScene.Hop("fe80::2", IpFamily.V4)
@@ -80,8 +82,8 @@ public class RouteVerifierTests
     [Fact]
     public void Route_for_an_unattached_network_is_temporarily_rejected()
     {
-        _scene.Tell(new NetworkDetached(At()));
-        Rejected(RejectCodes.NotAttached, "the network is not attached on this host", RouteScene.Ad);
+        _scene.ApplyEvents(new NetworkDetached(At()));
+        AssertRejected(RejectCodes.NotAttached, "the network is not attached on this host", RouteScene.Ad);
         Assert.True(RejectCodes.HasGracePeriod(RejectCodes.NotAttached));
     }
 
@@ -89,32 +91,32 @@ public class RouteVerifierTests
     [InlineData("parent=eth0")]
     [InlineData("ipvlan_mode=l3")]
     public void A_network_that_is_not_routed_has_no_routes(string options) =>
-        Assert.Empty(new RouteScene(options).Judge(RouteScene.Ad));
+        Assert.Empty(new RouteScene(options).GetVerdicts(RouteScene.Ad));
 
     [Fact]
     public void Route_that_overlaps_a_local_block_is_rejected()
     {
-        _scene.Tell(new BlockReceived(At(), RouteScene.PeerBlock, 1));
-        Rejected(RejectCodes.OwnBlock, "the block overlaps this host's block 10.1.0.64/26", RouteScene.Ad);
+        _scene.ApplyEvents(new BlockReceived(At(), RouteScene.PeerBlock, 1));
+        AssertRejected(RejectCodes.OwnBlock, "the block overlaps this host's block 10.1.0.64/26", RouteScene.Ad);
     }
 
     [Fact]
     public void Route_to_a_borrowed_address_is_accepted_only_after_the_lender_records_the_loan()
     {
         var address = P("10.1.0.9/32");
-        _scene.Own(address, HostB, 4, isOffered: true);
-        Assert.DoesNotContain(address, _scene.Judge(RouteScene.Ad).Keys);
-        _scene.Own(address, HostB, 4);
-        Assert.Equal(RejectCodes.OwnBlock, _scene.Judge(RouteScene.Ad)[address].Rejection?.Code);
-        _scene.Tell(new AddressLentOut(At(), address.First, HostB, 4));
-        Assert.True(_scene.Judge(RouteScene.Ad)[address].IsAccepted);
+        _scene.SetOwner(address, HostB, 4, isOffered: true);
+        Assert.DoesNotContain(address, _scene.GetVerdicts(RouteScene.Ad).Keys);
+        _scene.SetOwner(address, HostB, 4);
+        Assert.Equal(RejectCodes.OwnBlock, _scene.GetVerdicts(RouteScene.Ad)[address].Rejection?.Code);
+        _scene.ApplyEvents(new AddressLentOut(At(), address.First, HostB, 4));
+        Assert.True(_scene.GetVerdicts(RouteScene.Ad)[address].IsAccepted);
     }
 
     [Fact]
     public void Address_borrowed_from_a_peer_does_not_prevent_the_route_to_its_block()
     {
-        _scene.Tell(new BlockReceived(At(), P("10.1.0.77/32"), 5));
-        Assert.True(_scene.Judge(RouteScene.Ad)[RouteScene.PeerBlock].IsAccepted);
+        _scene.ApplyEvents(new BlockReceived(At(), P("10.1.0.77/32"), 5));
+        Assert.True(_scene.GetVerdicts(RouteScene.Ad)[RouteScene.PeerBlock].IsAccepted);
     }
 
     [Theory]
@@ -123,28 +125,28 @@ public class RouteVerifierTests
     public void Route_that_overlaps_a_connected_prefix_is_rejected(string address)
     {
         _scene.Kernel.AddLink("eth1", address);
-        Rejected(RejectCodes.Connected, "overlaps directly connected subnet", RouteScene.Ad);
+        AssertRejected(RejectCodes.Connected, "overlaps directly connected subnet", RouteScene.Ad);
     }
 
     [Fact]
     public void Single_host_address_is_not_treated_as_a_connected_prefix()
     {
         _scene.Kernel.AddLink("dummy0", "10.1.0.65/32");
-        Assert.True(_scene.Judge(RouteScene.Ad)[RouteScene.PeerBlock].IsAccepted);
+        Assert.True(_scene.GetVerdicts(RouteScene.Ad)[RouteScene.PeerBlock].IsAccepted);
     }
 
     [Fact]
     public void Route_is_rejected_when_the_parent_is_down_or_missing()
     {
         _scene.Kernel.SetLink("eth0", up: false);
-        Rejected(RejectCodes.NextHop, "the parent link eth0 is missing or down", RouteScene.Ad);
+        AssertRejected(RejectCodes.NextHop, "the parent link eth0 is missing or down", RouteScene.Ad);
         _scene.Kernel.RemoveLink("eth0");
-        Rejected(RejectCodes.NextHop, "the parent link eth0 is missing or down", RouteScene.Ad);
+        AssertRejected(RejectCodes.NextHop, "the parent link eth0 is missing or down", RouteScene.Ad);
     }
 
-    private void Rejected(string code, string reason, HopAdvertisement ad)
+    private void AssertRejected(string code, string reason, HopAdvertisement ad)
     {
-        var verdict = _scene.Judge(ad)[RouteScene.PeerBlock];
+        var verdict = _scene.GetVerdicts(ad)[RouteScene.PeerBlock];
         Assert.Equal((code, null, ad.NextHop), (verdict.Rejection?.Code, verdict.Route, verdict.NextHop));
         Assert.Contains(reason, verdict.Rejection!.Reason, StringComparison.Ordinal);
     }

@@ -10,13 +10,16 @@ namespace IpvlanActors.Tests.Unit.Routes;
 /// <summary>Host B is on a different segment from host A, and its tunnel endpoint is 10.2.0.3.</summary>
 public class TunnelRouteTests
 {
-    private static readonly HopAdvertisement Beyond = RouteScene.Hop("10.2.0.3") with { Tunnel = I("10.2.0.3") };
-    private static readonly HopAdvertisement Beyond6 = RouteScene.Hop("2001:db8:9::3") with { Tunnel = I("10.2.0.3") };
+    private static readonly HopAdvertisement RemoteHop = RouteScene.Hop("10.2.0.3") with { Tunnel = I("10.2.0.3") };
+    private static readonly HopAdvertisement RemoteHop6 = RouteScene.Hop("2001:db8:9::3") with
+    {
+        Tunnel = I("10.2.0.3"),
+    };
 
     [Fact]
     public void A_host_beyond_a_router_is_reached_by_tunnel()
     {
-        var verdicts = new RouteScene().Judge(Beyond, Beyond6);
+        var verdicts = new RouteScene().GetVerdicts(RemoteHop, RemoteHop6);
         Assert.Equal(
             "10.1.0.64/26 via 10.2.0.3 dev eth0 proto 213 metric 4213 onlink",
             verdicts[RouteScene.PeerBlock].Route?.ToString()
@@ -32,7 +35,9 @@ public class TunnelRouteTests
     [Fact]
     public void On_link_host_is_reached_directly_even_if_it_accepts_tunnels() =>
         Assert.Null(
-            new RouteScene().Judge(RouteScene.Ad with { Tunnel = I("10.2.0.3") })[RouteScene.PeerBlock].Route!.Tunnel
+            new RouteScene()
+                .GetVerdicts(RouteScene.Ad with { Tunnel = I("10.2.0.3") })[RouteScene.PeerBlock]
+                .Route!.Tunnel
         );
 
     [Fact]
@@ -40,22 +45,22 @@ public class TunnelRouteTests
     {
         Assert.Contains(
             "it runs an older version",
-            Reason(new(), Beyond with { Tunnel = null }),
+            Reason(new(), RemoteHop with { Tunnel = null }),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "a tunnel cannot be created from 10.0.0.1 to 2001:db8:9::3",
-            Reason(new(), Beyond with { Tunnel = I("2001:db8:9::3") }),
+            Reason(new(), RemoteHop with { Tunnel = I("2001:db8:9::3") }),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "ipvland.cluster.bind is a loopback address",
-            Reason(new() { Fabric = new(BetweenRacks.Tunnel, null) }, Beyond),
+            Reason(new() { Fabric = new(BetweenRacks.Tunnel, null) }, RemoteHop),
             StringComparison.Ordinal
         );
         Assert.Contains(
             "between_racks=off",
-            Reason(new("parent=eth0 ipvlan_mode=l3 between_racks=off"), Beyond),
+            Reason(new("parent=eth0 ipvlan_mode=l3 between_racks=off"), RemoteHop),
             StringComparison.Ordinal
         );
     }
@@ -64,7 +69,7 @@ public class TunnelRouteTests
     public void No_route_is_installed_when_between_racks_is_routed()
     {
         var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 between_racks=routed");
-        var table = scene.Heard(Beyond);
+        var table = scene.CreateTable(RemoteHop);
         var verdict = table.Verdicts[HostB].GetValueOrDefault(RouteScene.PeerBlock);
         Assert.Equal((true, false), (verdict.IsViaRouter, verdict.IsAccepted));
         Assert.Empty(table.Desired);
@@ -79,7 +84,7 @@ public class TunnelRouteTests
     public void Unresponsive_link_local_hop_switches_permanently_to_a_tunnel()
     {
         var (scene, ad) = (new RouteScene(), RouteScene.Hop("fe80::3", IpFamily.V4) with { Tunnel = I("10.2.0.3") });
-        var table = scene.Heard(ad);
+        var table = scene.CreateTable(ad);
         Assert.Null(table.Desired[RouteScene.PeerBlock].Tunnel);
 
         var native = Hop.FromRoute(table.Desired[RouteScene.PeerBlock])!.Value;
@@ -90,7 +95,7 @@ public class TunnelRouteTests
 
         // After a restart, the choice is recovered from the installed route.
         scene.Kernel.AddRoute(table.Desired[RouteScene.PeerBlock]);
-        Assert.Equal(I("10.2.0.3"), scene.Heard(ad).Desired[RouteScene.PeerBlock].Tunnel);
+        Assert.Equal(I("10.2.0.3"), scene.CreateTable(ad).Desired[RouteScene.PeerBlock].Tunnel);
     }
 
     [Fact]
@@ -98,14 +103,21 @@ public class TunnelRouteTests
         Assert.Equal(
             I("10.2.0.3"),
             new RouteScene()
-                .Judge(RouteScene.Hop("fe80::1", IpFamily.V4) with { Tunnel = I("10.2.0.3") })[RouteScene.PeerBlock]
+                .GetVerdicts(RouteScene.Hop("fe80::1", IpFamily.V4) with { Tunnel = I("10.2.0.3") })[
+                    RouteScene.PeerBlock
+                ]
                 .Route?.Tunnel
         );
 
     [Fact]
     public void Unresponsive_host_on_the_same_segment_does_not_switch_to_a_tunnel()
     {
-        var table = new RouteScene().Heard(RouteScene.Hop("fe80::3", IpFamily.V4) with { Tunnel = I("10.0.0.3") });
+        var table = new RouteScene().CreateTable(
+            RouteScene.Hop("fe80::3", IpFamily.V4) with
+            {
+                Tunnel = I("10.0.0.3"),
+            }
+        );
         Assert.False(
             table
                 .OnHopsDown(new HashSet<Hop> { Hop.FromRoute(table.Desired[RouteScene.PeerBlock])!.Value })
@@ -114,5 +126,5 @@ public class TunnelRouteTests
     }
 
     private static string Reason(RouteScene scene, HopAdvertisement ad) =>
-        scene.Judge(ad)[RouteScene.PeerBlock].Rejection!.Reason;
+        scene.GetVerdicts(ad)[RouteScene.PeerBlock].Rejection!.Reason;
 }

@@ -27,7 +27,7 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
         await Eventually.True(() => _two.ReadModels.Catalogue.Current.Hosts.Count == 2, "both hosts are registered");
         _network = Assert
             .IsType<NetworkReply>(
-                await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+                await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
             )
             .Network;
         await Eventually.True(
@@ -46,7 +46,7 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
     public async Task New_host_identity_adopts_the_running_containers_and_their_blocks()
     {
         var block = await _two.Join("web", "c1");
-        var was = Assert.Single(_two.View.Endpoints).Value;
+        var original = Assert.Single(_two.View.Endpoints).Value;
         var before = _two.Kernel.ToString();
         var old = _two.View.Host.Id!.Value;
         await _two.Kill();
@@ -55,19 +55,16 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
         await _two.Start();
 
         Assert.NotEqual(old, _two.View.Host.Id);
-        await Eventually.True(
-            () => _two.View.Endpoints.ContainsKey(was.Endpoint),
-            "the container is adopted"
-        );
+        await Eventually.True(() => _two.View.Endpoints.ContainsKey(original.Endpoint), "the container is adopted");
         Assert.Equal(
-            (was.Name, was.Sandbox, was.Interface),
+            (original.Name, original.Sandbox, original.Interface),
             (
-                _two.View.Endpoints[was.Endpoint].Name,
-                _two.View.Endpoints[was.Endpoint].Sandbox,
-                _two.View.Endpoints[was.Endpoint].Interface
+                _two.View.Endpoints[original.Endpoint].Name,
+                _two.View.Endpoints[original.Endpoint].Sandbox,
+                _two.View.Endpoints[original.Endpoint].Interface
             )
         );
-        Assert.Equal(was.Addresses.AsEnumerable(), _two.View.Endpoints[was.Endpoint].Addresses);
+        Assert.Equal(original.Addresses.AsEnumerable(), _two.View.Endpoints[original.Endpoint].Addresses);
         await Eventually.True(
             () =>
                 _one.ReadModels.Catalogue.Current.Networks[_network].Blocks.GetValueOrDefault(block).Host
@@ -119,12 +116,12 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
         var before = _two.Kernel.ToString();
         var old = _two.View.Host.Id;
         await _two.Kill();
-        var find = _two.LoseJournal();
+        var restoreJournal = _two.LoseJournal();
         await _two.Start();
         await Eventually.True(() => _two.View.Endpoints.Count == 1, "the container is adopted");
         await _two.Join("web", "c2");
         await _two.Kill();
-        find();
+        restoreJournal();
 
         await _two.Start();
 

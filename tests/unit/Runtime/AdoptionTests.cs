@@ -42,16 +42,16 @@ public sealed class AdoptionTests : IAsyncLifetime
             () => later.All(e => _node.View.Endpoints.ContainsKey(e.Endpoint)),
             "both containers are adopted"
         );
-        foreach (var (was, now) in later.Select(e => (e, _node.View.Endpoints[e.Endpoint])))
+        foreach (var (original, now) in later.Select(e => (e, _node.View.Endpoints[e.Endpoint])))
         {
             Assert.Equal(
-                (was.Name, was.Network, was.Sandbox, was.Interface, EndpointStage.Joined),
+                (original.Name, original.Network, original.Sandbox, original.Interface, EndpointStage.Joined),
                 (now.Name, now.Network, now.Sandbox, now.Interface, now.Stage)
             );
-            Assert.Equal(was.Addresses.AsEnumerable(), now.Addresses);
+            Assert.Equal(original.Addresses.AsEnumerable(), now.Addresses);
         }
 
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         Assert.Equal(before, _host.Kernel.ToString());
         await Eventually.True(
             () =>
@@ -64,8 +64,8 @@ public sealed class AdoptionTests : IAsyncLifetime
             "10.1.0.4/24",
             Assert.Single((await _node.Join("web", _host.Container("c4"))).Addresses).ToString()
         );
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c2"));
-        await _node.Agrees();
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c2"));
+        await _node.WaitUntilConsistent();
     }
 
     /// <summary>The kernel reuses the inode number of a destroyed namespace.</summary>
@@ -74,7 +74,7 @@ public sealed class AdoptionTests : IAsyncLifetime
     {
         var backup = _host.Backup();
         var inode = _node.View.Endpoints.Values.Single().Sandbox!.Inode;
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c1"));
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c1"));
         _host.EndContainer("c1");
         var later = await _node.Join("web", _host.Container("c2", inode));
         await _host.Restore(backup);
@@ -84,7 +84,7 @@ public sealed class AdoptionTests : IAsyncLifetime
         await Eventually.True(() => _node.View.Endpoints.Keys.SequenceEqual([later.Endpoint]), "only c2 remains");
         var now = _node.View.Endpoints[later.Endpoint];
         Assert.Equal(("c2", later.Sandbox), (now.Name, now.Sandbox));
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -93,14 +93,14 @@ public sealed class AdoptionTests : IAsyncLifetime
         await _node.Create("db", "10.2.0.0/24", ("parent", "eth0"));
         var backup = _host.Backup();
         await _node.Join("web", _host.Container("c2"));
-        await _node.Granted<EndpointReply>(new JoinEndpointCommand("db", "c2", "c2", null, null, "eth1"));
+        await _node.AssertSuccess<EndpointReply>(new JoinEndpointCommand("db", "c2", "c2", null, null, "eth1"));
         await _host.Restore(backup);
         var before = _host.Kernel.ToString();
 
         _node = await _host.Start();
 
         await Eventually.True(() => _node.View.Endpoints.Count == 3, "both links are adopted");
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         Assert.Equal(before, _host.Kernel.ToString());
     }
 
@@ -119,7 +119,7 @@ public sealed class AdoptionTests : IAsyncLifetime
             Assert.Single((await _node.Join("web", _host.Container("c2"))).Addresses).ToString()
         );
         _host.Container("c3");
-        var refusal = await _node.IsRefused(TestNode.Joining("web", "c3", ip: "10.1.0.2"));
+        var refusal = await _node.AssertRefused(TestNode.BuildJoin("web", "c3", ip: "10.1.0.2"));
         Assert.Equal(RefusalCodes.AddressInUse, refusal.Code);
         Assert.Contains("/run/netns/c1", refusal.Text, StringComparison.Ordinal);
         Assert.Equal(link, _host.Kernel.Observe(_host.Sandboxes).Sandboxes[0].Slaves.Single().Link);
@@ -141,14 +141,14 @@ public sealed class AdoptionTests : IAsyncLifetime
     public async Task Leftover_link_of_a_removed_endpoint_is_deleted()
     {
         var slave = DesiredKernel.From(_node.View, []).Slaves.Single();
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c1"));
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c1"));
         await _host.Stop();
         Assert.Null(_host.Kernel.Apply([new PlugSlave(slave)])[0]);
 
         _node = await _host.Start();
 
         Assert.Empty(_host.Kernel.Observe(_host.Sandboxes).Sandboxes[0].Slaves);
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         Assert.Empty(_node.View.Endpoints);
     }
 }

@@ -7,23 +7,23 @@ public sealed class AutomaticMergeTests : MergeScenario
     [Fact]
     public async Task Unified_network_keeps_its_links_and_works_after_a_restart_and_a_wipe()
     {
-        await Task.WhenAll(Found(H1), Found(H2));
+        await Task.WhenAll(FormCluster(H1), FormCluster(H2));
         Assert.Equal(await H1.Join("web", "a", "10.1.0.10"), await H2.Join("web", "b", "10.1.0.11"));
         var link = H2.Kernel.Log.Count;
         await Restart(H2, H1);
-        await AreOneCluster(H1, H2);
-        await AreRouted(H1, H2);
+        await WaitForCluster(H1, H2);
+        await WaitForRoutes(H1, H2);
         await Allocate(20);
 
         await Restart(H2, H1);
-        await AreOneCluster(H1, H2);
+        await WaitForCluster(H1, H2);
         await Allocate(30);
 
         var addresses = Addresses(H2).ToHashSet();
         await H2.Stop();
         H2.LoseJournal();
         await H2.Start();
-        await AreOneCluster(H1, H2);
+        await WaitForCluster(H1, H2);
         await Eventually.True(() => addresses.SetEquals(Addresses(H2)), "the containers are adopted");
         await Allocate(40);
         Assert.DoesNotContain(H2.Kernel.Log.Skip(link), l => l.Contains("link del", StringComparison.Ordinal));
@@ -37,10 +37,10 @@ public sealed class AutomaticMergeTests : MergeScenario
                 Assert.Single(host.View.Networks);
             }
 
-            Denied(await H1.TryJoin("web", "duplicate", "10.1.0.11"));
-            Denied(await H2.TryJoin("web", "duplicate", "10.1.0.10"));
+            AssertRefused(await H1.TryJoin("web", "duplicate", "10.1.0.11"));
+            AssertRefused(await H2.TryJoin("web", "duplicate", "10.1.0.10"));
             Assert.Distinct(Addresses(H1).Concat(Addresses(H2)));
-            await AreRouted(H1, H2);
+            await WaitForRoutes(H1, H2);
         }
     }
 
@@ -54,7 +54,7 @@ public sealed class AutomaticMergeTests : MergeScenario
             hosts.Select(
                 async (host, i) =>
                 {
-                    await Found(host);
+                    await FormCluster(host);
                     await Create(host, $"own{i}", $"10.2{i}.0.0/16");
                     await host.Join("web", "shared", $"10.1.0.1{i}");
                     await host.Join($"own{i}", "own");
@@ -66,8 +66,8 @@ public sealed class AutomaticMergeTests : MergeScenario
         var cluster = H1.View.Host.Cluster!.Id;
         foreach (var number in order)
             await Restart(hosts[number - '1'], hosts);
-        await AreOneCluster(hosts);
-        await AreRouted(hosts);
+        await WaitForCluster(hosts);
+        await WaitForRoutes(hosts);
         Assert.All(hosts, h =>
             Assert.Equal((cluster, 4, 2), (h.View.Host.Cluster!.Id, h.View.Networks.Count, Addresses(h).Count()))
         );
@@ -76,44 +76,44 @@ public sealed class AutomaticMergeTests : MergeScenario
     [Fact]
     public async Task Joiner_without_networks_gives_up_the_registry_and_is_healthy()
     {
-        await Task.WhenAll(Found(H1), H2.Start());
-        await AreOneCluster(H2);
+        await Task.WhenAll(FormCluster(H1), H2.Start());
+        await WaitForCluster(H2);
         H2.HasRegistry = true;
         await Restart(H2, H1);
-        await AreOneCluster(H1, H2);
+        await WaitForCluster(H1, H2);
     }
 
     [Fact]
     public async Task Joiner_keeps_the_registry_if_the_target_has_none()
     {
-        await Task.WhenAll(Found(H1), Found(H2));
+        await Task.WhenAll(FormCluster(H1), FormCluster(H2));
         await H1.Join("web", "a", "10.1.0.10");
         await H2.Join("web", "b", "10.1.0.11");
         (H1.HasRegistry, H2.HasRegistry) = (false, true);
         await Restart(H1, H1);
         await Restart(H2, H1);
-        await AreOneCluster(H2, H1);
+        await WaitForCluster(H2, H1);
         await H1.Join("web", "c");
-        await AreRouted(H1, H2);
+        await WaitForRoutes(H1, H2);
     }
 
     [Fact]
     public async Task Reinstalled_first_seed_that_formed_its_own_cluster_merges_back()
     {
-        await Found(H1, H2, H3);
+        await FormCluster(H1, H2, H3);
         await H2.Join("web", "b", "10.1.0.11");
         var (cluster, port) = (H2.View.Host.Cluster!.Id, H1.Port);
         await H1.Kill();
         H1.LoseJournal();
         (H1.Port, H1.Seeds) = (H4.Port, []); // unreachable from the other hosts
-        await Found(H1);
+        await FormCluster(H1);
         await H1.Join("web", "a", "10.1.0.10");
 
         H1.Port = port;
         await Restart(H1, H1);
-        await AreOneCluster(H1, H2, H3);
+        await WaitForCluster(H1, H2, H3);
         Assert.Equal(cluster, H1.View.Host.Cluster!.Id);
         await H3.Join("web", "c");
-        await AreRouted(H1, H2, H3);
+        await WaitForRoutes(H1, H2, H3);
     }
 }

@@ -31,7 +31,7 @@ public sealed class AwaitedConfirmationTests()
     [Fact]
     public async Task Host_that_finds_its_cluster_stays_fenced_until_the_registry_replies()
     {
-        var (node, host) = await StartAgain();
+        var (node, host) = await Reboot();
         Time.Advance(TimeSpan.FromSeconds(6));
         host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1));
         await Eventually.True(() => node.View.Current.Host.Cluster is not null, "the cluster is journaled");
@@ -48,38 +48,38 @@ public sealed class AwaitedConfirmationTests()
     [Fact]
     public async Task Host_that_finds_no_cluster_continues_with_its_local_state()
     {
-        var (node, host) = await StartAgain();
-        await Is(fenced: false, node, host, after: 10);
+        var (node, host) = await Reboot();
+        await AdvanceAndAssertFence(fenced: false, node, host, after: 10);
         Assert.True(node.ReadModels.Confirmation.Current.IsCompleted);
     }
 
     [Fact]
     public async Task Each_stage_of_reaching_the_registry_has_its_own_timeout()
     {
-        var (node, host) = await StartAgain();
+        var (node, host) = await Reboot();
         node.ReadModels.Cluster.Current = ClusterReadModel.Empty;
-        await Is(fenced: true, node, host, after: 12); // the connection is still being opened
+        await AdvanceAndAssertFence(fenced: true, node, host, after: 12); // the connection is still being opened
         node.ReadModels.Cluster.Current = ClusterReadModel.Empty with { Problem = "waiting to rejoin the cluster" };
-        await Is(fenced: true, node, host, after: 4);
+        await AdvanceAndAssertFence(fenced: true, node, host, after: 4);
         host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1));
         await Eventually.True(() => node.View.Current.Host.Cluster is not null, "the cluster is journaled");
-        await Is(fenced: true, node, host, after: 20);
+        await AdvanceAndAssertFence(fenced: true, node, host, after: 20);
         node.ReadModels.Cluster.Current = new([new(Self, "h1", "Up", true, false, IsSelf: true)], null);
-        await Is(fenced: true, node, host, after: 9);
-        await Is(fenced: false, node, host, after: 3); // the registry is down
+        await AdvanceAndAssertFence(fenced: true, node, host, after: 9);
+        await AdvanceAndAssertFence(fenced: false, node, host, after: 3); // the registry is down
     }
 
     [Fact]
     public async Task Host_is_fenced_again_when_it_finds_its_cluster_late()
     {
-        var (node, host) = await StartAgain();
-        await Is(fenced: false, node, host, after: 20);
+        var (node, host) = await Reboot();
+        await AdvanceAndAssertFence(fenced: false, node, host, after: 20);
         host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1));
         await Eventually.True(() => node.View.Current.Host.Cluster is not null, "the cluster is journaled");
-        await Is(fenced: true, node, host, after: 1);
+        await AdvanceAndAssertFence(fenced: true, node, host, after: 1);
     }
 
-    private async Task Is(bool fenced, NodeContext node, IActorRef host, int after)
+    private async Task AdvanceAndAssertFence(bool fenced, NodeContext node, IActorRef host, int after)
     {
         for (var second = 0; second < after; second++)
         {
@@ -91,7 +91,7 @@ public sealed class AwaitedConfirmationTests()
     }
 
     /// <summary>Simulates a reboot, up to the point where the host is searching for its cluster.</summary>
-    private async Task<(NodeContext Node, IActorRef Host)> StartAgain()
+    private async Task<(NodeContext Node, IActorRef Host)> Reboot()
     {
         var (_, first) = await Start("one boot");
         await first.GracefulStop(TimeSpan.FromSeconds(15));

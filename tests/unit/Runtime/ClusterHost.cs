@@ -26,8 +26,8 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// <param name="seeds">Ports of hosts; the registry is on the first.</param>
 internal sealed class ClusterHost(string name, string address, int port, params int[] seeds) : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-    private static readonly Config Quiet = ConfigurationFactory.ParseString(
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
+    private static readonly Config QuietConfig = ConfigurationFactory.ParseString(
         """
         akka.loggers = []
         akka.loglevel = OFF
@@ -83,7 +83,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     /// Ports of hosts that accept TCP connections but exchange no messages with this one during its first connection
     /// after the next start. Null disables this fault injection.
     /// </summary>
-    public int[]? Silent { get; set; }
+    public int[]? BlackholedPorts { get; set; }
 
     public string Folder => _folder;
 
@@ -98,7 +98,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             Kernel.AddLink("eth0", address + "/24");
         var view = HostJournal.LoadView(Journal);
         var host = view.Host.Id ?? new HostId(Guid.NewGuid());
-        KillSwitch.Silent[Port] = Silent ?? [];
+        KillSwitch.BlackholedPorts[Port] = BlackholedPorts ?? [];
         _context = new(host, name, BootId, Clock, new(new HostViewStore(view)), TimeSpan.Zero, static _ => { })
         {
             Journal = $"{Journal} copy {SqliteJournalFile.GetBackupId(Journal)}",
@@ -109,14 +109,14 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         var persistence = SqlitePersistence.ConfigFor(Journal);
         _system = ActorSystem.Create(
             "host",
-            Quiet.WithFallback(persistence).WithFallback(HoconFiles.Host).WithFallback(JournalSerializer.Config)
+            QuietConfig.WithFallback(persistence).WithFallback(HoconFiles.Host).WithFallback(JournalSerializer.Config)
         );
         var monitor = RegistryJournal.CreateMonitor(_context.ReadModels);
-        Func<ImmutableArray<Prefix>> surroundings = static () => [];
+        Func<ImmutableArray<Prefix>> getLocalPrefixes = static () => [];
         var machine = new NodeMachine(
             () => new KernelGate(Kernel).Open(),
             static () => null,
-            surroundings,
+            getLocalPrefixes,
             Cluster(host, persistence)
         )
         {
@@ -127,12 +127,12 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         };
         var ready = await _system
             .ActorOf(Props.Create<NodeActor>(_context, machine), "node")
-            .Ask<NodeReady>(StartNode.Instance, Patience);
+            .Ask<NodeReady>(StartNode.Instance, WaitTimeout);
         (_commands, Incarnation) = (ready.Commands, ready.Incarnation);
     }
 
     /// <summary>Copies another host's journal to this host. Call before the first start.</summary>
-    public void TakeJournalOf(ClusterHost other) => SqliteJournalFile.Backup(other.Journal, Journal);
+    public void CopyJournalFrom(ClusterHost other) => SqliteJournalFile.Backup(other.Journal, Journal);
 
     public string Backup()
     {
@@ -153,13 +153,13 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     /// <returns>An action that restores the original data.</returns>
     public Action LoseJournal()
     {
-        var aside = Directory.CreateDirectory(Path.Combine(_folder, Guid.NewGuid().ToString("N"))).FullName;
-        Move(_folder, aside);
+        var savedFolder = Directory.CreateDirectory(Path.Combine(_folder, Guid.NewGuid().ToString("N"))).FullName;
+        Move(_folder, savedFolder);
         return () =>
         {
             foreach (var file in Directory.EnumerateFiles(_folder, "journal.db*"))
                 File.Delete(file);
-            Move(aside, _folder);
+            Move(savedFolder, _folder);
         };
 
         static void Move(string from, string to)
@@ -179,25 +179,25 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     public async Task Stop()
     {
         if (_system is not null)
-            await _system.Terminate().WaitAsync(Patience);
+            await _system.Terminate().WaitAsync(WaitTimeout);
         _system = null;
-        await SqliteDatabase.WhenClosed(Journal).WaitAsync(Patience);
+        await SqliteDatabase.WhenClosed(Journal).WaitAsync(WaitTimeout);
     }
 
-    public Task<object> Ask(INodeCommand command) => _commands.Ask<object>(command, Patience);
+    public Task<object> Ask(INodeCommand command) => _commands.Ask<object>(command, WaitTimeout);
 
     public Task<object> TryJoin(string network, string container, string? ip = null)
     {
         if (Kernel.ResolveSandbox("/run/netns/" + container).Sandbox is null)
             Kernel.AddSandbox("/run/netns/" + container);
-        return Ask(TestNode.Joining(network, container, ip: ip));
+        return Ask(TestNode.BuildJoin(network, container, ip: ip));
     }
 
     public async Task<Prefix> Join(string network, string container, string? ip = null)
     {
-        var answer = await TryJoin(network, container, ip);
-        Assert.True(answer is EndpointReply, (answer as Refused)?.Reasons[0].ToString());
-        var endpoint = ((EndpointReply)answer).Endpoint;
+        var reply = await TryJoin(network, container, ip);
+        Assert.True(reply is EndpointReply, (reply as Refused)?.Reasons[0].ToString());
+        var endpoint = ((EndpointReply)reply).Endpoint;
         return View.Networks[endpoint.Network].Blocks.Keys.Single(b => b.Contains(endpoint.Addresses[0].Address));
     }
 
@@ -212,11 +212,11 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         var registry = Database is null ? RegistryJournal.InFile : new(MemberRoles.PostgresRegistry, Database);
         var scheme =
             Credentials is not null ? "akka.ssl.tcp"
-            : Silent is not null ? "akka.trttl.tcp"
+            : BlackholedPorts is not null ? "akka.trttl.tcp"
             : "akka.tcp";
         var adapter =
             Credentials is not null ? "vetting"
-            : Silent is not null ? "trttl"
+            : BlackholedPorts is not null ? "trttl"
             : "";
         var roles =
             (HasRegistry ?? (Seeds.Length == 0 || Port == Seeds[0])) || IsCandidate
@@ -250,7 +250,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
                 )
             )
             .WithFallback(Credentials is null ? Config.Empty : HoconFiles.ClusterTls)
-            .WithFallback(Quiet)
+            .WithFallback(QuietConfig)
             .WithFallback(Database is null ? persistence : registry.GetPersistenceConfig("", name))
             .WithFallback(IsCandidate ? HoconFiles.ClusterSql : Config.Empty)
             .WithFallback(HoconFiles.Cluster)

@@ -44,7 +44,7 @@ public sealed class ClusterTests : IAsyncLifetime
         Assert.False(_one.ReadModels.Clock.Current.Offset!.Exceeds(TimeSpan.FromSeconds(1)));
         var offset = _two.ReadModels.Clock.Current.Offset!;
         Assert.False(
-            (offset with { Ahead = offset.Ahead + FastClock.Wrong }).Exceeds(TimeSpan.FromSeconds(1)),
+            (offset with { Ahead = offset.Ahead + FastClock.Skew }).Exceeds(TimeSpan.FromSeconds(1)),
             offset.ToString()
         );
     }
@@ -53,7 +53,7 @@ public sealed class ClusterTests : IAsyncLifetime
     public async Task Networks_replicate_and_routes_track_endpoints_across_restarts()
     {
         var created = Assert.IsType<NetworkReply>(
-            await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+            await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
         await Eventually.True(
             () => _two.View.Networks.ContainsKey(created.Network),
@@ -62,8 +62,8 @@ public sealed class ClusterTests : IAsyncLifetime
 
         var (here, there) = (await _one.Join("web", "c1"), await _two.Join("web", "c2"));
         Assert.False(here.Overlaps(there));
-        await Knows(_two, here, via: "10.0.0.1");
-        await Knows(_one, there, via: "10.0.0.2");
+        await WaitForRoute(_two, here, via: "10.0.0.1");
+        await WaitForRoute(_one, there, via: "10.0.0.2");
 
         var refused = Assert.IsType<Refused>(await _one.Ask(new RemoveNetworkCommand("web")));
         Assert.Equal(RefusalCodes.NetworkInUse, Assert.Single(refused.Reasons).Code);
@@ -109,7 +109,7 @@ public sealed class ClusterTests : IAsyncLifetime
             seconds: 60
         );
         Assert.IsType<NetworkReply>(
-            await _two.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+            await _two.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
     }
 
@@ -117,12 +117,12 @@ public sealed class ClusterTests : IAsyncLifetime
     public async Task Copied_data_directory_is_fenced_until_the_original_host_stops()
     {
         Assert.IsType<NetworkReply>(
-            await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+            await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
         await Eventually.True(() => !_two.View.Networks.IsEmpty, "the network is attached on the other host");
         var block = await _two.Join("web", "c2");
         await using var copy = new ClusterHost("h3", "10.0.0.3", FreePort.Next(), _one.Port);
-        copy.TakeJournalOf(_two);
+        copy.CopyJournalFrom(_two);
         await copy.Start();
 
         await Eventually.True(
@@ -141,7 +141,7 @@ public sealed class ClusterTests : IAsyncLifetime
         Assert.Equal(RefusalCodes.Fenced, Assert.Single(refused.Reasons).Code);
         Assert.Null(_two.ReadModels.Fence);
         await _two.Join("web", "c4");
-        await Knows(_one, block, via: "10.0.0.2");
+        await WaitForRoute(_one, block, via: "10.0.0.2");
 
         await _two.Stop();
         await Eventually.True(() => copy.ReadModels.Fence is null, "the copy is confirmed after the original stops");
@@ -154,7 +154,7 @@ public sealed class ClusterTests : IAsyncLifetime
         var backup = _one.Backup();
         var web = Assert
             .IsType<NetworkReply>(
-                await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+                await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
             )
             .Network;
         await Eventually.True(() => _two.View.Networks.ContainsKey(web), "the network is attached on the other host");
@@ -171,7 +171,7 @@ public sealed class ClusterTests : IAsyncLifetime
         _one.Restore(backup);
         await _one.Start();
 
-        await Eventually.Nothing(() => _one.ReadModels.Fence is { } fence ? [fence.Text] : []);
+        await Eventually.NoProblems(() => _one.ReadModels.Fence is { } fence ? [fence.Text] : []);
         await Eventually.True(
             () => _two.ReadModels.Catalogue.Current.Version > version,
             "the catalogue version exceeds the version before the restore"
@@ -186,18 +186,18 @@ public sealed class ClusterTests : IAsyncLifetime
     public async Task Late_joiner_gets_the_catalogue_and_all_routes_from_a_remaining_member()
     {
         Assert.IsType<NetworkReply>(
-            await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+            await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
         await Eventually.True(() => !_two.View.Networks.IsEmpty, "the network is attached on the other host");
         var (first, second) = (await _one.Join("web", "c1"), await _two.Join("web", "c2"));
-        await Knows(_two, first, via: "10.0.0.1");
+        await WaitForRoute(_two, first, via: "10.0.0.1");
 
         await _one.Stop(); // the registry host, whose routes must now be relayed
         await using var late = new ClusterHost("h3", "10.0.0.3", FreePort.Next(), _one.Port, _two.Port);
         await late.Start();
 
-        await Knows(late, second, via: "10.0.0.2");
-        await Knows(late, first, via: "10.0.0.1");
+        await WaitForRoute(late, second, via: "10.0.0.2");
+        await WaitForRoute(late, first, via: "10.0.0.1");
         Assert.Equal(_two.ReadModels.Catalogue.Current, late.ReadModels.Catalogue.Current);
         Assert.Empty(late.ReadModels.Routes.Current.Rejected);
     }
@@ -205,7 +205,7 @@ public sealed class ClusterTests : IAsyncLifetime
     private static string RouteTo(Prefix block, string via) =>
         Route.ToPeer(block, Ip.Parse(via), LinkName.Parse("eth0")).ToString();
 
-    private static Task Knows(ClusterHost host, Prefix block, string via) =>
+    private static Task WaitForRoute(ClusterHost host, Prefix block, string via) =>
         Eventually.True(
             () => host.Kernel.ToString().Contains(RouteTo(block, via), StringComparison.Ordinal),
             $"a route to {block} via {via}"
@@ -213,8 +213,8 @@ public sealed class ClusterTests : IAsyncLifetime
 
     private sealed class FastClock : TimeProvider
     {
-        public static readonly TimeSpan Wrong = TimeSpan.FromHours(3);
+        public static readonly TimeSpan Skew = TimeSpan.FromHours(3);
 
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Wrong;
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Skew;
     }
 }

@@ -17,13 +17,15 @@ public class CommandLimitsTests
     private const int Huge = 60_000;
 
     /// <summary>Finds the string properties of all commands by reflection, so new commands are covered.</summary>
-    public static TheoryData<string, string> Texts()
+    public static TheoryData<string, string> StringProperties()
     {
         var data = new TheoryData<string, string>();
         foreach (var command in Commands())
         {
             foreach (
-                var property in command.GetProperties().Where(p => (ItemOf(p) ?? p.PropertyType) == typeof(string))
+                var property in command
+                    .GetProperties()
+                    .Where(p => (GetElementType(p) ?? p.PropertyType) == typeof(string))
             )
             {
                 data.Add(command.Name, property.Name);
@@ -34,20 +36,23 @@ public class CommandLimitsTests
     }
 
     [Theory]
-    [MemberData(nameof(Texts))]
+    [MemberData(nameof(StringProperties))]
     public void Every_command_string_has_a_length_limit(string command, string property)
     {
         var type = Commands().Single(c => c.Name == command);
-        var asked = Empty(type);
-        var which = type.GetProperty(property)!;
+        var instance = Empty(type);
+        var propertyInfo = type.GetProperty(property)!;
         var text = new string('x', Huge);
-        which.SetValue(asked, which.PropertyType == typeof(string) ? text : (object)ImmutableArray.Create(text));
-        Assert.Contains($"{Huge} characters", CommandLimits.Check(asked)?.Text, StringComparison.Ordinal);
+        propertyInfo.SetValue(
+            instance,
+            propertyInfo.PropertyType == typeof(string) ? text : (object)ImmutableArray.Create(text)
+        );
+        Assert.Contains($"{Huge} characters", CommandLimits.Check(instance)?.Text, StringComparison.Ordinal);
 
-        if (which.PropertyType == typeof(string))
+        if (propertyInfo.PropertyType == typeof(string))
             return;
-        which.SetValue(asked, ImmutableArray.CreateRange(Enumerable.Repeat("10.0.0.0/8", Huge)));
-        Assert.Contains($"{Huge} exceeds the limit", CommandLimits.Check(asked)?.Text, StringComparison.Ordinal);
+        propertyInfo.SetValue(instance, ImmutableArray.CreateRange(Enumerable.Repeat("10.0.0.0/8", Huge)));
+        Assert.Contains($"{Huge} exceeds the limit", CommandLimits.Check(instance)?.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -95,24 +100,24 @@ public class CommandLimitsTests
             );
             Assert.Single(NetworkSpecReader.Read(l).Refusals);
             Assert.NotNull(
-                CommandLimits.Check(TestNode.Joining("n", "c") with { Expected = new(l, CreateIfMissing: true) })
+                CommandLimits.Check(TestNode.BuildJoin("n", "c") with { Expected = new(l, CreateIfMissing: true) })
             );
         });
-        var unnamable = new CreateNetworkCommand(network with { Name = new('n', Huge) });
-        Domains.Refused(RefusalCodes.NameInvalid, CommandLimits.Check(unnamable), $"{Huge} characters");
+        var longName = new CreateNetworkCommand(network with { Name = new('n', Huge) });
+        Domains.Refused(RefusalCodes.NameInvalid, CommandLimits.Check(longName), $"{Huge} characters");
     }
 
     [Fact]
     public void Limits_are_documented_in_the_manual()
     {
         var file = Path.Combine(Repository.Root, "host/manual/api.md");
-        var stated = File.ReadAllText(file)
+        var section = File.ReadAllText(file)
             .Split("\n## ")
             .Single(s => s.StartsWith("Limits of a request\n", StringComparison.Ordinal));
         Assert.All(typeof(InputLimits).GetFields().Select(f => (int)f.GetRawConstantValue()!), limit =>
             Assert.Contains(
                 string.Create(CultureInfo.InvariantCulture, $"| {limit:N0} "),
-                stated,
+                section,
                 StringComparison.Ordinal
             )
         );
@@ -126,12 +131,12 @@ public class CommandLimitsTests
         var command = (INodeCommand)RuntimeHelpers.GetUninitializedObject(type);
         if (command is CreateNetworkCommand)
             type.GetProperty(nameof(CreateNetworkCommand.Request))!.SetValue(command, Domains.Request());
-        foreach (var list in type.GetProperties().Where(p => ItemOf(p) == typeof(string)))
+        foreach (var list in type.GetProperties().Where(p => GetElementType(p) == typeof(string)))
             list.SetValue(command, ImmutableArray<string>.Empty);
         return command;
     }
 
-    private static Type? ItemOf(PropertyInfo property) =>
+    private static Type? GetElementType(PropertyInfo property) =>
         (Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType) is { IsGenericType: true } list
         && list.GetGenericTypeDefinition() == typeof(ImmutableArray<>)
             ? list.GetGenericArguments()[0]

@@ -26,14 +26,14 @@ public sealed class CrashTests : IAsyncLifetime
     [InlineData("network-create.linked")]
     public async Task Network_creation_is_atomic_across_a_crash(string point)
     {
-        var create = TestNode.Creation("web", Subnet, ("parent", "eth0.10"), ("ipvlan_mode", "l3"));
-        var node = await Killed(await _host.Start(), point, create);
+        var create = TestNode.BuildCreate("web", Subnet, ("parent", "eth0.10"), ("ipvlan_mode", "l3"));
+        var node = await CrashAndRestart(await _host.Start(), point, create);
 
         // Either the name is still free, or the network exists and is fully usable.
         if (await node.Ask(create) is Refused refused)
             Assert.Equal("network-exists", Assert.Single(refused.Reasons).Code);
         await node.Join("web", _host.Container("c1"));
-        await node.Agrees();
+        await node.WaitUntilConsistent();
     }
 
     [Theory]
@@ -46,13 +46,13 @@ public sealed class CrashTests : IAsyncLifetime
     {
         var first = await _host.Start();
         await first.Create("web", Subnet, ("parent", "eth0"), ("ipvlan_mode", "l3"));
-        var join = TestNode.Joining("web", _host.Container("c1"));
+        var join = TestNode.BuildJoin("web", _host.Container("c1"));
 
-        var node = await Killed(first, point, join);
+        var node = await CrashAndRestart(first, point, join);
 
         var endpoint = Assert.IsType<EndpointReply>(await node.Ask(join)).Endpoint;
         Assert.Equal("10.1.0.2/24", Assert.Single(endpoint.Addresses).ToString());
-        await node.Agrees();
+        await node.WaitUntilConsistent();
         Assert.Single(node.View.Endpoints);
     }
 
@@ -61,23 +61,23 @@ public sealed class CrashTests : IAsyncLifetime
     [InlineData("endpoint-leave.unplugged", true)]
     [InlineData("endpoint-rm.journaled", true)]
     [InlineData("endpoint-rm.released", true)]
-    public async Task Endpoint_leave_or_removal_completes_on_retry_after_a_crash(string point, bool forGood)
+    public async Task Endpoint_leave_or_removal_completes_on_retry_after_a_crash(string point, bool isRemoval)
     {
         var first = await _host.Start();
         await first.Create("web", Subnet, ("parent", "eth0"), ("ipvlan_mode", "l3"));
         await first.Join("web", _host.Container("c1"));
-        INodeCommand command = forGood ? new RemoveEndpointCommand("c1") : new LeaveEndpointCommand("c1");
+        INodeCommand command = isRemoval ? new RemoveEndpointCommand("c1") : new LeaveEndpointCommand("c1");
 
-        var node = await Killed(first, point, command);
+        var node = await CrashAndRestart(first, point, command);
 
         if (await node.Ask(command) is Refused refused)
             Assert.Equal("endpoint-unknown", Assert.Single(refused.Reasons).Code);
-        await node.Agrees();
+        await node.WaitUntilConsistent();
         Assert.DoesNotContain("ipvlan", _host.Kernel.ToString(), StringComparison.Ordinal);
-        Assert.Equal(forGood ? 0 : 1, node.View.Endpoints.Count);
+        Assert.Equal(isRemoval ? 0 : 1, node.View.Endpoints.Count);
         Assert.Equal(
             "10.1.0.2/24",
-            Assert.Single((await node.Join("web", _host.Container("c2"), forGood ? "c2" : "c1")).Addresses).ToString()
+            Assert.Single((await node.Join("web", _host.Container("c2"), isRemoval ? "c2" : "c1")).Addresses).ToString()
         );
     }
 
@@ -96,11 +96,11 @@ public sealed class CrashTests : IAsyncLifetime
         await first.Ask(new RemoveEndpointCommand("c1"));
         _host.EndContainer("c1");
 
-        var node = await Killed(first, point, new RemoveNetworkCommand("web"));
+        var node = await CrashAndRestart(first, point, new RemoveNetworkCommand("web"));
 
         if (await node.Ask(new RemoveNetworkCommand("web")) is Refused refused)
             Assert.Equal("network-unknown", Assert.Single(refused.Reasons).Code);
-        await node.Agrees();
+        await node.WaitUntilConsistent();
         Assert.Equal(before, _host.Kernel.ToString());
         Assert.Empty((await node.Catalogue()).Networks);
         await node.Create("web", Subnet, ("parent", "eth0.10"), ("ipvlan_mode", "l3"));
@@ -117,13 +117,13 @@ public sealed class CrashTests : IAsyncLifetime
         await first.Join("web", _host.Container("c1"));
         await first.Ask(new RemoveEndpointCommand("c1"));
 
-        var node = await Killed(first, point, new LeaveClusterCommand());
+        var node = await CrashAndRestart(first, point, new LeaveClusterCommand());
 
         Assert.Equal(
             "10.1.0.2/24",
             Assert.Single((await node.Join("web", _host.Container("c2"))).Addresses).ToString()
         );
-        await node.Agrees();
+        await node.WaitUntilConsistent();
     }
 
     [Theory]
@@ -155,45 +155,42 @@ public sealed class CrashTests : IAsyncLifetime
             )
         );
 
-        await first.HasCrashed();
+        await first.WaitForCrash();
         var node = await _host.Start();
         Assert.DoesNotContain("ipvlan", _host.Kernel.ToString(), StringComparison.Ordinal); // already at startup
         await Eventually.True(
             () => node.View.Endpoints.Values.Single().Stage == EndpointStage.Left,
             "the endpoint has lost its link"
         );
-        Assert.Equal("fenced", (await node.IsRefused(TestNode.Joining("web", "c1"))).Code);
+        Assert.Equal("fenced", (await node.AssertRefused(TestNode.BuildJoin("web", "c1"))).Code);
         Assert.Single(node.View.Networks[network].Lost);
         await node.Ask(new RemoveEndpointCommand("c1"));
         Assert.Empty(node.View.Networks[network].Lost);
         await node.Join("web", "c1");
-        await node.Agrees();
+        await node.WaitUntilConsistent();
     }
 
     /// <summary>
     /// Crashes the node during the command, restarts it, and checks that it matches the kernel before any further
     /// command.
     /// </summary>
-    private async Task<TestNode> Killed(TestNode node, string point, INodeCommand command)
+    private async Task<TestNode> CrashAndRestart(TestNode node, string point, INodeCommand command)
     {
         node.CrashAt(point);
-        var asked = node.Ask(command);
-        await node.HasCrashed();
+        var pendingReply = node.Ask(command);
+        await node.WaitForCrash();
         var next = await _host.Start();
-        await next.Agrees();
+        await next.WaitUntilConsistent();
         var isDone =
-            asked.IsCompletedSuccessfully
-            && await asked
+            pendingReply.IsCompletedSuccessfully
+            && await pendingReply
                 is not Refused
                 {
                     Reasons: [
                         { Code: RefusalCodes.JournalFailed or RefusalCodes.OutcomeUnknown or RefusalCodes.NotReady },
                     ]
                 };
-        Assert.False(
-            isDone,
-            $"{command} returned a final result although the node crashed at {point}"
-        );
+        Assert.False(isDone, $"{command} returned a final result although the node crashed at {point}");
         return next;
     }
 }

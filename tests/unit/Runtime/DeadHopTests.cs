@@ -16,7 +16,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// <summary>Tests how the reconciler handles routes whose next hop is dead.</summary>
 public sealed class DeadHopTests : TestKit
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly Route Peer = Route.ToPeer(
         Prefix.Parse("10.1.0.64/26"),
         Ip.Parse("10.0.0.2"),
@@ -45,56 +45,56 @@ public sealed class DeadHopTests : TestKit
             TimeSpan.Zero,
             static _ => { }
         );
-        var lane = Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)new KernelGate(_kernel).Open));
-        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, new NetlinkWorkerPool(lane, [lane])));
+        var worker = Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)new KernelGate(_kernel).Open));
+        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, new NetlinkWorkerPool(worker, [worker])));
     }
 
     [Fact]
     public async Task Routes_via_a_dead_hop_are_withdrawn_and_restored_when_it_recovers()
     {
-        Want([Peer, Other], []);
-        await Pass();
+        SendRoutes([Peer, Other], []);
+        await RunPass();
         Assert.Equal(2, _node.ReadModels.Hops.Current.Count);
-        var right = _kernel.ToString();
+        var expected = _kernel.ToString();
 
-        Dead(Hop.FromRoute(Peer)!.Value);
-        await Pass();
+        SetDeadHops(Hop.FromRoute(Peer)!.Value);
+        await RunPass();
         Assert.DoesNotContain(Peer.ToString(), _kernel.ToString(), StringComparison.Ordinal);
         Assert.Contains(Other.ToString(), _kernel.ToString(), StringComparison.Ordinal);
 
-        Dead();
-        await Pass();
-        Assert.Equal(right, _kernel.ToString());
+        SetDeadHops();
+        await RunPass();
+        Assert.Equal(expected, _kernel.ToString());
     }
 
     [Fact]
     public async Task New_route_via_a_dead_hop_is_installed_only_after_it_recovers()
     {
-        Want([Other], []);
-        Dead(Hop.FromRoute(Peer)!.Value);
-        await Pass();
-        var right = _kernel.ToString();
-        Want([Other, Peer], [Peer]);
-        await Pass();
-        Assert.Equal(right, _kernel.ToString());
+        SendRoutes([Other], []);
+        SetDeadHops(Hop.FromRoute(Peer)!.Value);
+        await RunPass();
+        var expected = _kernel.ToString();
+        SendRoutes([Other, Peer], [Peer]);
+        await RunPass();
+        Assert.Equal(expected, _kernel.ToString());
 
-        Dead();
-        await Pass();
+        SetDeadHops();
+        await RunPass();
         Assert.Contains(Peer.ToString(), _kernel.ToString(), StringComparison.Ordinal);
     }
 
-    private void Want(Route[] all, ImmutableArray<Route> adds) =>
+    private void SendRoutes(Route[] all, ImmutableArray<Route> adds) =>
         _reconciler.Tell(
             adds.IsEmpty
                 ? new PeerRoutes(IsFullTable: true, [.. all], [])
                 : new PeerRoutes(IsFullTable: false, adds, [])
         );
 
-    private void Dead(params Hop[] hops)
+    private void SetDeadHops(params Hop[] hops)
     {
         _node.ReadModels.Peers.Current = PeerReadModel.Empty with { Dead = [.. hops] };
         Sys.EventStream.Publish(new PeersChanged(_node.ReadModels.Peers.Current));
     }
 
-    private Task Pass() => _reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false), Patience);
+    private Task RunPass() => _reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false), WaitTimeout);
 }

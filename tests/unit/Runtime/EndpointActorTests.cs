@@ -20,7 +20,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 
 public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>A request arrives just as the idle actor is being passivated.</summary>
     [Theory]
@@ -28,16 +28,16 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
     [InlineData(true)]
     public async Task Request_received_during_passivation_is_completed(bool isRemoved)
     {
-        var (kernel, asker) = (CreateTestProbe(), CreateTestProbe());
+        var (kernel, replyTo) = (CreateTestProbe(), CreateTestProbe());
         var endpoint = Start(kernel);
 
-        endpoint.Tell(Joining(), asker);
+        endpoint.Tell(BuildJoin(), replyTo);
         await Handle<PlugEndpoint>(kernel);
-        Assert.True((await asker.ExpectMsgAsync<EndpointState>(Patience)).IsJoined);
+        Assert.True((await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout)).IsJoined);
 
         endpoint.Tell(
             isRemoved ? new Remove(Network('1'), Endpoint('1')) : new Leave(Network('1'), Endpoint('1')),
-            asker
+            replyTo
         );
         endpoint.Tell(EndpointActor.Stop.Instance);
         await Handle<UnplugEndpoint>(kernel);
@@ -45,34 +45,34 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         {
             Assert.Equal(
                 EndpointStage.Removed,
-                Assert.IsType<EndpointState>((await ExpectMsgAsync<EndpointEnded>(Patience)).Reply).Stage
+                Assert.IsType<EndpointState>((await ExpectMsgAsync<EndpointEnded>(WaitTimeout)).Reply).Stage
             );
         }
         else
         {
-            Assert.Equal(EndpointStage.Left, (await asker.ExpectMsgAsync<EndpointState>(Patience)).Stage);
+            Assert.Equal(EndpointStage.Left, (await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout)).Stage);
         }
 
-        await ExpectTerminatedAsync(endpoint, Patience);
+        await ExpectTerminatedAsync(endpoint, WaitTimeout);
     }
 
     /// <summary>Otherwise the address could be reallocated while the endpoint's journal still records it.</summary>
     [Fact]
     public async Task A_removal_that_cannot_be_journaled_is_refused_and_frees_no_address()
     {
-        var (kernel, asker) = (CreateTestProbe(), CreateTestProbe());
+        var (kernel, replyTo) = (CreateTestProbe(), CreateTestProbe());
         var endpoint = Start(kernel);
-        endpoint.Tell(Joining(), asker);
+        endpoint.Tell(BuildJoin(), replyTo);
         await Handle<PlugEndpoint>(kernel);
-        await asker.ExpectMsgAsync<EndpointState>(Patience);
+        await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout);
 
         Gate.Of(Sys).Close();
         Gate.Of(Sys).Break(new IOException("No space left on device"));
-        endpoint.Tell(new Remove(Network('1'), Endpoint('1')), asker);
+        endpoint.Tell(new Remove(Network('1'), Endpoint('1')), replyTo);
         await Handle<UnplugEndpoint>(kernel);
 
-        Assert.Equal(RefusalCodes.OutcomeUnknown, (await asker.ExpectMsgAsync<Refusal>(Patience)).Code);
-        await ExpectTerminatedAsync(endpoint, Patience); // with no preceding EndpointEnded
+        Assert.Equal(RefusalCodes.OutcomeUnknown, (await replyTo.ExpectMsgAsync<Refusal>(WaitTimeout)).Code);
+        await ExpectTerminatedAsync(endpoint, WaitTimeout); // with no preceding EndpointEnded
     }
 
     /// <summary>The link is already deleted, and the reconciler does not restore links of leaving endpoints.</summary>
@@ -81,21 +81,21 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
     [InlineData(true)]
     public async Task An_endpoint_whose_leave_cannot_be_journaled_gets_its_link_back(bool isRemoved)
     {
-        var (kernel, asker) = (CreateTestProbe(), CreateTestProbe());
+        var (kernel, replyTo) = (CreateTestProbe(), CreateTestProbe());
         var endpoint = Start(kernel);
-        endpoint.Tell(Joining(), asker);
+        endpoint.Tell(BuildJoin(), replyTo);
         await Handle<PlugEndpoint>(kernel);
-        await asker.ExpectMsgAsync<EndpointState>(Patience);
+        await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout);
 
-        Gate.Of(Sys).Refused = isRemoved ? typeof(EndpointRemoved) : typeof(EndpointLeft);
+        Gate.Of(Sys).FailBeforeWrite = isRemoved ? typeof(EndpointRemoved) : typeof(EndpointLeft);
         endpoint.Tell(
             isRemoved ? new Remove(Network('1'), Endpoint('1')) : new Leave(Network('1'), Endpoint('1')),
-            asker
+            replyTo
         );
         await Handle<UnplugEndpoint>(kernel);
 
-        Assert.Equal(RefusalCodes.OutcomeUnknown, (await asker.ExpectMsgAsync<Refusal>(Patience)).Code);
-        await kernel.ExpectMsgAsync<CancelUnplug>(Patience);
+        Assert.Equal(RefusalCodes.OutcomeUnknown, (await replyTo.ExpectMsgAsync<Refusal>(WaitTimeout)).Code);
+        await kernel.ExpectMsgAsync<CancelUnplug>(WaitTimeout);
     }
 
     /// <summary>If the join were journaled as failed, the reconciler would delete a running container's link.</summary>
@@ -104,69 +104,69 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
     [InlineData(true)]
     public async Task A_repeated_join_that_the_kernel_refuses_leaves_the_endpoint_joined(bool isHandedOver)
     {
-        var (kernel, asker) = (CreateTestProbe(), CreateTestProbe());
+        var (kernel, replyTo) = (CreateTestProbe(), CreateTestProbe());
         var endpoint = Start(kernel);
         object join = isHandedOver
             ? new HandOver(Network('1'), Endpoint('1'), new("/run/docker/netns/web", 0, "boot"))
-            : Joining();
+            : BuildJoin();
         if (isHandedOver)
         {
             endpoint.Tell(
                 new CreateWithAddresses(
                     new(At(), Endpoint('1'), Network('1'), "web", [InterfaceAddress.Parse("10.1.0.2/16")], null)
                 ),
-                asker
+                replyTo
             );
-            await asker.ExpectMsgAsync<EndpointState>(Patience);
+            await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout);
         }
 
-        endpoint.Tell(join, asker);
+        endpoint.Tell(join, replyTo);
         await Handle<object>(kernel);
-        await asker.ExpectMsgAsync<EndpointState>(Patience);
+        await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout);
 
-        endpoint.Tell(join, asker);
+        endpoint.Tell(join, replyTo);
         await Handle<object>(kernel, Errno.Fault(Errno.ENODEV, "ip link add"));
-        Assert.Equal(RefusalCodes.KernelRefused, (await asker.ExpectMsgAsync<Refusal>(Patience)).Code);
+        Assert.Equal(RefusalCodes.KernelRefused, (await replyTo.ExpectMsgAsync<Refusal>(WaitTimeout)).Code);
         Assert.DoesNotContain(Gate.Of(Sys).Writes.SelectMany(w => w), e => e is EndpointJoinFailed);
     }
 
     [Fact]
     public async Task Requests_after_a_refused_join_get_replies_but_not_the_address_being_released()
     {
-        var asker = CreateTestProbe();
+        var replyTo = CreateTestProbe();
         var endpoint = Start(CreateTestProbe());
         Assert.True(GivenRoute.TryParse("2001:db8::/32", out var route));
-        endpoint.Tell(Joining(new GivenRoutes([route])), asker);
-        endpoint.Tell(Joining(), asker);
-        endpoint.Tell(new Leave(Network('1'), Endpoint('1')), asker);
+        endpoint.Tell(BuildJoin(new GivenRoutes([route])), replyTo);
+        endpoint.Tell(BuildJoin(), replyTo);
+        endpoint.Tell(new Leave(Network('1'), Endpoint('1')), replyTo);
 
         Assert.Equal(
             RefusalCodes.RouteInvalid,
-            Assert.IsType<Refusal>((await ExpectMsgAsync<EndpointEnded>(Patience)).Reply).Code
+            Assert.IsType<Refusal>((await ExpectMsgAsync<EndpointEnded>(WaitTimeout)).Reply).Code
         );
-        Assert.Equal(RefusalCodes.EndpointUnknown, (await asker.ExpectMsgAsync<Refusal>(Patience)).Code);
-        Assert.False((await asker.ExpectMsgAsync<EndpointState>(Patience)).Exists);
+        Assert.Equal(RefusalCodes.EndpointUnknown, (await replyTo.ExpectMsgAsync<Refusal>(WaitTimeout)).Code);
+        Assert.False((await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout)).Exists);
     }
 
     /// <summary>Otherwise the reconciler would treat a running container's link as orphaned.</summary>
     [Fact]
     public async Task Event_persisted_despite_a_write_error_is_recovered_on_retry()
     {
-        var (kernel, asker, node) = (CreateTestProbe(), CreateTestProbe(), Node());
-        Gate.Of(Sys).Denied = typeof(EndpointJoined);
+        var (kernel, replyTo, node) = (CreateTestProbe(), CreateTestProbe(), Node());
+        Gate.Of(Sys).FailAfterWrite = typeof(EndpointJoined);
         var endpoint = Start(kernel, node);
-        endpoint.Tell(Joining(), asker);
-        Assert.Equal(RefusalCodes.OutcomeUnknown, (await asker.ExpectMsgAsync<Refusal>(Patience)).Code);
-        await ExpectTerminatedAsync(endpoint, Patience);
+        endpoint.Tell(BuildJoin(), replyTo);
+        Assert.Equal(RefusalCodes.OutcomeUnknown, (await replyTo.ExpectMsgAsync<Refusal>(WaitTimeout)).Code);
+        await ExpectTerminatedAsync(endpoint, WaitTimeout);
         Assert.DoesNotContain(Endpoint('1'), node.View.Current.Endpoints.Keys);
 
-        Start(kernel, node).Tell(Joining(), asker);
+        Start(kernel, node).Tell(BuildJoin(), replyTo);
         await Handle<PlugEndpoint>(kernel);
-        Assert.True((await asker.ExpectMsgAsync<EndpointState>(Patience)).IsJoined);
+        Assert.True((await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout)).IsJoined);
         Assert.True(node.View.Current.Endpoints[Endpoint('1')].IsJoined);
     }
 
-    private static JoinWithAddresses Joining(GivenRoutes? routes = null) =>
+    private static JoinWithAddresses BuildJoin(GivenRoutes? routes = null) =>
         new(
             new(
                 At(),
@@ -216,7 +216,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
 
     private static async Task Handle<T>(TestProbe kernel, KernelFault? fault = null)
     {
-        await kernel.ExpectMsgAsync<T>(Patience);
+        await kernel.ExpectMsgAsync<T>(WaitTimeout);
         kernel.Reply(new SlaveHandled(Endpoint('1'), fault));
     }
 }

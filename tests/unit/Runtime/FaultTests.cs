@@ -29,7 +29,7 @@ public sealed class FaultTests : IAsyncLifetime
     [InlineData("network-create.attached")]
     [InlineData("network-create.linked")]
     public Task Network_creation_recovers_from_a_fault(string point) =>
-        Suffers(point, Creation(), HasWeb, RefusalCodes.NetworkExists);
+        AssertRecoversFromFault(point, BuildCreate(), HasWeb, RefusalCodes.NetworkExists);
 
     [Theory]
     [InlineData("block-claim.journaled")]
@@ -39,14 +39,21 @@ public sealed class FaultTests : IAsyncLifetime
     [InlineData("kernel-link.handled")]
     [InlineData("endpoint-join.plugged")]
     public Task Endpoint_join_recovers_from_a_fault(string point) =>
-        Suffers(point, Joining(), node => IsJoined(node) == true, "", Creation());
+        AssertRecoversFromFault(point, BuildJoin(), node => IsJoined(node) == true, "", BuildCreate());
 
     [Theory]
     [InlineData("kernel-link.handled")]
     [InlineData("endpoint-leave.unplugged")]
     [InlineData("endpoint-leave.journaled")]
     public Task Endpoint_leave_recovers_from_a_fault(string point) =>
-        Suffers(point, new LeaveEndpointCommand("c1"), node => IsJoined(node) == false, "", Creation(), Joining());
+        AssertRecoversFromFault(
+            point,
+            new LeaveEndpointCommand("c1"),
+            node => IsJoined(node) == false,
+            "",
+            BuildCreate(),
+            BuildJoin()
+        );
 
     [Theory]
     [InlineData("kernel-link.handled")]
@@ -54,13 +61,13 @@ public sealed class FaultTests : IAsyncLifetime
     [InlineData("endpoint-rm.journaled")]
     [InlineData("endpoint-rm.released")]
     public Task Endpoint_removal_recovers_from_a_fault(string point) =>
-        Suffers(
+        AssertRecoversFromFault(
             point,
             new RemoveEndpointCommand("c1"),
             node => IsJoined(node) is null,
             RefusalCodes.EndpointUnknown,
-            Creation(),
-            Joining()
+            BuildCreate(),
+            BuildJoin()
         );
 
     [Theory]
@@ -70,20 +77,20 @@ public sealed class FaultTests : IAsyncLifetime
     [InlineData("network-rm.detached")]
     [InlineData("network-rm.unlinked")]
     public Task Network_removal_recovers_from_a_fault(string point) =>
-        Suffers(
+        AssertRecoversFromFault(
             point,
             new RemoveNetworkCommand("web"),
             node => !HasWeb(node),
             RefusalCodes.NetworkUnknown,
-            Creation(),
-            Joining(),
+            BuildCreate(),
+            BuildJoin(),
             new RemoveEndpointCommand("c1")
         );
 
     [Theory]
     [InlineData("network-bind.journaled")]
     public Task Network_binding_recovers_from_a_fault(string point) =>
-        Suffers(
+        AssertRecoversFromFault(
             point,
             new BindNetworkCommand(
                 "web",
@@ -93,27 +100,33 @@ public sealed class FaultTests : IAsyncLifetime
             ),
             node => node.View.Networks.Values.Any(n => n.Binding?.Key == "docker-1"),
             "",
-            Creation()
+            BuildCreate()
         );
 
     [Theory]
     [InlineData("endpoint-join.allocated")]
     [InlineData("endpoint-create.journaled")]
     public Task Endpoint_creation_for_a_container_runtime_recovers_from_a_fault(string point) =>
-        Suffers(point, Making(), node => node.View.Endpoints.ContainsKey(Endpoint), "", Creation());
+        AssertRecoversFromFault(
+            point,
+            BuildCreateEndpoint(),
+            node => node.View.Endpoints.ContainsKey(Endpoint),
+            "",
+            BuildCreate()
+        );
 
     [Theory]
     [InlineData("endpoint-handover.journaled")]
     [InlineData("kernel-link.handled")]
     [InlineData("endpoint-handover.made")]
     public Task Link_handover_recovers_from_a_fault(string point) =>
-        Suffers(
+        AssertRecoversFromFault(
             point,
             new HandOverEndpointCommand(Endpoint, "/run/netns/c1"),
             node => node.View.Endpoints.GetValueOrDefault(Endpoint)?.IsJoined == true,
             "",
-            Creation(),
-            Making()
+            BuildCreate(),
+            BuildCreateEndpoint()
         );
 
     /// <summary>
@@ -125,26 +138,26 @@ public sealed class FaultTests : IAsyncLifetime
     [InlineData("network-create.reserved", 20)]
     [InlineData("network-create.created", 10)]
     [InlineData("network-create.stands", 10)]
-    public async Task Fault_during_concurrent_creation_loses_no_acknowledged_network(string point, int time)
+    public async Task Fault_during_concurrent_creation_loses_no_acknowledged_network(string point, int occurrence)
     {
         var node = await _host.Start();
-        node.FailAt(point, time);
+        node.FailAt(point, occurrence);
 
-        var answers = await CreateMany();
+        var replies = await CreateMany();
 
         Assert.True(node.HasFailed);
-        var created = answers.OfType<NetworkReply>().ToList();
-        Assert.All(answers.OfType<Refused>(), r =>
+        var created = replies.OfType<NetworkReply>().ToList();
+        Assert.All(replies.OfType<Refused>(), r =>
             Assert.Contains(
                 r.Reasons[0].Code,
                 (string[])[RefusalCodes.JournalFailed, RefusalCodes.OutcomeUnknown, RefusalCodes.RegistryUnreachable]
             )
         );
-        for (var life = 0; life < 2; life++)
+        for (var restarts = 0; restarts < 2; restarts++)
         {
             Assert.Empty(created.Select(n => n.Network).Except((await node.Catalogue()).Networks.Keys));
-            await node.Agrees();
-            await node.Create($"later{life}", $"10.100.{life}.0/24", ("parent", "eth0"));
+            await node.WaitUntilConsistent();
+            await node.Create($"later{restarts}", $"10.100.{restarts}.0/24", ("parent", "eth0"));
             node = await _host.Start();
         }
 
@@ -152,22 +165,22 @@ public sealed class FaultTests : IAsyncLifetime
             Assert.Equal(RefusalCodes.NetworkExists, r.Reasons[0].Code)
         );
         Assert.Equal(62, (await node.Catalogue()).Networks.Count);
-        await IsSound();
+        await AssertJournalValid();
 
         Task<object[]> CreateMany() =>
             Task.WhenAll(
                 Enumerable
                     .Range(1, 60)
-                    .Select(n => node.Ask(TestNode.Creation($"n{n}", $"10.{n}.0.0/24", ("parent", "eth0"))))
+                    .Select(n => node.Ask(TestNode.BuildCreate($"n{n}", $"10.{n}.0.0/24", ("parent", "eth0"))))
             );
     }
 
-    private static CreateNetworkCommand Creation() =>
-        TestNode.Creation("web", Subnet, ("parent", "eth0.10"), ("ipvlan_mode", "l3"));
+    private static CreateNetworkCommand BuildCreate() =>
+        TestNode.BuildCreate("web", Subnet, ("parent", "eth0.10"), ("ipvlan_mode", "l3"));
 
-    private static JoinEndpointCommand Joining() => TestNode.Joining("web", "c1");
+    private static JoinEndpointCommand BuildJoin() => TestNode.BuildJoin("web", "c1");
 
-    private static CreateEndpointCommand Making() => new("web", Endpoint, "10.1.0.9", null, null, null);
+    private static CreateEndpointCommand BuildCreateEndpoint() => new("web", Endpoint, "10.1.0.9", null, null, null);
 
     private static bool HasWeb(TestNode node) => node.View.Networks.Values.Any(n => n.Spec?.Name == "web");
 
@@ -175,15 +188,15 @@ public sealed class FaultTests : IAsyncLifetime
     private static bool? IsJoined(TestNode node) =>
         node.View.Endpoints.Values.FirstOrDefault(e => e.Name == "c1")?.IsJoined;
 
-    /// <param name="already">
+    /// <param name="repeatErrorCode">
     /// The refusal code for repeating a completed command, or empty if repeating it succeeds.
     /// </param>
     /// <param name="before">Setup commands, which must succeed.</param>
-    private async Task Suffers(
+    private async Task AssertRecoversFromFault(
         string point,
         INodeCommand command,
         Func<TestNode, bool> isDone,
-        string already,
+        string repeatErrorCode,
         params INodeCommand[] before
     )
     {
@@ -196,19 +209,19 @@ public sealed class FaultTests : IAsyncLifetime
         Assert.False(isDone(node));
         node.FailAt(point);
 
-        var answer = await node.Ask(command);
+        var reply = await node.Ask(command);
 
         Assert.True(node.HasFailed, $"fault point {point} was not reached");
         var isKnown =
-            answer is not Refused { Reasons: [{ Code: RefusalCodes.JournalFailed or RefusalCodes.OutcomeUnknown }] };
-        for (var life = 0; life < 2; life++)
+            reply is not Refused { Reasons: [{ Code: RefusalCodes.JournalFailed or RefusalCodes.OutcomeUnknown }] };
+        for (var restarts = 0; restarts < 2; restarts++)
         {
-            await node.Agrees();
+            await node.WaitUntilConsistent();
             if (isKnown)
             {
                 Assert.True(
-                    isDone(node) == answer is not Refused,
-                    $"after {life} restarts: got {answer}, but the command was {(isDone(node) ? "" : "not ")}applied"
+                    isDone(node) == reply is not Refused,
+                    $"after {restarts} restarts: got {reply}, but the command was {(isDone(node) ? "" : "not ")}applied"
                 );
             }
 
@@ -216,18 +229,18 @@ public sealed class FaultTests : IAsyncLifetime
                 (true, kept.Addresses.Single()),
                 (node.View.Endpoints[kept.Endpoint].IsJoined, node.View.Endpoints[kept.Endpoint].Addresses.Single())
             );
-            if (life == 0)
+            if (restarts == 0)
                 node = await _host.Start();
         }
 
         if (await node.Ask(command) is Refused refused)
-            Assert.Equal(already, refused.Reasons[0].Code);
+            Assert.Equal(repeatErrorCode, refused.Reasons[0].Code);
         Assert.True(isDone(node));
-        await node.Agrees();
-        await IsSound();
+        await node.WaitUntilConsistent();
+        await AssertJournalValid();
     }
 
-    private async Task IsSound()
+    private async Task AssertJournalValid()
     {
         await _host.Stop();
         Assert.Empty(JournalCheck.Run(_host.Journal).Checks.SelectMany(c => c.Problems));

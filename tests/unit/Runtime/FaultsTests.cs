@@ -55,7 +55,7 @@ public class FaultsTests()
     public async Task A_command_without_a_handler_is_an_internal_error()
     {
         await using var host = new TestHost();
-        var refusal = await (await host.Start()).IsRefusedWithoutATrace(new UnhandledCommand());
+        var refusal = await (await host.Start()).AssertRefusedWithoutChanges(new UnhandledCommand());
         Assert.Equal(RefusalCodes.InternalError, refusal.Code);
         Assert.Contains("UnhandledCommand failed with an internal error", refusal.Text, StringComparison.Ordinal);
     }

@@ -13,7 +13,7 @@ internal sealed class Gate
     private static readonly ConditionalWeakTable<ActorSystem, Gate> Gates = [];
     private readonly Lock _lock = new();
     private readonly List<ImmutableArray<object>> _writes = [];
-    private TaskCompletionSource _open = Opened();
+    private TaskCompletionSource _open = CreateOpen();
 
     /// <summary>The events of each requested write, including writes that have not completed.</summary>
     public ImmutableArray<ImmutableArray<object>> Writes
@@ -29,12 +29,12 @@ internal sealed class Gate
     public Func<string, Task> BeforeReplay { get; set; } = static _ => Task.CompletedTask;
 
     /// <summary>Writes that contain an event of this type fail.</summary>
-    public Type? Refused { get; set; }
+    public Type? FailBeforeWrite { get; set; }
 
     /// <summary>
     /// Writes that contain an event of this type are stored but reported as failed, as after an fsync error.
     /// </summary>
-    public Type? Denied { get; set; }
+    public Type? FailAfterWrite { get; set; }
 
     public static Gate Of(ActorSystem system) => Gates.GetOrCreateValue(system);
 
@@ -48,14 +48,14 @@ internal sealed class Gate
     public void Open() => Current().TrySetResult();
 
     /// <summary>Fails pending and future writes.</summary>
-    public void Break(Exception why) => Current().TrySetException(why);
+    public void Break(Exception error) => Current().TrySetException(error);
 
     internal Task Pass(IEnumerable<object> events)
     {
         lock (_lock)
         {
             _writes.Add([.. events]);
-            if (_writes[^1].Any(e => e.GetType() == Refused))
+            if (_writes[^1].Any(e => e.GetType() == FailBeforeWrite))
                 throw new IOException("No space left on device");
             return _open.Task.WaitAsync(TimeSpan.FromMinutes(1));
         }
@@ -67,7 +67,7 @@ internal sealed class Gate
             return _open;
     }
 
-    private static TaskCompletionSource Opened()
+    private static TaskCompletionSource CreateOpen()
     {
         var open = new TaskCompletionSource();
         open.SetResult();
@@ -118,6 +118,8 @@ internal sealed class GateJournal : MemoryJournal
             .ToList();
         await _gate.Pass(events);
         var written = await base.WriteMessagesAsync(writes, cancellationToken);
-        return events.Any(e => e.GetType() == _gate.Denied) ? throw new IOException("Input/output error") : written;
+        return events.Any(e => e.GetType() == _gate.FailAfterWrite)
+            ? throw new IOException("Input/output error")
+            : written;
     }
 }

@@ -30,29 +30,29 @@ public sealed class HostAccessTests : IAsyncLifetime
     {
         var before = _host.Kernel.ToString();
         await _node.Join("web", "c1");
-        await Reaches("192.168.1.2");
+        await WaitForHostRoutes("192.168.1.2");
         Assert.Contains($"addr add 192.168.1.3/32 dev {Link}", _host.Kernel.ToString(), StringComparison.Ordinal);
         await _node.Join("web", "c2");
-        await Reaches("192.168.1.2", "192.168.1.4");
+        await WaitForHostRoutes("192.168.1.2", "192.168.1.4");
 
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c1"));
-        await Reaches("192.168.1.4");
-        await _node.Agrees();
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c2"));
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c1"));
+        await WaitForHostRoutes("192.168.1.4");
+        await _node.WaitUntilConsistent();
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c2"));
         await Eventually.True(() => _host.Kernel.ToString() == before, "the original kernel state is restored");
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
     public async Task Host_endpoint_does_not_block_network_removal()
     {
         await _node.Join("web", "c1");
-        await Reaches("192.168.1.2");
-        var refusal = await _node.IsRefused(new RemoveNetworkCommand("web"));
+        await WaitForHostRoutes("192.168.1.2");
+        var refusal = await _node.AssertRefused(new RemoveNetworkCommand("web"));
         Assert.Equal(RefusalCodes.NetworkInUse, refusal.Code);
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c1"));
-        await _node.Granted<NetworkReply>(new RemoveNetworkCommand("web"));
-        await _node.Agrees();
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c1"));
+        await _node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand("web"));
+        await _node.WaitUntilConsistent();
         Assert.DoesNotContain("ih-", _host.Kernel.ToString(), StringComparison.Ordinal);
     }
 
@@ -60,13 +60,13 @@ public sealed class HostAccessTests : IAsyncLifetime
     public async Task Host_link_is_restored_after_a_restart_or_external_deletion()
     {
         await _node.Join("web", "c1");
-        await Reaches("192.168.1.2");
+        await WaitForHostRoutes("192.168.1.2");
         await _node.Stop();
         _host.Kernel.RemoveLink(Link);
         _node = await _host.Start();
-        await Reaches("192.168.1.2");
+        await WaitForHostRoutes("192.168.1.2");
         _host.Kernel.RemoveLink(Link);
-        await Reaches("192.168.1.2");
+        await WaitForHostRoutes("192.168.1.2");
         Assert.Equal(EndpointStage.Joined, _node.View.Endpoints.Values.Single(e => e.Name == HostEndpoint.Name).Stage);
     }
 
@@ -74,15 +74,15 @@ public sealed class HostAccessTests : IAsyncLifetime
     public async Task Removing_the_host_endpoint_is_refused_with_an_explanation()
     {
         await _node.Join("web", "c1");
-        await Reaches("192.168.1.2");
-        INodeCommand[] ways =
+        await WaitForHostRoutes("192.168.1.2");
+        INodeCommand[] commands =
         [
             new RemoveEndpointCommand(HostEndpoint.Name),
             new LeaveEndpointCommand(HostEndpoint.Name),
         ];
-        foreach (var command in ways)
+        foreach (var command in commands)
         {
-            var refusal = await _node.IsRefusedWithoutATrace(command);
+            var refusal = await _node.AssertRefusedWithoutChanges(command);
             Assert.Contains("host_access", refusal.Text, StringComparison.Ordinal);
             Assert.Contains("ipvlanctl network rm web", refusal.Text, StringComparison.Ordinal);
         }
@@ -90,7 +90,7 @@ public sealed class HostAccessTests : IAsyncLifetime
 
     private string Link => "ih-" + _network.Short;
 
-    private Task Reaches(params string[] containers) =>
+    private Task WaitForHostRoutes(params string[] containers) =>
         Eventually.True(
             () =>
                 _host

@@ -12,7 +12,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 
 public sealed class HostActorTests() : TestKit(GateJournal.Config)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
 
     [Fact]
     public async Task A_host_whose_confirmation_could_not_be_written_is_confirmed_when_the_disk_has_room_again()
@@ -28,17 +28,17 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
             static _ => { }
         );
         var host = Sys.ActorOf(HostActor.Supervised(node));
-        Assert.IsType<HostState>(await host.Ask<object>(HostActor.Start.Instance, Patience));
+        Assert.IsType<HostState>(await host.Ask<object>(HostActor.Start.Instance, WaitTimeout));
         node.ReadModels.Compared.Current = new CatalogueCompared(7);
         var known = new HostKnown(self, Version: 7, LaterIncarnation: 5);
 
-        Gate.Of(Sys).Refused = typeof(HostConfirmed);
+        Gate.Of(Sys).FailBeforeWrite = typeof(HostConfirmed);
         host.Tell(known);
         await Eventually.True(() => node.ReadModels.Registration.Current.Refusal is not null, "the write has failed");
         Assert.NotNull(node.ReadModels.Fence);
-        Gate.Of(Sys).Refused = null;
+        Gate.Of(Sys).FailBeforeWrite = null;
 
-        await AwaitAssertAsync(Registers, Patience, TimeSpan.FromMilliseconds(200));
+        await AwaitAssertAsync(Registers, WaitTimeout, TimeSpan.FromMilliseconds(200));
         Assert.Equal(6, node.View.Current.Host.Incarnation);
 
         void Registers()
@@ -57,7 +57,7 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
         var host = Sys.ActorOf(
             HostActor.Supervised(new(self, "h1", "boot", TimeProvider.System, models, TimeSpan.Zero, static _ => { }))
         );
-        await host.Ask<HostState>(HostActor.Start.Instance, Patience);
+        await host.Ask<HostState>(HostActor.Start.Instance, WaitTimeout);
 
         host.Tell(new HostKnown(self, Version: 2) { Cluster = Guid.NewGuid(), Term = 1 });
 

@@ -24,7 +24,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 
 public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly string Id = PersistenceIds.HostNetwork(HostA, Network('1'));
 
     /// <summary>
@@ -35,7 +35,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
     public async Task Orphaned_address_is_released_and_a_reservation_is_kept()
     {
         var node = Node();
-        var others = CreateTestProbe();
+        var services = CreateTestProbe();
         var endpoint = PersistenceIds.Endpoint(Endpoint('1'));
         node.View.Update(v =>
             v.Apply(
@@ -45,14 +45,14 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         );
         var network = await Start(
             node,
-            others,
+            services,
             Attached,
             new BlockReceived(At(), P("10.1.0.0/26"), 1),
             new AddressAllocated(At(), I("10.1.0.2"), Endpoint('1'), "web", AddressKind.Dynamic)
         );
-        var reserved = await network.Ask<InterfaceAddress>(new Reserve(Network('1'), IpFamily.V4, null), Patience);
+        var reserved = await network.Ask<InterfaceAddress>(new Reserve(Network('1'), IpFamily.V4, null), WaitTimeout);
         network.Tell(PeriodicCheck.Instance);
-        await network.Ask<Done>(new FreeReservation(Network('1'), I("10.1.0.60")), Patience);
+        await network.Ask<Done>(new FreeReservation(Network('1'), I("10.1.0.60")), WaitTimeout);
         Assert.Equal(2, node.View.Current.Networks[Network('1')].Holders.Count);
 
         node.View.Update(v => v.Apply(endpoint, new EndpointRemoved(At())));
@@ -68,10 +68,10 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
     [Fact]
     public async Task Request_waiting_for_a_block_fails_when_the_network_actor_stops()
     {
-        var others = CreateTestProbe();
-        var network = await Start(Node(), others, Attached);
-        var reserved = network.Ask<object>(new Reserve(Network('1'), IpFamily.V4, null), Patience);
-        await others.FishForMessageAsync(m => m is ClaimBlockRequest, Patience);
+        var services = CreateTestProbe();
+        var network = await Start(Node(), services, Attached);
+        var reserved = network.Ask<object>(new Reserve(Network('1'), IpFamily.V4, null), WaitTimeout);
+        await services.FishForMessageAsync(m => m is ClaimBlockRequest, WaitTimeout);
         Sys.Stop(network);
         Assert.Equal(RefusalCodes.OutcomeUnknown, Assert.IsType<Refusal>(await reserved).Code);
     }
@@ -88,13 +88,13 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         {
             Networks = Catalogue.Empty.Networks.Add(Network('1'), new(Attached.Spec, Noon, blocks, LastEpoch: 1)),
         };
-        var others = CreateTestProbe();
-        var network = await Start(node, others, Attached);
+        var services = CreateTestProbe();
+        var network = await Start(node, services, Attached);
         for (var check = 0; check < 2; check++)
         {
             network.Tell(PeriodicCheck.Instance);
             var release = (ReleaseBlocksRequest)
-                await others.FishForMessageAsync(m => m is ReleaseBlocksRequest, Patience);
+                await services.FishForMessageAsync(m => m is ReleaseBlocksRequest, WaitTimeout);
             Assert.Equal(new Claim(P("10.1.0.0/26"), 1), Assert.Single(release.Claims));
         }
     }
@@ -102,14 +102,14 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
     [Fact]
     public async Task Address_in_a_reassigned_block_is_not_allocated_while_it_responds_to_probes()
     {
-        var (node, others) = (Node(), CreateTestProbe());
-        var network = await Start(node, others, Attached);
-        var reserved = network.Ask<InterfaceAddress>(new Reserve(Network('1'), IpFamily.V4, null), Patience);
-        await others.FishForMessageAsync(m => m is ClaimBlockRequest, Patience);
-        others.Reply(new BlockGranted(Network('1'), P("10.1.0.0/28"), 1) { PreviousOwner = HostB });
-        var asked = (AddressProbeRequest)await others.FishForMessageAsync(m => m is AddressProbeRequest, Patience);
-        Assert.Equal(15, asked.Addresses.Length);
-        others.Reply(Answers("10.1.0.1", "10.1.0.2")); // the gateway (.1) is allowed to respond
+        var (node, services) = (Node(), CreateTestProbe());
+        var network = await Start(node, services, Attached);
+        var reserved = network.Ask<InterfaceAddress>(new Reserve(Network('1'), IpFamily.V4, null), WaitTimeout);
+        await services.FishForMessageAsync(m => m is ClaimBlockRequest, WaitTimeout);
+        services.Reply(new BlockGranted(Network('1'), P("10.1.0.0/28"), 1) { PreviousOwner = HostB });
+        var probe = (AddressProbeRequest)await services.FishForMessageAsync(m => m is AddressProbeRequest, WaitTimeout);
+        Assert.Equal(15, probe.Addresses.Length);
+        services.Reply(CreateProbeResult("10.1.0.1", "10.1.0.2")); // the gateway (.1) is allowed to respond
 
         Assert.Equal(I("10.1.0.3"), (await reserved).Address);
         Assert.Equal([I("10.1.0.2")], node.View.Current.Networks[Network('1')].Blocks.Values.Single().Lent.Keys);
@@ -117,45 +117,48 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
             p.Contains("02:00:00:00:00:09", StringComparison.Ordinal)
             && p.Contains("10.1.0.2", StringComparison.Ordinal)
         );
-        var refusal = await network.Ask<Refusal>(new Reserve(Network('1'), IpFamily.V4, I("10.1.0.2")), Patience);
+        var refusal = await network.Ask<Refusal>(new Reserve(Network('1'), IpFamily.V4, I("10.1.0.2")), WaitTimeout);
         Assert.Equal(RefusalCodes.AddressInUse, refusal.Code);
 
-        await AnswersNow("02:00:00:00:00:0a");
+        await ReplyToNextProbe("02:00:00:00:00:0a");
         await Eventually.True(
             () => Problems().Contains("02:00:00:00:00:0a", StringComparison.Ordinal),
             "the new MAC address is reported"
         );
-        await AnswersNow(null);
+        await ReplyToNextProbe(null);
         await Eventually.True(
             () => !Problems().Contains("10.1.0.2", StringComparison.Ordinal),
             "the address conflict clears"
         );
 
-        var free = await network.Ask<InterfaceAddress>(new Reserve(Network('1'), IpFamily.V4, I("10.1.0.2")), Patience);
+        var free = await network.Ask<InterfaceAddress>(
+            new Reserve(Network('1'), IpFamily.V4, I("10.1.0.2")),
+            WaitTimeout
+        );
         Assert.Equal(I("10.1.0.2"), free.Address);
 
         string Problems() => string.Join('\n', NodeProblems.List(node.ReadModels));
 
-        async Task AnswersNow(string? mac)
+        async Task ReplyToNextProbe(string? mac)
         {
             network.Tell(PeriodicCheck.Instance);
-            asked = (AddressProbeRequest)await others.FishForMessageAsync(m => m is AddressProbeRequest, Patience);
-            Assert.Equal(I("10.1.0.2"), Assert.Single(asked.Addresses));
-            ImmutableDictionary<Ip, string> answers = [];
-            others.Reply(new AddressProbeResult(mac is null ? answers : answers.Add(I("10.1.0.2"), mac)));
+            probe = (AddressProbeRequest)await services.FishForMessageAsync(m => m is AddressProbeRequest, WaitTimeout);
+            Assert.Equal(I("10.1.0.2"), Assert.Single(probe.Addresses));
+            ImmutableDictionary<Ip, string> replies = [];
+            services.Reply(new AddressProbeResult(mac is null ? replies : replies.Add(I("10.1.0.2"), mac)));
         }
     }
 
     [Fact]
     public async Task Block_is_not_used_when_its_probe_fails_and_the_error_clears_after_a_retry()
     {
-        var (node, others) = (Node(), CreateTestProbe());
-        var network = await Start(node, others, Attached);
-        var reserved = network.Ask<object>(new Reserve(Network('1'), IpFamily.V4, null), Patience);
-        await others.FishForMessageAsync(m => m is ClaimBlockRequest, Patience);
-        others.Reply(new BlockGranted(Network('1'), P("10.1.0.0/28"), 1) { PreviousOwner = HostB });
-        await others.FishForMessageAsync(m => m is AddressProbeRequest, Patience);
-        others.Reply(new Status.Failure(new IOException("not permitted")));
+        var (node, services) = (Node(), CreateTestProbe());
+        var network = await Start(node, services, Attached);
+        var reserved = network.Ask<object>(new Reserve(Network('1'), IpFamily.V4, null), WaitTimeout);
+        await services.FishForMessageAsync(m => m is ClaimBlockRequest, WaitTimeout);
+        services.Reply(new BlockGranted(Network('1'), P("10.1.0.0/28"), 1) { PreviousOwner = HostB });
+        await services.FishForMessageAsync(m => m is AddressProbeRequest, WaitTimeout);
+        services.Reply(new Status.Failure(new IOException("not permitted")));
 
         Assert.Contains("not permitted", Assert.IsType<Refusal>(await reserved).Text, StringComparison.Ordinal);
         Assert.True(IsReported());
@@ -167,15 +170,15 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
             Networks = Catalogue.Empty.Networks.Add(Network('1'), new(Attached.Spec, Noon, blocks, LastEpoch: 1)),
         };
         network.Tell(PeriodicCheck.Instance);
-        await others.FishForMessageAsync(m => m is AddressProbeRequest, Patience);
-        others.Reply(Answers());
+        await services.FishForMessageAsync(m => m is AddressProbeRequest, WaitTimeout);
+        services.Reply(CreateProbeResult());
         await Eventually.True(() => !IsReported(), "the error clears");
         Assert.Empty(node.View.Current.Networks[Network('1')].Blocks);
 
         bool IsReported() => NodeHealth.Evaluate(node.ReadModels).Any(c => c.Code == HealthCodes.AddressProbeFailed);
     }
 
-    private static AddressProbeResult Answers(params string[] addresses) =>
+    private static AddressProbeResult CreateProbeResult(params string[] addresses) =>
         new(addresses.ToImmutableDictionary(I, _ => "02:00:00:00:00:09"));
 
     private static NetworkAttached Attached =>
@@ -185,16 +188,22 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         new(HostA, "h1", "boot", TimeProvider.System, new(new HostViewStore(HostView.Empty)), TimeSpan.Zero, static _ =>
         { });
 
-    private async Task<IActorRef> Start(NodeContext node, TestProbe others, params HostNetworkEvent[] before)
+    private async Task<IActorRef> Start(NodeContext node, TestProbe services, params HostNetworkEvent[] before)
     {
         var writer = Sys.ActorOf(Props.Create<Writer>(Id));
         foreach (var e in before)
-            await writer.Ask<Done>(e, Patience);
+            await writer.Ask<Done>(e, WaitTimeout);
         return Sys.ActorOf(
             Props.Create<HostNetworkActor>(
                 node,
                 Network('1'),
-                new NetworkServices(new NetlinkWorkerPool(others, [others]), others, others, others, static () => null)
+                new NetworkServices(
+                    new NetlinkWorkerPool(services, [services]),
+                    services,
+                    services,
+                    services,
+                    static () => null
+                )
             )
         );
     }

@@ -23,7 +23,7 @@ public sealed class IdentityTests : IAsyncLifetime
         _node = await _host.Start();
         await _node.Create("web", "10.1.0.0/24", L3);
         await _node.Join("web", _host.Container("c1"));
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         _host.Container("c2");
     }
 
@@ -32,7 +32,7 @@ public sealed class IdentityTests : IAsyncLifetime
     [Fact]
     public async Task Isolated_node_allocates_from_its_existing_blocks_after_a_power_cut()
     {
-        _host.IsAlone = true;
+        _host.IsRegistryUnreachable = true;
         _node = await _host.Start();
         Assert.Null(_node.Context.ReadModels.Fence);
         Assert.Equal("10.1.0.3/24", Assert.Single((await _node.Join("web", "c2")).Addresses).ToString());
@@ -42,8 +42,8 @@ public sealed class IdentityTests : IAsyncLifetime
     public async Task Isolated_node_loads_its_cached_catalogue()
     {
         var last = _node.Context.ReadModels.Catalogue.Current;
-        await Eventually.True(() => Kept().Equals(last), "the catalogue is cached");
-        _host.IsAlone = true;
+        await Eventually.True(() => ReadCachedCatalogue().Equals(last), "the catalogue is cached");
+        _host.IsRegistryUnreachable = true;
         _node = await _host.Start();
         Assert.Equal(last, _node.Context.ReadModels.Catalogue.Current);
         Assert.Equal(1L, Scalar("SELECT COUNT(*) FROM snapshot"));
@@ -52,7 +52,7 @@ public sealed class IdentityTests : IAsyncLifetime
     [Fact]
     public async Task Corrupt_cached_catalogue_does_not_prevent_startup()
     {
-        await Eventually.True(() => Kept().Version > 0, "the catalogue is cached");
+        await Eventually.True(() => ReadCachedCatalogue().Version > 0, "the catalogue is cached");
         await _host.Stop();
         using (var connection = new SqliteConnection($"Data Source={_host.Journal};Pooling=False"))
         {
@@ -64,28 +64,28 @@ public sealed class IdentityTests : IAsyncLifetime
 
         _node = await _host.Start();
         await _node.Join("web", "c2");
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
     public async Task Moved_journal_blocks_allocation_until_the_registry_confirms_it()
     {
-        (_host.IsAlone, _host.Identity) = (true, "another file");
+        (_host.IsRegistryUnreachable, _host.Identity) = (true, "another file");
         _node = await _host.Start();
-        var refusal = await _node.IsRefusedWithoutATrace(TestNode.Joining("web", "c2"));
+        var refusal = await _node.AssertRefusedWithoutChanges(TestNode.BuildJoin("web", "c2"));
         Refused(RefusalCodes.Fenced, refusal, "copied, moved or restored", "once the registry confirms");
         await _node.Join("web", "c1"); // already has an address
         Assert.IsType<EndpointReply>(await _node.Ask(new LeaveEndpointCommand("c1")));
 
         _node = await _host.Start();
-        Assert.Equal(RefusalCodes.Fenced, (await _node.IsRefused(TestNode.Joining("web", "c2"))).Code);
+        Assert.Equal(RefusalCodes.Fenced, (await _node.AssertRefused(TestNode.BuildJoin("web", "c2"))).Code);
 
-        _host.IsAlone = false;
+        _host.IsRegistryUnreachable = false;
         _node = await _host.Start();
         await Eventually.True(() => _node.Context.ReadModels.Fence is null, "the registry has confirmed the journal");
         Assert.False(_node.View.Host.MustConfirm);
         Assert.Equal("10.1.0.3/24", Assert.Single((await _node.Join("web", "c2")).Addresses).ToString());
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     /// <summary>Other programs export these routes, and the blocks may now belong to another host.</summary>
@@ -94,55 +94,55 @@ public sealed class IdentityTests : IAsyncLifetime
     {
         var models = _node.Context.ReadModels;
         var follower = new Follower(new() { State = WatchCommand.Now, Kinds = [StateItemKind.Route] });
-        await follower.Until(_node, () => follower.State.Count == 1, "the route to this host's block");
+        await follower.PollUntil(_node, () => follower.State.Count == 1, "the route to this host's block");
 
         models.Cluster.Current = Self("10.0.0.2:4053");
         Assert.NotNull(models.Fence);
         Assert.Empty(models.OwnRoutes);
         Assert.Empty(RouteListBuilder.Build(_node.Context));
-        await follower.Until(_node, () => follower.State.Count == 0, "the route's removal");
+        await follower.PollUntil(_node, () => follower.State.Count == 0, "the route's removal");
 
         models.Cluster.Current = Self(null);
         Assert.Single(models.OwnRoutes);
-        await follower.Until(_node, () => follower.State.Count == 1, "the restored route");
+        await follower.PollUntil(_node, () => follower.State.Count == 1, "the restored route");
     }
 
     [Fact]
     public void Fence_reports_its_cause_and_the_fix()
     {
-        var sure = new HostState(HostA, 5, "boot");
-        var nothing = new RegistrationReadModel(null, 0);
-        Assert.Null(Fence.Evaluate(sure, ClusterReadModel.Empty, nothing));
-        Assert.Null(Fence.Evaluate(sure, Self(null), nothing));
-        Assert.Null(Fence.Evaluate(sure, Self(null), new(new(RefusalCodes.RegistryUnreachable, "it is down"), 0)));
-        Assert.Null(Fence.Evaluate(sure, Self(null), new(null, 4)));
+        var confirmed = new HostState(HostA, 5, "boot");
+        var noRegistration = new RegistrationReadModel(null, 0);
+        Assert.Null(Fence.Evaluate(confirmed, ClusterReadModel.Empty, noRegistration));
+        Assert.Null(Fence.Evaluate(confirmed, Self(null), noRegistration));
+        Assert.Null(Fence.Evaluate(confirmed, Self(null), new(new(RefusalCodes.RegistryUnreachable, "it is down"), 0)));
+        Assert.Null(Fence.Evaluate(confirmed, Self(null), new(null, 4)));
 
         Refused(
             RefusalCodes.Fenced,
-            Fence.Evaluate(sure, Self("10.0.0.2:4053"), nothing),
+            Fence.Evaluate(confirmed, Self("10.0.0.2:4053"), noRegistration),
             "cluster member at 10.0.0.2:4053",
             "Stop one of the two"
         );
         Refused(
             RefusalCodes.Fenced,
-            Fence.Evaluate(sure, Self(null), new(new(RefusalCodes.Fenced, "it is a copy"), 0)),
+            Fence.Evaluate(confirmed, Self(null), new(new(RefusalCodes.Fenced, "it is a copy"), 0)),
             "it is a copy"
         );
         Refused(
             RefusalCodes.Fenced,
-            Fence.Evaluate(sure, Self(null), new(null, 5)),
+            Fence.Evaluate(confirmed, Self(null), new(null, 5)),
             "already recorded start 5",
             "its start count is 5"
         );
         Refused(
             RefusalCodes.Fenced,
-            Fence.Evaluate(sure with { MustConfirm = true }, Self(null), nothing),
+            Fence.Evaluate(confirmed with { MustConfirm = true }, Self(null), noRegistration),
             "copied, moved or restored"
         );
         Refused(
             RefusalCodes.Fenced,
             Fence.Evaluate(
-                sure with
+                confirmed with
                 {
                     MustConfirm = true,
                 },
@@ -153,7 +153,7 @@ public sealed class IdentityTests : IAsyncLifetime
         );
     }
 
-    private Catalogue Kept() =>
+    private Catalogue ReadCachedCatalogue() =>
         Scalar("SELECT payload FROM snapshot WHERE persistence_id = 'catalogue'") is byte[] bytes
             ? SnapshotSerializer.ReadCatalogue(bytes)
             : Catalogue.Empty;
@@ -167,6 +167,6 @@ public sealed class IdentityTests : IAsyncLifetime
         return command.ExecuteScalar();
     }
 
-    private static ClusterReadModel Self(string? elder) =>
-        new([new(HostA, "10.0.0.1:4053", "Up", true, false, IsSelf: true, elder)], null);
+    private static ClusterReadModel Self(string? olderMember) =>
+        new([new(HostA, "10.0.0.1:4053", "Up", true, false, IsSelf: true, olderMember)], null);
 }

@@ -24,7 +24,7 @@ internal sealed class KernelGate(FakeKernel kernel)
 
     public Action BeforeObserve { get; set; } = static () => { };
 
-    public IKernel Open() => new Lane(this, kernel);
+    public IKernel Open() => new GatedKernel(this, kernel);
 
     public void Shut() => _isShut = true;
 
@@ -34,7 +34,7 @@ internal sealed class KernelGate(FakeKernel kernel)
             throw new ActorKilledException("the node has crashed");
     }
 
-    private sealed class Lane(KernelGate gate, FakeKernel kernel) : IKernel
+    private sealed class GatedKernel(KernelGate gate, FakeKernel kernel) : IKernel
     {
         public ImmutableArray<KernelFault?> Apply(IReadOnlyList<KernelOp> ops)
         {
@@ -84,33 +84,33 @@ internal sealed class KernelGate(FakeKernel kernel)
 internal static class Eventually
 {
     /// <summary>The default timeout in seconds, sized for slow machines. Only failing tests wait this long.</summary>
-    private const double Patience = 60;
-    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
+    private const double DefaultTimeoutSeconds = 60;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     /// <param name="seconds">The timeout. Override it for operations that are inherently slow.</param>
-    public static Task True(Func<bool> condition, string what, double seconds = Patience) =>
-        Nothing(() => condition() ? [] : [what], seconds);
+    public static Task True(Func<bool> condition, string description, double seconds = DefaultTimeoutSeconds) =>
+        NoProblems(() => condition() ? [] : [description], seconds);
 
-    public static async Task True(Func<Task<bool>> condition, string what)
+    public static async Task True(Func<Task<bool>> condition, string description)
     {
-        var until = DateTimeOffset.UtcNow.AddSeconds(Patience);
+        var deadline = DateTimeOffset.UtcNow.AddSeconds(DefaultTimeoutSeconds);
         while (!await condition())
         {
-            if (DateTimeOffset.UtcNow > until)
-                throw new TimeoutException($"Timed out after {Patience} s waiting for: {what}");
-            await Task.Delay(Step);
+            if (DateTimeOffset.UtcNow > deadline)
+                throw new TimeoutException($"Timed out after {DefaultTimeoutSeconds} s waiting for: {description}");
+            await Task.Delay(PollInterval);
         }
     }
 
-    /// <param name="wrong">Returns the current problems. The wait ends when there are none.</param>
-    public static async Task Nothing(Func<IEnumerable<string>> wrong, double seconds = Patience)
+    /// <param name="getProblems">Returns the current problems. The wait ends when there are none.</param>
+    public static async Task NoProblems(Func<IEnumerable<string>> getProblems, double seconds = DefaultTimeoutSeconds)
     {
-        var until = DateTimeOffset.UtcNow.AddSeconds(seconds);
-        while (wrong().ToList() is { Count: > 0 } left)
+        var deadline = DateTimeOffset.UtcNow.AddSeconds(seconds);
+        while (getProblems().ToList() is { Count: > 0 } left)
         {
-            if (DateTimeOffset.UtcNow > until)
+            if (DateTimeOffset.UtcNow > deadline)
                 throw new TimeoutException($"Timed out after {seconds} s. Pending:\n{string.Join("\n", left)}");
-            await Task.Delay(Step);
+            await Task.Delay(PollInterval);
         }
     }
 }

@@ -9,8 +9,8 @@ using IpvlanActors.Runtime.Routes;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Replaces the cluster connection in single-host tests and runs the real registry locally.</summary>
-/// <param name="isAlone">Whether to simulate an unreachable registry.</param>
-internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActor, IWithTimers
+/// <param name="isRegistryUnreachable">Whether to simulate an unreachable registry.</param>
+internal sealed class LocalCluster(NodeContext node, bool isRegistryUnreachable) : UntypedActor, IWithTimers
 {
     private readonly HostReportProvider _report = new(node);
     private ClusterListeners? _listeners;
@@ -22,10 +22,10 @@ internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActo
     {
         switch (message)
         {
-            case ClusterListeners listeners when isAlone:
+            case ClusterListeners listeners when isRegistryUnreachable:
                 _listeners = listeners;
                 break;
-            case IRegistryRequest when isAlone:
+            case IRegistryRequest when isRegistryUnreachable:
                 Sender.Tell(new RegistryRefused(new(RefusalCodes.RegistryUnreachable, "the registry is down.")));
                 break;
             case ClusterListeners listeners:
@@ -46,13 +46,13 @@ internal sealed class LocalCluster(NodeContext node, bool isAlone) : UntypedActo
             case SurrenderRequest surrender:
                 _ = _listeners!
                     .Networks.Ask<object>(new Surrender(surrender.Network))
-                    .PipeTo(Sender, success: answer => new BlocksSurrendered(
+                    .PipeTo(Sender, success: reply => new BlocksSurrendered(
                         surrender.Network,
                         node.Host,
-                        answer as Refusal
+                        reply as Refusal
                     )
                     {
-                        Claims = answer is SurrenderResult given ? given.Claims : [],
+                        Claims = reply is SurrenderResult given ? given.Claims : [],
                     });
                 break;
             case HostKnown:

@@ -38,7 +38,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
     {
         var network = Assert
             .IsType<NetworkReply>(
-                await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+                await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
             )
             .Network;
         await Eventually.True(

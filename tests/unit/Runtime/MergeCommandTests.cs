@@ -9,7 +9,7 @@ public sealed class MergeCommandTests : MergeScenario
     public async Task Two_clusters_merge_with_one_command_and_stay_merged_after_a_restart()
     {
         ClusterHost[] all = [H1, H2, H3, H4];
-        await Task.WhenAll(Found(H1, H2), Found(H3, H4));
+        await Task.WhenAll(FormCluster(H1, H2), FormCluster(H3, H4));
         await Create(H3, "db", "10.2.0.0/16");
         foreach (var (i, host) in all.Index())
             await host.Join("web", "a", $"10.1.0.1{i}");
@@ -21,24 +21,24 @@ public sealed class MergeCommandTests : MergeScenario
 
         Assert.Equal("h3 h4|db|web", Summary(await Merge(H4, H2)));
         Assert.All(all, h => Assert.Equal(before[0].Cluster!.Id, h.ReadModels.Catalogue.Current.Cluster));
-        await AreOneCluster(all);
-        await AreRouted(all);
+        await WaitForCluster(all);
+        await WaitForRoutes(all);
         Assert.Equal("||", Summary(await Merge(H4, H2)));
         Assert.Equal("||", Summary(await Merge(H3)));
 
         await Task.WhenAll(all.Select(h => h.Kill()));
         await Task.WhenAll(all.Select(h => h.Start()));
-        await AreOneCluster(all);
+        await WaitForCluster(all);
         await H1.Join("db", "b");
         await H3.Join("web", "b");
-        await AreRouted(all);
+        await WaitForRoutes(all);
     }
 
     [Fact]
     public async Task Hosts_that_were_down_or_restored_from_an_older_backup_join_the_merged_cluster()
     {
         H3.AutoMerge = H4.AutoMerge = false;
-        await Task.WhenAll(Found(H1), Found(H3, H4));
+        await Task.WhenAll(FormCluster(H1), FormCluster(H3, H4));
         await H3.Join("web", "a");
         await H4.Join("web", "a");
         var backup = H3.Backup();
@@ -46,31 +46,31 @@ public sealed class MergeCommandTests : MergeScenario
         await KillSwitch.Systems[H4.Port].WhenTerminated;
         Assert.Equal("h3 h4||web", Summary(await Merge(H3, H1)));
         await H4.Start();
-        await AreOneCluster(H1, H3, H4);
+        await WaitForCluster(H1, H3, H4);
 
         await H3.Stop();
         H3.Restore(backup);
         await H3.Start();
-        await AreOneCluster(H1, H3, H4);
+        await WaitForCluster(H1, H3, H4);
         await H1.Join("web", "a");
-        await AreRouted(H1, H3, H4);
+        await WaitForRoutes(H1, H3, H4);
     }
 
     [Fact]
     public async Task Host_without_seeds_stays_merged_and_can_be_promoted()
     {
         H1.Seeds = [H1.Port];
-        await Task.WhenAll(Found(H1), Found(H2));
+        await Task.WhenAll(FormCluster(H1), FormCluster(H2));
         await H1.Join("web", "a", "10.1.0.10");
         await H2.Join("web", "b", "10.1.0.11");
         Assert.Equal("h2||web", Summary(await Merge(H2, H1)));
         await Restart(H2);
-        await AreOneCluster(H1, H2);
+        await WaitForCluster(H1, H2);
 
         await PromotionTests.Promote(H2);
-        await AreOneCluster(H2, H1);
+        await WaitForCluster(H2, H1);
         await H1.Join("web", "c", "10.1.0.12");
         await H2.Join("web", "d", "10.1.0.13");
-        await AreRouted(H1, H2);
+        await WaitForRoutes(H1, H2);
     }
 }

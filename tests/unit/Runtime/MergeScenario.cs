@@ -30,20 +30,20 @@ public abstract class MergeScenario : IAsyncLifetime
     public Task DisposeAsync() => Task.WhenAll(_hosts.Select(h => h.DisposeAsync().AsTask()));
 
     /// <summary>Starts a cluster with the L3 network "web". A single host runs standalone.</summary>
-    internal static async Task Found(params ClusterHost[] hosts)
+    internal static async Task FormCluster(params ClusterHost[] hosts)
     {
         foreach (var host in hosts.Where(_ => hosts.Length > 1))
             host.Seeds = [hosts[0].Port];
         foreach (var host in hosts)
             await host.Start();
-        await AreOneCluster(hosts);
+        await WaitForCluster(hosts);
         await Create(hosts[0], "web", "10.1.0.0/16");
         await Eventually.True(() => hosts.All(h => h.View.Networks.Count == 1), "the network is attached");
     }
 
     internal static async Task Create(ClusterHost host, string name, string subnet) =>
-        Granted<NetworkReply>(
-            await host.Ask(TestNode.Creation(name, subnet, ("parent", "eth0"), ("ipvlan_mode", "l3")))
+        AssertSuccess<NetworkReply>(
+            await host.Ask(TestNode.BuildCreate(name, subnet, ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
 
     internal static async Task Restart(ClusterHost host, params ClusterHost[] seeds)
@@ -54,23 +54,23 @@ public abstract class MergeScenario : IAsyncLifetime
     }
 
     /// <summary>Waits until the hosts form one healthy cluster, with the registry on the first.</summary>
-    internal static async Task AreOneCluster(params ClusterHost[] hosts)
+    internal static async Task WaitForCluster(params ClusterHost[] hosts)
     {
-        await PromotionTests.AreHealthy(hosts[0], hosts);
+        await PromotionTests.WaitUntilHealthy(hosts[0], hosts);
         await Eventually.True(
             () =>
                 hosts.All(h =>
                     h.View.Host.Cluster?.Members.Length == hosts.Length
                     && h.ReadModels.Compared.Current.Cluster == hosts[0].View.Host.Cluster?.Id
-                    && StoredJournal.CatalogueIn(Path.Combine(h.Folder, "journal.db")).Version > 0
+                    && StoredJournal.ReadCatalogue(Path.Combine(h.Folder, "journal.db")).Version > 0
                 ),
             "all hosts have the cluster's catalogue"
         );
     }
 
     /// <summary>Waits until every host routes each remote container to that container's host.</summary>
-    internal static Task AreRouted(params ClusterHost[] hosts) =>
-        Eventually.Nothing(
+    internal static Task WaitForRoutes(params ClusterHost[] hosts) =>
+        Eventually.NoProblems(
             () =>
                 from owner in hosts
                 from address in Addresses(owner)
@@ -87,8 +87,8 @@ public abstract class MergeScenario : IAsyncLifetime
     internal static IEnumerable<Ip> Addresses(ClusterHost host) =>
         host.View.Networks.Values.SelectMany(n => n.Blocks.Values).SelectMany(b => b.Used.Keys);
 
-    internal static Task Reports(ClusterHost host, string text) =>
-        Eventually.Nothing(
+    internal static Task WaitForConflict(ClusterHost host, string text) =>
+        Eventually.NoProblems(
             () =>
                 new[] { string.Join(' ', host.ReadModels.ClusterConflicts.Current.Select(c => $"{c.Text} {c.Advice}")) }
                     .Where(all => !all.Contains(text, StringComparison.Ordinal))
@@ -104,15 +104,15 @@ public abstract class MergeScenario : IAsyncLifetime
 
     internal static string Summary(object reply)
     {
-        var (imported, unified, hosts) = Granted<MergedReply>(reply);
+        var (imported, unified, hosts) = AssertSuccess<MergedReply>(reply);
         return $"{string.Join(' ', hosts)}|{string.Join(' ', imported)}|{string.Join(' ', unified)}";
     }
 
-    internal static T Granted<T>(object reply)
+    internal static T AssertSuccess<T>(object reply)
     {
         Assert.True(reply is T, (reply as Refused)?.Reasons[0].Text);
         return (T)reply;
     }
 
-    internal static Refusal Denied(object reply) => Assert.Single(Assert.IsType<Refused>(reply).Reasons);
+    internal static Refusal AssertRefused(object reply) => Assert.Single(Assert.IsType<Refused>(reply).Reasons);
 }

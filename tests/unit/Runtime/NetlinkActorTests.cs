@@ -11,28 +11,28 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 
 public sealed class NetlinkActorTests : TestKit
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private readonly FakeKernel _kernel = new();
     private readonly KernelGate _kernelGate;
-    private readonly IActorRef _lane;
+    private readonly IActorRef _worker;
 
     public NetlinkActorTests()
         : base(GateJournal.Config)
     {
         _kernelGate = new(_kernel);
-        _lane = Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)_kernelGate.Open));
+        _worker = Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)_kernelGate.Open));
     }
 
     [Fact]
     public async Task Queued_operations_are_batched_and_each_caller_gets_its_own_results()
     {
         using var held = new ManualResetEventSlim();
-        _kernelGate.BeforeApply = _ => held.Wait(Patience);
-        var first = Apply(Guard(0));
+        _kernelGate.BeforeApply = _ => held.Wait(WaitTimeout);
+        var first = Apply(AddUnreachable(0));
         await Eventually.True(() => _kernelGate.Batches.Length == 1, "the worker is applying the first batch");
 
-        var second = Apply(Guard(1), Guard(0));
-        var third = Apply(Guard(2));
+        var second = Apply(AddUnreachable(1), AddUnreachable(0));
+        var third = Apply(AddUnreachable(2));
         held.Set();
 
         Assert.Equal([null], Classes(await first));
@@ -46,28 +46,28 @@ public sealed class NetlinkActorTests : TestKit
     public async Task Observation_runs_after_previously_queued_operations()
     {
         using var held = new ManualResetEventSlim();
-        _kernelGate.BeforeApply = _ => held.Wait(Patience);
-        var first = Apply(Guard(0));
+        _kernelGate.BeforeApply = _ => held.Wait(WaitTimeout);
+        var first = Apply(AddUnreachable(0));
         await Eventually.True(() => _kernelGate.Batches.Length == 1, "the worker is applying the first batch");
-        var second = Apply(Guard(1));
-        var look = _lane.Ask<ObservedKernel>(new ObserveKernel([]), Patience);
+        var second = Apply(AddUnreachable(1));
+        var observation = _worker.Ask<ObservedKernel>(new ObserveKernel([]), WaitTimeout);
         held.Set();
 
         await Task.WhenAll(first, second);
-        Assert.Equal(2, (await look).Routes.Length);
+        Assert.Equal(2, (await observation).Routes.Length);
     }
 
     [Fact]
     public async Task Read_failure_affects_only_its_caller()
     {
         _kernelGate.BeforeObserve = () => throw new IOException("dump interrupted");
-        _lane.Tell(new ObserveKernel([]), TestActor);
-        var failure = await ExpectMsgAsync<Status.Failure>(Patience);
+        _worker.Tell(new ObserveKernel([]), TestActor);
+        var failure = await ExpectMsgAsync<Status.Failure>(WaitTimeout);
         Assert.IsType<IOException>(failure.Cause);
 
         _kernelGate.BeforeObserve = static () => { };
-        Assert.Equal([null], Classes(await Apply(Guard(0))));
-        Assert.Single((await _lane.Ask<ObservedKernel>(new ObserveKernel([]), Patience)).Routes);
+        Assert.Equal([null], Classes(await Apply(AddUnreachable(0))));
+        Assert.Single((await _worker.Ask<ObservedKernel>(new ObserveKernel([]), WaitTimeout)).Routes);
     }
 
     [Fact]
@@ -76,9 +76,9 @@ public sealed class NetlinkActorTests : TestKit
         var web = _kernel.AddSandbox("/run/netns/web");
         Assert.Equal(
             new SandboxIdentified(web, null),
-            await _lane.Ask<SandboxIdentified>(new IdentifySandbox(web.Path), Patience)
+            await _worker.Ask<SandboxIdentified>(new IdentifySandbox(web.Path), WaitTimeout)
         );
-        var none = await _lane.Ask<SandboxIdentified>(new IdentifySandbox("/run/netns/none"), Patience);
+        var none = await _worker.Ask<SandboxIdentified>(new IdentifySandbox("/run/netns/none"), WaitTimeout);
         Assert.Equal((null, FaultClass.NotFound), (none.Sandbox, none.Fault!.Class));
     }
 
@@ -86,27 +86,28 @@ public sealed class NetlinkActorTests : TestKit
     public async Task Deletes_are_spread_across_workers_and_results_keep_their_order()
     {
         var other = new KernelGate(_kernel);
-        var lanes = new NetlinkWorkerPool(
-            _lane,
-            [_lane, Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)other.Open))]
+        var workers = new NetlinkWorkerPool(
+            _worker,
+            [_worker, Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)other.Open))]
         );
-        await Apply(Guard(0), Guard(2));
-        ImmutableArray<KernelOp> deletes = [Unguard(0), Unguard(1), Unguard(2)];
+        await Apply(AddUnreachable(0), AddUnreachable(2));
+        ImmutableArray<KernelOp> deletes = [DeleteUnreachable(0), DeleteUnreachable(1), DeleteUnreachable(2)];
 
-        var applied = await lanes.Unplug(deletes);
+        var applied = await workers.Unplug(deletes);
 
         Assert.Equal(deletes.AsEnumerable(), applied.Ops);
         Assert.Equal([null, FaultClass.NotFound, null], Classes(applied));
         Assert.Equal(3, _kernelGate.Batches.Skip(1).Concat(other.Batches).Sum(b => b.Length));
         Assert.Single(other.Batches);
-        Assert.Empty((await lanes.Apply([])).Faults);
+        Assert.Empty((await workers.Apply([])).Faults);
     }
 
-    private Task<OpsApplied> Apply(params KernelOp[] ops) => _lane.Ask<OpsApplied>(new ApplyOps([.. ops]), Patience);
+    private Task<OpsApplied> Apply(params KernelOp[] ops) =>
+        _worker.Ask<OpsApplied>(new ApplyOps([.. ops]), WaitTimeout);
 
-    private static AddRoute Guard(ulong n) => new(Blocked(n));
+    private static AddRoute AddUnreachable(ulong n) => new(Blocked(n));
 
-    private static DeleteRoute Unguard(ulong n) => new(Blocked(n));
+    private static DeleteRoute DeleteUnreachable(ulong n) => new(Blocked(n));
 
     private static Route Blocked(ulong n) =>
         Route.Unreachable(Prefix.Parse("10.1.0.0/16").GetSubnet(26, n), Ownership.BlockUnreachableMetric);

@@ -22,7 +22,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// </summary>
 public sealed class NetworksActorTests : TestKit
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly NetworkId One = Network('1');
     private static readonly NetworkId Two = Network('2');
     private readonly FakeKernel _kernel = new();
@@ -53,12 +53,12 @@ public sealed class NetworksActorTests : TestKit
             },
         };
         var kernelGate = new KernelGate(_kernel);
-        var lane = Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)kernelGate.Open));
-        var lanes = new NetlinkWorkerPool(lane, [lane]);
-        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, lanes));
+        var worker = Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)kernelGate.Open));
+        var workers = new NetlinkWorkerPool(worker, [worker]);
+        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, workers));
         var others = CreateTestProbe();
         _networks = Sys.ActorOf(
-            NetworksActor.Supervised(_node, new(lanes, _reconciler, others, others, static () => null)).Props
+            NetworksActor.Supervised(_node, new(workers, _reconciler, others, others, static () => null)).Props
         );
     }
 
@@ -67,12 +67,12 @@ public sealed class NetworksActorTests : TestKit
     [Fact]
     public async Task Failed_detach_succeeds_on_retry()
     {
-        await Attached();
-        Journal.Refused = typeof(NetworkDetached);
+        await AttachNetwork();
+        Journal.FailBeforeWrite = typeof(NetworkDetached);
         await Detach();
         Assert.Single(_node.View.Current.Networks);
 
-        Journal.Refused = null;
+        Journal.FailBeforeWrite = null;
         await Eventually.True(
             async () =>
             {
@@ -89,12 +89,12 @@ public sealed class NetworksActorTests : TestKit
     public async Task Stale_catalogue_does_not_bring_back_a_removed_network()
     {
         var one = Entry("one", "10.1.0.0/24");
-        Tell((One, one));
+        SendCatalogue((One, one));
         await Eventually.True(() => _node.View.Current.Networks.ContainsKey(One), "the network is attached");
         await Detach();
         Assert.Empty(_node.ReadModels.Catalogue.Current.Networks);
 
-        Tell((One, one));
+        SendCatalogue((One, one));
         await Eventually.True(() => _node.ReadModels.Compared.Current.Version == _version, "the update is processed");
         Assert.Empty(_node.ReadModels.Catalogue.Current.Networks);
     }
@@ -102,43 +102,43 @@ public sealed class NetworksActorTests : TestKit
     [Fact]
     public async Task Failed_detach_is_retried_automatically_when_the_journal_recovers()
     {
-        await Attached();
-        Journal.Refused = typeof(NetworkDetached);
-        Tell();
+        await AttachNetwork();
+        Journal.FailBeforeWrite = typeof(NetworkDetached);
+        SendCatalogue();
         await Detach();
-        Journal.Refused = null;
-        await AfterSomePasses(() => _node.View.Current.Networks.IsEmpty, "the network is detached");
+        Journal.FailBeforeWrite = null;
+        await ReconcileUntil(() => _node.View.Current.Networks.IsEmpty, "the network is detached");
     }
 
     [Fact]
     public async Task Detach_gets_a_reply_even_if_the_network_actor_initially_fails_to_start()
     {
-        await Attached();
-        Journal.Refused = typeof(NetworkDetached);
+        await AttachNetwork();
+        Journal.FailBeforeWrite = typeof(NetworkDetached);
         await Detach();
-        Journal.Refused = null;
-        Tell();
+        Journal.FailBeforeWrite = null;
+        SendCatalogue();
         Journal.BeforeReplay = static _ => Task.FromException(new IOException("I/O error"));
-        var answer = Detach();
-        await Task.WhenAny(answer, Task.Delay(200));
+        var reply = Detach();
+        await Task.WhenAny(reply, Task.Delay(200));
         Journal.BeforeReplay = static _ => Task.CompletedTask;
-        await AfterSomePasses(() => answer.IsCompletedSuccessfully, "the detach request completes");
+        await ReconcileUntil(() => reply.IsCompletedSuccessfully, "the detach request completes");
         Assert.Empty(_node.View.Current.Networks);
     }
 
     [Fact]
     public async Task A_network_whose_actor_could_not_start_is_attached_later()
     {
-        var asked = new TaskCompletionSource();
+        var replayStarted = new TaskCompletionSource();
         Journal.BeforeReplay = _ =>
         {
-            asked.TrySetResult();
+            replayStarted.TrySetResult();
             return Task.FromException(new IOException("I/O error"));
         };
-        Tell((One, Entry("one", "10.1.0.0/24")));
-        await asked.Task.WaitAsync(Patience);
+        SendCatalogue((One, Entry("one", "10.1.0.0/24")));
+        await replayStarted.Task.WaitAsync(WaitTimeout);
         Journal.BeforeReplay = static _ => Task.CompletedTask;
-        await AfterSomePasses(() => _node.View.Current.Networks.ContainsKey(One), "the network is attached");
+        await ReconcileUntil(() => _node.View.Current.Networks.ContainsKey(One), "the network is attached");
     }
 
     /// <summary>Every block claim in the cluster sends a catalogue update to every host.</summary>
@@ -146,22 +146,25 @@ public sealed class NetworksActorTests : TestKit
     public async Task Catalogue_update_is_delivered_only_to_changed_networks()
     {
         var (one, two) = (Entry("one", "10.1.0.0/24"), Entry("two", "10.2.0.0/24"));
-        Tell((One, one), (Two, two));
+        SendCatalogue((One, one), (Two, two));
         await Eventually.True(() => _node.View.Current.Networks.Count == 2, "both networks are attached");
-        Tell((One, one), (Two, two));
-        await Processed();
+        SendCatalogue((One, one), (Two, two));
+        await WaitUntilProcessed();
         _compared.Clear();
 
-        Tell((One, one with { Blocks = one.Blocks.Add(P("10.1.0.0/28"), new(HostB, 1)), LastEpoch = 1 }), (Two, two));
+        SendCatalogue(
+            (One, one with { Blocks = one.Blocks.Add(P("10.1.0.0/28"), new(HostB, 1)), LastEpoch = 1 }),
+            (Two, two)
+        );
 
-        await Processed();
+        await WaitUntilProcessed();
         Assert.Equal(["one"], _compared);
     }
 
     private static CatalogueEntry Entry(string name, string subnet) =>
         new(Spec(subnet, "parent=eth0.10", name: name), Noon, PrefixMap<BlockOwner>.Empty);
 
-    private void Tell(params (NetworkId Id, CatalogueEntry Entry)[] networks) =>
+    private void SendCatalogue(params (NetworkId Id, CatalogueEntry Entry)[] networks) =>
         _networks.Tell(
             new CatalogueUpdate(
                 Catalogue.Empty with
@@ -172,31 +175,31 @@ public sealed class NetworksActorTests : TestKit
             )
         );
 
-    private async Task Attached()
+    private async Task AttachNetwork()
     {
-        Tell((One, Entry("one", "10.1.0.0/24")));
+        SendCatalogue((One, Entry("one", "10.1.0.0/24")));
         await Eventually.True(
             () => _kernel.ToString().Contains("eth0.10", StringComparison.Ordinal),
             "the network is attached"
         );
     }
 
-    private Task<DetachResult> Detach() => _networks.Ask<DetachResult>(new Detach(One), Patience);
+    private Task<DetachResult> Detach() => _networks.Ask<DetachResult>(new Detach(One), WaitTimeout);
 
     /// <summary>Waits until both network actors have processed all earlier messages.</summary>
-    private async Task Processed()
+    private async Task WaitUntilProcessed()
     {
         foreach (var network in new[] { One, Two })
-            await _networks.Ask<Done>(new Unbind(network), Patience);
+            await _networks.Ask<Done>(new Unbind(network), WaitTimeout);
     }
 
-    private Task AfterSomePasses(Func<bool> condition, string what) =>
+    private Task ReconcileUntil(Func<bool> condition, string description) =>
         Eventually.True(
             async () =>
             {
-                await _reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false), Patience);
+                await _reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false), WaitTimeout);
                 return condition();
             },
-            what
+            description
         );
 }

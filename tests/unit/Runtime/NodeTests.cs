@@ -35,7 +35,7 @@ public sealed class NodeTests : IAsyncLifetime
         Assert.Single(_node.View.Networks[network].Blocks);
         await _node.Join("web", _host.Container("c7"));
         await Eventually.True(() => _node.View.Networks[network].Blocks.Count == 2, "a second block is claimed");
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -43,9 +43,9 @@ public sealed class NodeTests : IAsyncLifetime
     {
         var web = await _node.Create("web", Subnet, L3);
         var namesake = await _node.Create(web.Value, "10.2.0.0/24", L3);
-        await _node.Granted<NetworkReply>(new RemoveNetworkCommand(web.Value));
+        await _node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand(web.Value));
         Assert.Equal([namesake], _node.View.Networks.Keys);
-        await _node.Granted<NetworkReply>(new RemoveNetworkCommand(web.Value));
+        await _node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand(web.Value));
         Assert.Empty(_node.View.Networks);
     }
 
@@ -56,22 +56,22 @@ public sealed class NodeTests : IAsyncLifetime
         var before = _host.Kernel.ToString();
         await _node.Create("web", Subnet, OnVlan);
         Assert.Equal("10.1.0.2/24", Assert.Single((await _node.Join("web", "c1")).Addresses).ToString());
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         var joined = _host.Kernel.ToString();
 
         Assert.Equal(
             EndpointStage.Left,
-            (await _node.Granted<EndpointReply>(new LeaveEndpointCommand("c1"))).Endpoint.Stage
+            (await _node.AssertSuccess<EndpointReply>(new LeaveEndpointCommand("c1"))).Endpoint.Stage
         );
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         await _node.Join("web", "c1");
         Assert.Equal(joined, _host.Kernel.ToString());
         Assert.Equal(
             EndpointStage.Removed,
-            (await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c1"))).Endpoint.Stage
+            (await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c1"))).Endpoint.Stage
         );
-        await _node.Granted<NetworkReply>(new RemoveNetworkCommand("web"));
-        await _node.Agrees();
+        await _node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand("web"));
+        await _node.WaitUntilConsistent();
         Assert.Equal(before, _host.Kernel.ToString());
     }
 
@@ -80,15 +80,15 @@ public sealed class NodeTests : IAsyncLifetime
     {
         await _node.Create("web", Subnet, L3);
         await _node.Join("web", _host.Container("c1"));
-        var answers = await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => _node.Ask(new RemoveEndpointCommand("c1"))))
+        var replies = await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => _node.Ask(new RemoveEndpointCommand("c1"))))
             .WaitAsync(TimeSpan.FromSeconds(10));
-        Assert.All(answers, a =>
+        Assert.All(replies, a =>
             Assert.True(
                 a is EndpointReply or Refused { Reasons: [{ Code: RefusalCodes.EndpointUnknown }] },
                 a.ToString()
             )
         );
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -98,53 +98,53 @@ public sealed class NodeTests : IAsyncLifetime
         await _node.Create("web", Subnet, L3);
         await _node.Join("web", c1);
         var c2 = _host.Container("c2");
-        await _node.Agrees();
-        (INodeCommand Command, string Code)[] wrong =
+        await _node.WaitUntilConsistent();
+        (INodeCommand Command, string Code)[] invalidCommands =
         [
-            (TestNode.Creation("web", "10.2.0.0/24", L3), RefusalCodes.NetworkExists),
-            (TestNode.Creation("web2", "10.1.0.128/25", L3), RefusalCodes.SubnetTaken),
-            (TestNode.Creation("web2", "10.0.0.0/16", L3), RefusalCodes.SubnetTaken),
-            (TestNode.Creation("web2", "10.2.0.0/24", ("parent", "eth9")), RefusalCodes.ParentMissing),
+            (TestNode.BuildCreate("web", "10.2.0.0/24", L3), RefusalCodes.NetworkExists),
+            (TestNode.BuildCreate("web2", "10.1.0.128/25", L3), RefusalCodes.SubnetTaken),
+            (TestNode.BuildCreate("web2", "10.0.0.0/16", L3), RefusalCodes.SubnetTaken),
+            (TestNode.BuildCreate("web2", "10.2.0.0/24", ("parent", "eth9")), RefusalCodes.ParentMissing),
             (
-                TestNode.Creation("web2", "10.2.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l2")),
+                TestNode.BuildCreate("web2", "10.2.0.0/24", ("parent", "eth0"), ("ipvlan_mode", "l2")),
                 RefusalCodes.ParentInUse
             ),
-            (TestNode.Creation("web2", "10.2.0.0/24", ("colour", "red")), RefusalCodes.OptionUnknown),
+            (TestNode.BuildCreate("web2", "10.2.0.0/24", ("colour", "red")), RefusalCodes.OptionUnknown),
             (new RemoveNetworkCommand("web"), RefusalCodes.NetworkInUse),
             (new RemoveNetworkCommand("none"), RefusalCodes.NetworkUnknown),
-            (TestNode.Joining("none", c2), RefusalCodes.NetworkUnknown),
-            (TestNode.Joining("web", "none"), RefusalCodes.SandboxInvalid),
-            (TestNode.Joining("web", c2, ip: "10.1.0.2"), RefusalCodes.AddressInUse),
-            (TestNode.Joining("web", c2, ip: "10.1.0.1"), RefusalCodes.AddressReserved),
-            (TestNode.Joining("web", c2, ip: "10.7.0.1"), RefusalCodes.AddressInvalid),
-            (TestNode.Joining("web", c2, name: "c1"), RefusalCodes.EndpointExists),
-            (TestNode.Joining("web", c1, ip: "10.1.0.9"), RefusalCodes.EndpointExists),
+            (TestNode.BuildJoin("none", c2), RefusalCodes.NetworkUnknown),
+            (TestNode.BuildJoin("web", "none"), RefusalCodes.SandboxInvalid),
+            (TestNode.BuildJoin("web", c2, ip: "10.1.0.2"), RefusalCodes.AddressInUse),
+            (TestNode.BuildJoin("web", c2, ip: "10.1.0.1"), RefusalCodes.AddressReserved),
+            (TestNode.BuildJoin("web", c2, ip: "10.7.0.1"), RefusalCodes.AddressInvalid),
+            (TestNode.BuildJoin("web", c2, name: "c1"), RefusalCodes.EndpointExists),
+            (TestNode.BuildJoin("web", c1, ip: "10.1.0.9"), RefusalCodes.EndpointExists),
             (
-                TestNode.Joining("web", c2, ip: "10.1.0.9") with
+                TestNode.BuildJoin("web", c2, ip: "10.1.0.9") with
                 {
                     Addresses = ["10.1.0.8"],
                 },
                 RefusalCodes.AddressInvalid
             ),
-            (TestNode.Joining("web", c2) with { Addresses = ["10.1.0.8", "10.1.0.8"] }, RefusalCodes.AddressInvalid),
-            (TestNode.Joining("web", c2) with { Addresses = ["10.1.0.8/24"] }, RefusalCodes.AddressInvalid),
-            (TestNode.Joining("web", c2) with { Addresses = ["10.1.0.0/25"] }, RefusalCodes.AddressInvalid),
-            (TestNode.Joining("web", c2) with { Addresses = ["10.1.0.8", "10.1.0.2"] }, RefusalCodes.AddressInUse),
-            (TestNode.Joining("web", c2) with { Addresses = ["127.0.0.1"] }, RefusalCodes.AddressInvalid),
+            (TestNode.BuildJoin("web", c2) with { Addresses = ["10.1.0.8", "10.1.0.8"] }, RefusalCodes.AddressInvalid),
+            (TestNode.BuildJoin("web", c2) with { Addresses = ["10.1.0.8/24"] }, RefusalCodes.AddressInvalid),
+            (TestNode.BuildJoin("web", c2) with { Addresses = ["10.1.0.0/25"] }, RefusalCodes.AddressInvalid),
+            (TestNode.BuildJoin("web", c2) with { Addresses = ["10.1.0.8", "10.1.0.2"] }, RefusalCodes.AddressInUse),
+            (TestNode.BuildJoin("web", c2) with { Addresses = ["127.0.0.1"] }, RefusalCodes.AddressInvalid),
             (
-                TestNode.Joining("web", c2) with
+                TestNode.BuildJoin("web", c2) with
                 {
                     Addresses = [.. Enumerable.Repeat("10.1.0.0/24", 33)],
                 },
                 RefusalCodes.AddressInvalid
             ),
-            (TestNode.Joining("web", c1) with { Addresses = ["10.1.0.2", "10.1.0.3"] }, RefusalCodes.EndpointExists),
+            (TestNode.BuildJoin("web", c1) with { Addresses = ["10.1.0.2", "10.1.0.3"] }, RefusalCodes.EndpointExists),
             (new LeaveEndpointCommand("none"), RefusalCodes.EndpointUnknown),
             (new RemoveEndpointCommand("none"), RefusalCodes.EndpointUnknown),
         ];
-        foreach (var (command, code) in wrong)
-            Assert.Equal((command, code), (command, (await _node.IsRefusedWithoutATrace(command)).Code));
-        await _node.Agrees();
+        foreach (var (command, code) in invalidCommands)
+            Assert.Equal((command, code), (command, (await _node.AssertRefusedWithoutChanges(command)).Code));
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -152,13 +152,13 @@ public sealed class NodeTests : IAsyncLifetime
     {
         await _node.Create("web", Subnet, L3);
         var (one, two) = (_host.Container("c1"), _host.Container("c2"));
-        var answers = await Task.WhenAll(
-            _node.Ask(TestNode.Joining("web", one, "same")),
-            _node.Ask(TestNode.Joining("web", two, "same"))
+        var replies = await Task.WhenAll(
+            _node.Ask(TestNode.BuildJoin("web", one, "same")),
+            _node.Ask(TestNode.BuildJoin("web", two, "same"))
         );
-        Assert.Single(answers, a => a is EndpointReply);
-        Assert.Equal(RefusalCodes.EndpointExists, Assert.Single(answers.OfType<Refused>()).Reasons[0].Code);
-        await _node.Agrees();
+        Assert.Single(replies, a => a is EndpointReply);
+        Assert.Equal(RefusalCodes.EndpointExists, Assert.Single(replies.OfType<Refused>()).Reasons[0].Code);
+        await _node.WaitUntilConsistent();
         Assert.Single(_node.View.Endpoints);
     }
 
@@ -168,7 +168,7 @@ public sealed class NodeTests : IAsyncLifetime
         await _node.Create("web", Subnet, L3);
         var c1 = _host.Container("c1");
         var first = await _node.Join("web", c1);
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         var (kernel, events, writes) = (_host.Kernel.ToString(), _node.View.Events, _host.Kernel.Attempts);
 
         Assert.Equal(first.Endpoint, (await _node.Join("web", c1)).Endpoint);
@@ -183,12 +183,12 @@ public sealed class NodeTests : IAsyncLifetime
         var containers = Enumerable.Range(0, 100).Select(n => _host.Container($"c{n}")).ToList();
         var joined = await Task.WhenAll(containers.Select(c => _node.Join("web", c)));
         Assert.Equal(100, joined.SelectMany(j => j.Addresses).Distinct().Count());
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         Assert.Equal(2, (await _node.Catalogue()).Networks.Single().Value.Blocks.Count);
 
-        await Task.WhenAll(containers.Select(c => _node.Granted<EndpointReply>(new RemoveEndpointCommand(c))));
-        await _node.Agrees();
-        await _node.Granted<NetworkReply>(new RemoveNetworkCommand("web"));
+        await Task.WhenAll(containers.Select(c => _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand(c))));
+        await _node.WaitUntilConsistent();
+        await _node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand("web"));
     }
 
     [Fact]
@@ -197,14 +197,14 @@ public sealed class NodeTests : IAsyncLifetime
         await _node.Create("web", Subnet, L3);
         await _node.Join("web", _host.Container("c1"));
         var c2 = _host.Container("c2");
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         var before = _host.Kernel.ToString();
-        Refuse<PlugSlave>(Errno.EPERM);
+        InjectKernelFault<PlugSlave>(Errno.EPERM);
 
-        Assert.Equal(RefusalCodes.KernelRefused, (await _node.IsRefused(TestNode.Joining("web", c2))).Code);
+        Assert.Equal(RefusalCodes.KernelRefused, (await _node.AssertRefused(TestNode.BuildJoin("web", c2))).Code);
 
-        RefuseNoMore();
-        await _node.Agrees();
+        ClearKernelFault();
+        await _node.WaitUntilConsistent();
         Assert.Equal(before, _host.Kernel.ToString());
         Assert.Single(_node.View.Endpoints);
         Assert.Equal("10.1.0.3/24", Assert.Single((await _node.Join("web", c2)).Addresses).ToString());
@@ -217,12 +217,12 @@ public sealed class NodeTests : IAsyncLifetime
         var c1 = _host.Container("c1");
         await _node.Join("web", c1);
         await _node.Ask(new LeaveEndpointCommand(c1));
-        Refuse<PlugSlave>(Errno.EPERM);
-        await _node.IsRefused(TestNode.Joining("web", c1));
-        RefuseNoMore();
+        InjectKernelFault<PlugSlave>(Errno.EPERM);
+        await _node.AssertRefused(TestNode.BuildJoin("web", c1));
+        ClearKernelFault();
         Assert.Equal(EndpointStage.Failed, Assert.Single(_node.View.Endpoints.Values).Stage);
         Assert.Equal("10.1.0.2/24", Assert.Single((await _node.Join("web", c1)).Addresses).ToString());
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -231,14 +231,14 @@ public sealed class NodeTests : IAsyncLifetime
         await _node.Create("web", Subnet, L3);
         var c1 = _host.Container("c1");
         _host.Kernel.AddSandboxLink("/run/netns/c1", "eth0");
-        Assert.Equal(RefusalCodes.InterfaceExists, (await _node.IsRefused(TestNode.Joining("web", c1))).Code);
-        Refuse<PlugSlave>(Errno.EOPNOTSUPP);
+        Assert.Equal(RefusalCodes.InterfaceExists, (await _node.AssertRefused(TestNode.BuildJoin("web", c1))).Code);
+        InjectKernelFault<PlugSlave>(Errno.EOPNOTSUPP);
         Assert.Equal(
             RefusalCodes.KernelLacks,
-            (await _node.IsRefused(TestNode.Joining("web", _host.Container("c2")))).Code
+            (await _node.AssertRefused(TestNode.BuildJoin("web", _host.Container("c2")))).Code
         );
-        RefuseNoMore();
-        await _node.Agrees();
+        ClearKernelFault();
+        await _node.WaitUntilConsistent();
         Assert.Empty(_node.View.Endpoints);
     }
 
@@ -250,11 +250,11 @@ public sealed class NodeTests : IAsyncLifetime
         await _node.Create("two", "10.2.0.0/24", OnVlan);
         Assert.Single(_host.Kernel.Log, l => l.Contains("type vlan", StringComparison.Ordinal));
 
-        await _node.Granted<NetworkReply>(new RemoveNetworkCommand("one"));
-        await _node.Agrees();
+        await _node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand("one"));
+        await _node.WaitUntilConsistent();
         Assert.Contains("eth0.10", _host.Kernel.ToString(), StringComparison.Ordinal);
-        await _node.Granted<NetworkReply>(new RemoveNetworkCommand("two"));
-        await _node.Agrees();
+        await _node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand("two"));
+        await _node.WaitUntilConsistent();
         Assert.Equal(before, _host.Kernel.ToString());
     }
 
@@ -262,17 +262,17 @@ public sealed class NodeTests : IAsyncLifetime
     public async Task Network_creation_is_rolled_back_when_the_kernel_refuses_it()
     {
         var before = _host.Kernel.ToString();
-        Refuse<CreateVlan>(Errno.EPERM);
+        InjectKernelFault<CreateVlan>(Errno.EPERM);
         Assert.Equal(
             RefusalCodes.KernelRefused,
-            (await _node.IsRefused(TestNode.Creation("web", Subnet, OnVlan))).Code
+            (await _node.AssertRefused(TestNode.BuildCreate("web", Subnet, OnVlan))).Code
         );
-        RefuseNoMore();
-        await _node.Agrees();
+        ClearKernelFault();
+        await _node.WaitUntilConsistent();
         Assert.Equal(before, _host.Kernel.ToString());
         Assert.Empty((await _node.Catalogue()).Networks);
         await _node.Create("web", Subnet, OnVlan);
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -282,7 +282,7 @@ public sealed class NodeTests : IAsyncLifetime
         await _node.Join("web", _host.Container("c1"));
         _host.EndContainer("c1");
         await _node.Reconcile();
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         Assert.Empty(_node.View.Endpoints);
         Assert.Equal(
             "10.1.0.2/24",
@@ -295,13 +295,13 @@ public sealed class NodeTests : IAsyncLifetime
     {
         await _node.Create("web", Subnet, OnVlan);
         await _node.Join("web", _host.Container("c1"));
-        await _node.Agrees();
-        var right = _host.Kernel.ToString();
+        await _node.WaitUntilConsistent();
+        var expected = _host.Kernel.ToString();
         _host.Kernel.RemoveLink("eth0");
         _host.Kernel.AddLink("eth0", "10.0.0.1/24", "2001:db8::1/64");
         await _node.Reconcile();
-        await _node.Agrees();
-        Assert.Equal(right, _host.Kernel.ToString());
+        await _node.WaitUntilConsistent();
+        Assert.Equal(expected, _host.Kernel.ToString());
     }
 
     [Fact]
@@ -310,7 +310,7 @@ public sealed class NodeTests : IAsyncLifetime
         await _node.Create("web", Subnet, OnVlan);
         await _node.Join("web", _host.Container("c1"));
         await _node.Create("alone", "10.3.0.0/24");
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         var (kernel, writes, incarnation) = (
             _host.Kernel.ToString(),
             _host.Kernel.Attempts,
@@ -319,7 +319,7 @@ public sealed class NodeTests : IAsyncLifetime
 
         _node = await _host.Start();
 
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         Assert.Equal((kernel, writes), (_host.Kernel.ToString(), _host.Kernel.Attempts));
         Assert.Equal(incarnation + 1, _node.View.Host.Incarnation);
     }
@@ -344,7 +344,7 @@ public sealed class NodeTests : IAsyncLifetime
             );
         await _node.Catalogue(); // let the registry's initial catalogue arrive first
         _node.Networks.Tell(new CatalogueUpdate(Catalogue.Empty with { Version = 99, Networks = networks }));
-        await Eventually.Nothing(() =>
+        await Eventually.NoProblems(() =>
             (_node.View.Networks.Count, _node.Context.ReadModels.AttachFailures.Current.Count)
                 is var (attached, waiting)
             && attached + waiting == 2 * Parents
@@ -361,20 +361,20 @@ public sealed class NodeTests : IAsyncLifetime
     {
         await _node.Create("idle", Subnet, L3);
         var used = await _node.Create("used", "10.2.0.0/24", L3);
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         var reserved = Assert.IsType<InterfaceAddress>(
             await _node.Networks.Ask<object>(new Reserve(used, IpFamily.V4, null), TimeSpan.FromSeconds(10))
         );
-        Assert.Equal(RefusalCodes.NetworkInUse, (await _node.IsRefused(new LeaveClusterCommand())).Code);
+        Assert.Equal(RefusalCodes.NetworkInUse, (await _node.AssertRefused(new LeaveClusterCommand())).Code);
         await _node.Networks.Ask<object>(new FreeReservation(used, reserved.Address), TimeSpan.FromSeconds(10));
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         Assert.Equal(2, _node.View.Networks.Count);
     }
 
     /// <summary>
     /// Fails the operation repeatedly, because a background reconciler pass could consume a single injected fault.
     /// </summary>
-    private void Refuse<T>(int errno)
+    private void InjectKernelFault<T>(int errno)
         where T : KernelOp
     {
         _refuses = true;
@@ -382,5 +382,5 @@ public sealed class NodeTests : IAsyncLifetime
             _host.Kernel.FailNext(op => _refuses && op is T, Errno.Fault(errno, "injected"));
     }
 
-    private void RefuseNoMore() => _refuses = false;
+    private void ClearKernelFault() => _refuses = false;
 }

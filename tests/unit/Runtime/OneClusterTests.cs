@@ -21,7 +21,7 @@ public sealed class OneClusterTests : IAsyncLifetime
         [
             .. Enumerable
                 .Range(0, 3)
-                .Select(n => new ClusterHost($"h{n + 1}", $"10.0.0.{n + 1}", ports[n], ports) { Silent = [] }),
+                .Select(n => new ClusterHost($"h{n + 1}", $"10.0.0.{n + 1}", ports[n], ports) { BlackholedPorts = [] }),
         ];
     }
 
@@ -29,7 +29,7 @@ public sealed class OneClusterTests : IAsyncLifetime
     {
         foreach (var host in _hosts)
             await host.Start();
-        await AreOne(_hosts);
+        await WaitForCluster(_hosts);
         await Eventually.True(
             () => _hosts.All(h => h.View.Host.Cluster?.Members.Length == 3),
             "every host has journaled all three members"
@@ -55,12 +55,12 @@ public sealed class OneClusterTests : IAsyncLifetime
             await _hosts[0].Kill();
             await Task.Delay(TimeSpan.FromMilliseconds(700)); // let the peers try to reconnect
             await _hosts[0].Start();
-            await AreOne(_hosts);
+            await WaitForCluster(_hosts);
         }
 
         Assert.Empty(_alone);
         Assert.IsType<NetworkReply>(
-            await _hosts[2].Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+            await _hosts[2].Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
     }
 
@@ -70,7 +70,7 @@ public sealed class OneClusterTests : IAsyncLifetime
         var cluster = _hosts[0].View.Host.Cluster!.Id;
         await Task.WhenAll(_hosts.Select(h => h.Kill()));
         await Task.WhenAll(_hosts.Select(h => h.Start()));
-        await AreOne(_hosts);
+        await WaitForCluster(_hosts);
         Assert.All(_hosts, h => Assert.Equal((cluster, 1), (h.View.Host.Cluster!.Id, h.View.Host.Cluster.Term)));
         Assert.NotEqual(default, cluster);
     }
@@ -84,9 +84,9 @@ public sealed class OneClusterTests : IAsyncLifetime
     {
         await Task.WhenAll(_hosts[1].Kill(), _hosts[2].Kill());
         await _hosts[1].Start();
-        await AreOne(_hosts[0], _hosts[1]);
+        await WaitForCluster(_hosts[0], _hosts[1]);
         await _hosts[2].Start();
-        await AreOne(_hosts);
+        await WaitForCluster(_hosts);
         Assert.DoesNotContain(_alone, a => !a.EndsWith($":{_hosts[0].Port}", StringComparison.Ordinal));
     }
 
@@ -100,10 +100,10 @@ public sealed class OneClusterTests : IAsyncLifetime
         var others = _hosts[1..];
         await Task.WhenAll(others.Select(h => h.Kill()));
         foreach (var host in others)
-            host.Silent = [_hosts[0].Port];
+            host.BlackholedPorts = [_hosts[0].Port];
         await Task.WhenAll(others.Select(h => h.Start()));
         var withoutTheFirst = 0;
-        await Eventually.Nothing(
+        await Eventually.NoProblems(
             () =>
             {
                 var members = others[0].ReadModels.Cluster.Current.Members;
@@ -115,7 +115,7 @@ public sealed class OneClusterTests : IAsyncLifetime
             },
             seconds: 30
         );
-        await AreOne(_hosts);
+        await WaitForCluster(_hosts);
         Assert.Equal(0, withoutTheFirst);
 
         bool IsFirst(string address) => address.EndsWith($":{_hosts[0].Port}", StringComparison.Ordinal);
@@ -136,7 +136,7 @@ public sealed class OneClusterTests : IAsyncLifetime
             waited.Elapsed < ClusterSearch.ResponseTimeout * 2;
             await Task.Delay(50)
         )
-            SeeWhoIsAlone();
+            RecordIsolatedHosts();
         Assert.Empty(_alone);
 
         var refused = Assert.IsType<Refused>(await _hosts[0].Ask(new ForgetHostCommand("h2")));
@@ -149,10 +149,10 @@ public sealed class OneClusterTests : IAsyncLifetime
 
     private static string Problems(ClusterHost host) => string.Join('\n', NodeProblems.List(host.ReadModels));
 
-    private Task AreOne(params ClusterHost[] hosts) =>
-        Eventually.Nothing(
+    private Task WaitForCluster(params ClusterHost[] hosts) =>
+        Eventually.NoProblems(
             () =>
-                SeeWhoIsAlone()
+                RecordIsolatedHosts()
                 ?? hosts
                     .Where(h =>
                         h.ReadModels.Cluster.Current is var c
@@ -171,7 +171,7 @@ public sealed class OneClusterTests : IAsyncLifetime
 
     /// <summary>Records the hosts that are the only member of their cluster.</summary>
     /// <returns>Always null, so that it can be chained into a polling expression.</returns>
-    private IEnumerable<string>? SeeWhoIsAlone()
+    private IEnumerable<string>? RecordIsolatedHosts()
     {
         _alone.UnionWith(
             _hosts

@@ -31,7 +31,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         await Eventually.True(() => _two.ReadModels.Catalogue.Current.Hosts.Count == 2, "both hosts are registered");
         _network = Assert
             .IsType<NetworkReply>(
-                await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+                await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
             )
             .Network;
         await Eventually.True(
@@ -68,10 +68,10 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
             _one.View.Networks[_network].Blocks[Prefix.Parse("10.1.0.0/26")].Lent.Keys
         );
 
-        var used = Assert.IsType<Refused>(await _two.Ask(TestNode.Joining("web", "c3", ip: "10.1.0.2")));
+        var used = Assert.IsType<Refused>(await _two.Ask(TestNode.BuildJoin("web", "c3", ip: "10.1.0.2")));
         Assert.Equal(RefusalCodes.SandboxInvalid, Assert.Single(used.Reasons).Code);
         _two.Kernel.AddSandbox("/run/netns/c3");
-        used = Assert.IsType<Refused>(await _two.Ask(TestNode.Joining("web", "c3", ip: "10.1.0.2")));
+        used = Assert.IsType<Refused>(await _two.Ask(TestNode.BuildJoin("web", "c3", ip: "10.1.0.2")));
         Assert.Equal(RefusalCodes.AddressInUse, Assert.Single(used.Reasons).Code);
         Assert.Contains("h1", used.Reasons[0].Text, StringComparison.Ordinal);
 
@@ -90,7 +90,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         var small = Assert
             .IsType<NetworkReply>(
                 await _one.Ask(
-                    TestNode.Creation(
+                    TestNode.BuildCreate(
                         "small",
                         "10.9.0.0/28",
                         ("parent", "eth0"),
@@ -139,16 +139,12 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
             "the first host knows the address of the second"
         );
         var lan = Assert
-            .IsType<NetworkReply>(await _one.Ask(TestNode.Creation("lan", "10.0.0.0/24", ("parent", "eth0.7"))))
+            .IsType<NetworkReply>(await _one.Ask(TestNode.BuildCreate("lan", "10.0.0.0/24", ("parent", "eth0.7"))))
             .Network;
         await _one.Join("lan", "c3");
         Assert.Equal(["10.0.0.3/24"], _one.View.GetEndpoints(lan).Single().Addresses.Select(a => a.ToString()));
         var refused = Assert.IsType<Refused>(await _one.TryJoin("lan", "c4", "10.0.0.2"));
-        Assert.Contains(
-            "10.0.0.2 belongs to host h2",
-            Assert.Single(refused.Reasons).Text,
-            StringComparison.Ordinal
-        );
+        Assert.Contains("10.0.0.2 belongs to host h2", Assert.Single(refused.Reasons).Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -188,7 +184,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         );
         Assert.StartsWith("fenced", _two.View.Endpoints.Values.Single().Reason, StringComparison.Ordinal);
         Assert.DoesNotContain("ipvlan", _two.Kernel.ToString(), StringComparison.Ordinal);
-        var fenced = Assert.IsType<Refused>(await _two.Ask(TestNode.Joining("web", "c2")));
+        var fenced = Assert.IsType<Refused>(await _two.Ask(TestNode.BuildJoin("web", "c2")));
         Assert.Equal(RefusalCodes.Fenced, Assert.Single(fenced.Reasons).Code);
 
         Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("c2")));
@@ -203,8 +199,8 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         var stopped = _two.Stop();
         while (IsUp())
             await Task.Delay(1);
-        var answer = await _one.Ask(new ForgetHostCommand("h2"));
-        Assert.True(answer is HostReply, (answer as Refused)?.Reasons[0].ToString());
+        var reply = await _one.Ask(new ForgetHostCommand("h2"));
+        Assert.True(reply is HostReply, (reply as Refused)?.Reasons[0].ToString());
         await stopped;
 
         bool IsUp() => _one.ReadModels.Cluster.Current.Members.Any(m => m is { IsSelf: false, Status: "Up" });
@@ -245,10 +241,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
                 && all.All(m => m is { Reachable: true, Status: "Up" }),
             "the member at the new address replaces the old one"
         );
-        await Eventually.True(
-            () => _two.ReadModels.Fence is null,
-            "h2 registers again and is no longer fenced"
-        );
+        await Eventually.True(() => _two.ReadModels.Fence is null, "h2 registers again and is no longer fenced");
         await _two.Join("web", "c3");
     }
 
@@ -272,7 +265,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
             "h2 is unregistered and its blocks are released"
         );
         await Eventually.True(() => _one.ReadModels.Cluster.Current.Members.Length == 1, "h2 is no longer a member");
-        Assert.IsType<Refused>(await _two.Ask(TestNode.Joining("web", "c2")));
+        Assert.IsType<Refused>(await _two.Ask(TestNode.BuildJoin("web", "c2")));
 
         await _two.Stop();
         await _two.Start();

@@ -43,11 +43,11 @@ public sealed class ParentTests : IAsyncLifetime
             () => _two.ReadModels.AttachFailures.Current.ContainsKey(network),
             "h2 reports the attach failure"
         );
-        var why = _two.ReadModels.AttachFailures.Current[network];
-        Assert.Equal(RefusalCodes.ParentMissing, why.Code);
-        Assert.Contains("ens5", why.Text, StringComparison.Ordinal);
+        var reason = _two.ReadModels.AttachFailures.Current[network];
+        Assert.Equal(RefusalCodes.ParentMissing, reason.Code);
+        Assert.Contains("ens5", reason.Text, StringComparison.Ordinal);
         _two.Kernel.AddSandbox("/run/netns/c0");
-        var refused = Assert.IsType<Refused>(await _two.Ask(TestNode.Joining("web", "c0")));
+        var refused = Assert.IsType<Refused>(await _two.Ask(TestNode.BuildJoin("web", "c0")));
         Assert.Equal(RefusalCodes.NetworkDegraded, Assert.Single(refused.Reasons).Code);
         var here = await _one.Join("web", "c1");
 
@@ -58,8 +58,8 @@ public sealed class ParentTests : IAsyncLifetime
             "h2 has attached the network"
         );
         var there = await _two.Join("web", "c2");
-        await Shows(_two, $"{here} via 10.0.0.1 dev ens5");
-        await Shows(_one, $"{there} via 10.0.0.3 dev eth0");
+        await WaitUntilKernelHas(_two, $"{here} via 10.0.0.1 dev ens5");
+        await WaitUntilKernelHas(_one, $"{there} via 10.0.0.3 dev eth0");
     }
 
     [Fact]
@@ -68,29 +68,29 @@ public sealed class ParentTests : IAsyncLifetime
         var network = await Create(("parent", "eth0"));
         await Eventually.True(() => _two.View.Networks.ContainsKey(network), "h2 has attached the network");
         var there = await _two.Join("web", "c2");
-        await Shows(_one, $"{there} via 10.0.0.2 dev eth0");
+        await WaitUntilKernelHas(_one, $"{there} via 10.0.0.2 dev eth0");
 
         _two.Kernel.SetLink("eth0", up: false);
-        await ShowsNot(_one, "via 10.0.0.2");
+        await WaitUntilKernelLacks(_one, "via 10.0.0.2");
         Assert.Contains("eth0 is down", Problem(_two, network), StringComparison.Ordinal);
         _two.Kernel.SetLink("eth0", up: true);
-        await Shows(_one, $"{there} via 10.0.0.2 dev eth0");
-        await NoProblem(network);
+        await WaitUntilKernelHas(_one, $"{there} via 10.0.0.2 dev eth0");
+        await WaitUntilHealthy(network);
 
         _two.Kernel.RenameLink("eth0", "lan0");
-        await ShowsNot(_one, "via 10.0.0.2");
+        await WaitUntilKernelLacks(_one, "via 10.0.0.2");
         Assert.Contains("eth0 is missing", Problem(_two, network), StringComparison.Ordinal);
         _two.Kernel.RenameLink("lan0", "eth0");
-        await Shows(_one, $"{there} via 10.0.0.2 dev eth0");
-        await NoProblem(network);
+        await WaitUntilKernelHas(_one, $"{there} via 10.0.0.2 dev eth0");
+        await WaitUntilHealthy(network);
 
         _two.Kernel.RemoveLink("eth0");
-        await ShowsNot(_one, "via 10.0.0.2");
+        await WaitUntilKernelLacks(_one, "via 10.0.0.2");
         Assert.Single(_two.View.Endpoints); // the endpoint is kept until the parent returns
         _two.Kernel.AddLink("eth0", "10.0.0.2/24");
-        await Shows(_one, $"{there} via 10.0.0.2 dev eth0");
-        await Shows(_two, "type ipvlan");
-        await NoProblem(network);
+        await WaitUntilKernelHas(_one, $"{there} via 10.0.0.2 dev eth0");
+        await WaitUntilKernelHas(_two, "type ipvlan");
+        await WaitUntilHealthy(network);
     }
 
     [Fact]
@@ -99,34 +99,34 @@ public sealed class ParentTests : IAsyncLifetime
         await Create(("parent", "eth0"));
         await Eventually.True(() => !_two.View.Networks.IsEmpty, "h2 has attached the network");
         var there = await _two.Join("web", "c2");
-        await Shows(_one, $"{there} via 10.0.0.2 dev eth0");
+        await WaitUntilKernelHas(_one, $"{there} via 10.0.0.2 dev eth0");
         _two.Kernel.AddAddress("eth0", "10.0.0.9/24");
         _two.Kernel.RemoveAddress("eth0", "10.0.0.2/24");
-        await Shows(_one, $"{there} via 10.0.0.9 dev eth0");
+        await WaitUntilKernelHas(_one, $"{there} via 10.0.0.9 dev eth0");
     }
 
     private async Task<NetworkId> Create(params (string Key, string Value)[] parents) =>
         Assert
             .IsType<NetworkReply>(
-                await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", [("ipvlan_mode", "l3"), .. parents]))
+                await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", [("ipvlan_mode", "l3"), .. parents]))
             )
             .Network;
 
     private static string Problem(ClusterHost host, NetworkId network) =>
         Assert.Single(host.ReadModels.Kernel.Current.Problems, p => p.Networks.Contains(network)).Text;
 
-    private Task NoProblem(NetworkId network) =>
+    private Task WaitUntilHealthy(NetworkId network) =>
         Eventually.True(
             () => !_two.ReadModels.Kernel.Current.Problems.Any(p => p.Networks.Contains(network)),
             "the network's problems clear"
         );
 
-    private static Task Shows(ClusterHost host, string text) =>
+    private static Task WaitUntilKernelHas(ClusterHost host, string text) =>
         Eventually.True(
             () => host.Kernel.ToString().Contains(text, StringComparison.Ordinal),
             $"'{text}' in\n{host.Kernel}"
         );
 
-    private static Task ShowsNot(ClusterHost host, string text) =>
+    private static Task WaitUntilKernelLacks(ClusterHost host, string text) =>
         Eventually.True(() => !host.Kernel.ToString().Contains(text, StringComparison.Ordinal), $"'{text}' is gone");
 }

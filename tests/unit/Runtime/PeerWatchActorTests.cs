@@ -45,45 +45,45 @@ public sealed class PeerWatchActorTests : TestKit
     public async Task Hop_is_dead_only_while_neither_its_daemon_nor_its_kernel_responds()
     {
         Start(_echo.Open);
-        await Becomes(
-            _ => _echo.Asked.Contains((Hop.Address, _kernel.Observe([]).Link(Hop.Link)!.Index)),
+        await WaitForPeers(
+            _ => _echo.Probes.Contains((Hop.Address, _kernel.Observe([]).Link(Hop.Link)!.Index)),
             "the hop is probed"
         );
         Assert.Empty(_node.ReadModels.Peers.Current.Dead);
 
-        _echo.Answers = false;
+        _echo.IsResponding = false;
         _kernel.SetNeighbour(Hop, NeighbourState.Failed);
-        await Becomes(b => b.Dead.SetEquals([Hop]), "the hop is marked dead");
+        await WaitForPeers(b => b.Dead.SetEquals([Hop]), "the hop is marked dead");
 
         _kernel.SetNeighbour(Hop, NeighbourState.Reachable);
-        await Becomes(b => b.Dead.IsEmpty, "a reachable neighbour entry revives the hop");
+        await WaitForPeers(b => b.Dead.IsEmpty, "a reachable neighbour entry revives the hop");
 
         _kernel.SetNeighbour(Hop, NeighbourState.Failed);
-        await Becomes(b => b.Dead.SetEquals([Hop]), "the hop is marked dead again");
-        _echo.Answers = true;
-        await Becomes(b => b.Dead.IsEmpty, "a probe reply revives the hop");
+        await WaitForPeers(b => b.Dead.SetEquals([Hop]), "the hop is marked dead again");
+        _echo.IsResponding = true;
+        await WaitForPeers(b => b.Dead.IsEmpty, "a probe reply revives the hop");
     }
 
     [Fact]
     public async Task Unresponsive_daemon_alone_does_not_mark_a_hop_dead()
     {
-        _echo.Answers = false;
+        _echo.IsResponding = false;
         Start(_echo.Open);
-        await Becomes(_ => _echo.Asked.Count > 30, "the hop is probed repeatedly");
+        await WaitForPeers(_ => _echo.Probes.Count > 30, "the hop is probed repeatedly");
         Assert.Empty(_node.ReadModels.Peers.Current.Dead);
     }
 
     [Fact]
     public async Task Unsolicited_replies_are_ignored()
     {
-        _echo.Answers = false;
+        _echo.IsResponding = false;
         _kernel.SetNeighbour(Hop, NeighbourState.Failed);
         Start(_echo.Open);
-        await Becomes(b => !b.Dead.IsEmpty, "the hop is marked dead");
+        await WaitForPeers(b => !b.Dead.IsEmpty, "the hop is marked dead");
         for (var number = 0UL; number < 1000; number++)
-            _echo.Answer(number);
-        var asked = _echo.Asked.Count;
-        await Becomes(_ => _echo.Asked.Count > asked + 3, "more probes are sent");
+            _echo.SendReply(number);
+        var probeCount = _echo.Probes.Count;
+        await WaitForPeers(_ => _echo.Probes.Count > probeCount + 3, "more probes are sent");
         Assert.NotEmpty(_node.ReadModels.Peers.Current.Dead);
     }
 
@@ -92,23 +92,23 @@ public sealed class PeerWatchActorTests : TestKit
     {
         var failing = true;
         _kernelGate.BeforeObserve = () => _ = failing ? throw new IOException("lost") : 0;
-        _echo.Answers = false;
+        _echo.IsResponding = false;
         _kernel.SetNeighbour(Hop, NeighbourState.Failed);
         Start(_echo.Open);
-        await Becomes(_ => _echo.Asked.Count > 10, "the hop is probed repeatedly");
+        await WaitForPeers(_ => _echo.Probes.Count > 10, "the hop is probed repeatedly");
         Assert.Empty(_node.ReadModels.Peers.Current.Dead);
         failing = false;
-        await Becomes(b => !b.Dead.IsEmpty, "the hop is marked dead");
+        await WaitForPeers(b => !b.Dead.IsEmpty, "the hop is marked dead");
     }
 
     [Fact]
     public async Task Port_in_use_is_reported_and_retried()
     {
         var taken = true;
-        Start(answered => taken ? throw new IOException("UDP port 4054 cannot be used") : _echo.Open(answered));
-        await Becomes(b => b.Problem.Contains("4054", StringComparison.Ordinal), "the port conflict is reported");
+        Start(onReply => taken ? throw new IOException("UDP port 4054 cannot be used") : _echo.Open(onReply));
+        await WaitForPeers(b => b.Problem.Contains("4054", StringComparison.Ordinal), "the port conflict is reported");
         taken = false;
-        await Becomes(b => b.Problem.Length == 0 && !_echo.Asked.IsEmpty, "the port opens and probing starts");
+        await WaitForPeers(b => b.Problem.Length == 0 && !_echo.Probes.IsEmpty, "the port opens and probing starts");
     }
 
     [Fact]
@@ -126,52 +126,55 @@ public sealed class PeerWatchActorTests : TestKit
         )
         {
             _node.ReadModels.Cluster.Current = new([new(Peer, "10.0.0.2:4053", "Up", reachable, false, false)], null);
-            await Becomes(b => b.GetState(Peer) == state, state.ToString());
+            await WaitForPeers(b => b.GetState(Peer) == state, state.ToString());
         }
 
         _node.ReadModels.Cluster.Current = ClusterReadModel.Empty;
-        await Becomes(b => b.GetState(Peer) == PeerState.Stale, "the peer is stale");
+        await WaitForPeers(b => b.GetState(Peer) == PeerState.Stale, "the peer is stale");
         Assert.Empty(_node.ReadModels.Peers.Current.Dead);
     }
 
     private void Start(Func<Action<ulong>, IEcho>? open)
     {
-        var lanes = new NetlinkWorkerPool(Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)_kernelGate.Open)), []);
+        var workers = new NetlinkWorkerPool(
+            Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)_kernelGate.Open)),
+            []
+        );
         _node.ReadModels.Hops.Current = [Hop];
         Sys.ActorOf(
-            Props.Create<PeerWatchActor>(_node, lanes, new ProbeSettings(TimeSpan.FromMilliseconds(10), 3, open))
+            Props.Create<PeerWatchActor>(_node, workers, new ProbeSettings(TimeSpan.FromMilliseconds(10), 3, open))
         );
     }
 
-    private Task Becomes(Func<PeerReadModel, bool> condition, string what) =>
-        Eventually.True(() => condition(_node.ReadModels.Peers.Current), what);
+    private Task WaitForPeers(Func<PeerReadModel, bool> condition, string description) =>
+        Eventually.True(() => condition(_node.ReadModels.Peers.Current), description);
 
     private sealed class FakeEcho : IEcho
     {
-        private volatile bool _answers = true;
-        private Action<ulong> _answered = _ => { };
+        private volatile bool _isResponding = true;
+        private Action<ulong> _onReply = _ => { };
 
-        public ConcurrentQueue<(Ip Address, int Link)> Asked { get; } = [];
+        public ConcurrentQueue<(Ip Address, int Link)> Probes { get; } = [];
 
-        public bool Answers
+        public bool IsResponding
         {
-            get => _answers;
-            set => _answers = value;
+            get => _isResponding;
+            set => _isResponding = value;
         }
 
-        public IEcho Open(Action<ulong> answered)
+        public IEcho Open(Action<ulong> onReply)
         {
-            _answered = answered;
+            _onReply = onReply;
             return this;
         }
 
-        public void Answer(ulong number) => _answered(number);
+        public void SendReply(ulong number) => _onReply(number);
 
         public void SendProbe(Ip address, int link, ulong nonce)
         {
-            Asked.Enqueue((address, link));
-            if (Answers)
-                _answered(nonce);
+            Probes.Enqueue((address, link));
+            if (IsResponding)
+                _onReply(nonce);
         }
 
         public void Dispose() { }

@@ -29,7 +29,7 @@ public sealed class PromotionTests : IAsyncLifetime
         await Task.WhenAll(All.Select(h => h.Start()));
         await Eventually.True(() => All.All(h => h.View.Host.Cluster?.Members.Length == 3), "all are registered");
         Assert.IsType<NetworkReply>(
-            await _one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+            await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
         await Eventually.True(() => All.All(h => h.View.Networks.Count == 1), "the network is attached");
     }
@@ -44,19 +44,19 @@ public sealed class PromotionTests : IAsyncLifetime
         await Eventually.True(() => _two.View.Host.Promotion is not null, "the move has begun");
         blocks.Add(await _two.Join("web", "c2"));
         Assert.Empty((await move).WaitingFor);
-        await AreHealthy(_two, All);
+        await WaitUntilHealthy(_two, All);
         Assert.IsType<NetworkReply>(
-            await _one.Ask(TestNode.Creation("db", "10.2.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+            await _one.Ask(TestNode.BuildCreate("db", "10.2.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
 
         await Task.WhenAll(All.Select(h => h.Kill()));
         await Task.WhenAll(All.Select(h => h.Start()));
-        await AreHealthy(_two, All);
+        await WaitUntilHealthy(_two, All);
 
         var term = _two.View.Host.Cluster!.Term;
         Assert.Empty((await Promote(_one)).WaitingFor);
-        await AreHealthy(_one, All);
-        await KnowTermAfter(term);
+        await WaitUntilHealthy(_one, All);
+        await WaitForTermAfter(term);
         blocks.AddRange([await _three.Join("web", "c3"), await _three.Join("db", "c4")]);
         Assert.Distinct(blocks);
     }
@@ -71,7 +71,7 @@ public sealed class PromotionTests : IAsyncLifetime
         blocks.Add(await _two.Join("web", "c2"));
 
         await _one.Start();
-        await AreHealthy(_two, All);
+        await WaitUntilHealthy(_two, All);
         blocks.Add(await _one.Join("web", "c1"));
         Assert.Distinct(blocks);
     }
@@ -82,7 +82,7 @@ public sealed class PromotionTests : IAsyncLifetime
         await Task.WhenAll(_one.Kill(), _three.Kill());
         Assert.Equal("h1 h3", string.Join(' ', (await Promote(_two)).WaitingFor));
         await Task.WhenAll(_one.Start(), _three.Start());
-        await AreHealthy(_two, All);
+        await WaitUntilHealthy(_two, All);
     }
 
     [Fact]
@@ -92,14 +92,14 @@ public sealed class PromotionTests : IAsyncLifetime
         await _one.Stop();
         _one.LoseJournal();
         await _one.Start();
-        await AreHealthy(_two, All);
+        await WaitUntilHealthy(_two, All);
     }
 
     [Fact]
     public async Task Promoted_host_can_be_promoted_again_after_losing_its_data()
     {
         await Promote(_two);
-        await AreHealthy(_two, All);
+        await WaitUntilHealthy(_two, All);
         await _two.Stop();
         _two.LoseJournal();
         await _two.Start();
@@ -115,7 +115,7 @@ public sealed class PromotionTests : IAsyncLifetime
     {
         var backup = _two.Backup();
         await Promote(_two);
-        await KnowRegistry("h2@m2");
+        await WaitForRegistryMachine("h2@m2");
         var (term, block) = (_three.View.Host.Cluster!.Term, await _one.Join("web", "c1"));
         await _two.Kill();
         if (isRestored)
@@ -123,8 +123,8 @@ public sealed class PromotionTests : IAsyncLifetime
         else
             _two.LoseJournal();
         await _two.Start();
-        await AreHealthy(_two, All);
-        await KnowTermAfter(term);
+        await WaitUntilHealthy(_two, All);
+        await WaitForTermAfter(term);
         Assert.NotEqual(block, await _three.Join("web", "c3"));
     }
 
@@ -136,13 +136,13 @@ public sealed class PromotionTests : IAsyncLifetime
         await _one.Stop();
         _one.LoseJournal();
         await _one.Start();
-        await KnowTermAfter(term);
+        await WaitForTermAfter(term);
 
         await Task.WhenAll(All.Select(h => h.Kill()));
         _one.Restore(backup);
         await Task.WhenAll(All.Select(h => h.Start()));
-        await AreHealthy(_one, All);
-        await KnowTermAfter(term + 1);
+        await WaitUntilHealthy(_one, All);
+        await WaitForTermAfter(term + 1);
         Assert.Distinct([block, await _one.Join("web", "c1"), await _three.Join("web", "c3")]);
     }
 
@@ -151,7 +151,7 @@ public sealed class PromotionTests : IAsyncLifetime
     {
         var backup = _one.Backup();
         await Promote(_two);
-        await KnowRegistry("h2@m2");
+        await WaitForRegistryMachine("h2@m2");
         await _two.Stop();
         await _one.Stop();
         _one.Restore(backup);
@@ -163,12 +163,12 @@ public sealed class PromotionTests : IAsyncLifetime
     public async Task Wiped_host_stays_demoted_while_its_successor_is_recovering()
     {
         await Promote(_two);
-        await KnowRegistry("h2@m2");
+        await WaitForRegistryMachine("h2@m2");
         await _two.Stop();
         _two.LoseJournal();
         Assert.Equal("h2", Assert.Single((await Promote(_three)).WaitingFor));
         await _two.Start();
-        await AreHealthy(_three, All);
+        await WaitUntilHealthy(_three, All);
         Assert.Null(_two.View.Host.Promotion);
     }
 
@@ -179,7 +179,7 @@ public sealed class PromotionTests : IAsyncLifetime
         var replies = await Task.WhenAll(rivals.Select(Request));
         var winner = rivals.MinBy(h => h.View.Host.Id)!;
         Assert.IsType<PromotedReply>(replies[Array.IndexOf(rivals, winner)]);
-        await AreHealthy(winner, All);
+        await WaitUntilHealthy(winner, All);
         Assert.Single(_one.ReadModels.Cluster.Current.Members, m => m.CanRunRegistry);
     }
 
@@ -202,8 +202,8 @@ public sealed class PromotionTests : IAsyncLifetime
         return (PromotedReply)reply;
     }
 
-    internal static Task AreHealthy(ClusterHost registry, ClusterHost[] hosts) =>
-        Eventually.Nothing(
+    internal static Task WaitUntilHealthy(ClusterHost registry, ClusterHost[] hosts) =>
+        Eventually.NoProblems(
             () =>
                 from host in hosts
                 let cluster = host.ReadModels.Cluster.Current
@@ -217,14 +217,14 @@ public sealed class PromotionTests : IAsyncLifetime
         );
 
     /// <summary>A host journals a new term only after the registry has accepted its registration.</summary>
-    private Task KnowTermAfter(long term) =>
+    private Task WaitForTermAfter(long term) =>
         Eventually.True(
             () => All.All(h => h.View.Host.Cluster?.Term > term),
             "all have journaled a later term",
             seconds: 45
         );
 
-    private Task KnowRegistry(string machine) =>
+    private Task WaitForRegistryMachine(string machine) =>
         Eventually.True(() => All.All(h => h.View.Host.Cluster?.RegistryMachine == machine), $"all remember {machine}");
 
     private static Task<object> Request(ClusterHost host) =>

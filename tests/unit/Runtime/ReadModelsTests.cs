@@ -9,39 +9,39 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 
 public class ReadModelsTests
 {
-    private static readonly TimeSpan Long = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan LongTimeout = TimeSpan.FromSeconds(20);
     private readonly ReadModels _models = new(new HostViewStore(HostView.Empty));
 
     [Fact]
     public async Task WaitUntil_completes_when_a_change_satisfies_the_condition()
     {
-        var seen = _models.WaitUntil(() => _models.Catalogue.Current.Version == 2, Long);
+        var seen = _models.WaitUntil(() => _models.Catalogue.Current.Version == 2, LongTimeout);
         _models.Catalogue.Current = Catalogue.Empty with { Version = 1 };
         _models.View.Update(view => view with { Events = view.Events + 1 });
         Assert.False(seen.IsCompleted);
         _models.Catalogue.Current = Catalogue.Empty with { Version = 2 };
-        Assert.True(await seen.WaitAsync(Long / 2));
+        Assert.True(await seen.WaitAsync(LongTimeout / 2));
     }
 
     [Fact]
     public async Task No_change_is_missed_while_the_condition_is_checked()
     {
-        var looks = 0;
+        var checkCount = 0;
         Assert.True(
             await _models
                 .WaitUntil(
                     () =>
                     {
                         var isMet = _models.Catalogue.Current.Version == 1;
-                        if (looks++ == 0)
+                        if (checkCount++ == 0)
                             _models.Catalogue.Current = Catalogue.Empty with { Version = 1 };
                         return isMet;
                     },
-                    Long
+                    LongTimeout
                 )
-                .WaitAsync(Long / 2)
+                .WaitAsync(LongTimeout / 2)
         );
-        Assert.Equal(2, looks);
+        Assert.Equal(2, checkCount);
     }
 
     [Theory]
@@ -56,5 +56,5 @@ public class ReadModelsTests
 
     [Fact]
     public async Task WaitUntil_returns_false_on_timeout() =>
-        Assert.False(await _models.WaitUntil(static () => false, TimeSpan.FromMilliseconds(20)).WaitAsync(Long));
+        Assert.False(await _models.WaitUntil(static () => false, TimeSpan.FromMilliseconds(20)).WaitAsync(LongTimeout));
 }

@@ -14,93 +14,96 @@ public sealed partial class ReconcilerTests
     [Fact]
     public async Task Notifications_for_own_route_changes_are_coalesced_into_one_scan()
     {
-        _reconciler.Tell(All());
-        await Processed();
+        _reconciler.Tell(FullTable());
+        await WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(20)); // the first route set triggers a pass
-        await Pass();
-        var looks = _kernel.Observations;
+        await RunPass();
+        var scanCount = _kernel.Observations;
         for (var n = 0; n < 3; n++)
         {
-            _reconciler.Tell(n % 2 == 0 ? Routes([Peer]) : Routes([], Peer));
+            _reconciler.Tell(n % 2 == 0 ? RouteDelta([Peer]) : RouteDelta([], Peer));
             _reconciler.Tell(new KernelChanged(KernelChanges.Routes));
-            await Processed();
+            await WaitUntilProcessed();
             Clock.Advance(TimeSpan.FromMilliseconds(300));
-            await Processed();
+            await WaitUntilProcessed();
         }
 
-        Assert.Equal(looks, _kernel.Observations);
+        Assert.Equal(scanCount, _kernel.Observations);
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
         Clock.Advance(TimeSpan.FromMilliseconds(700));
-        Assert.Equal(0, (await ExpectMsgAsync<KernelReport>(Patience)).Writes);
+        Assert.Equal(0, (await ExpectMsgAsync<KernelReport>(WaitTimeout)).Writes);
         _reconciler.Tell(new KernelChanged(KernelChanges.Routes)); // external change: no own writes are pending
-        await Processed();
+        await WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
-        await ExpectMsgAsync<KernelReport>(Patience);
+        await ExpectMsgAsync<KernelReport>(WaitTimeout);
     }
 
     [Fact]
     public async Task Combined_notification_for_own_slave_and_route_changes_triggers_no_scan()
     {
         Attach("eth0");
-        await Pass();
+        await RunPass();
         Join();
         Assert.Null((await Plug(fresh: true)).Fault);
         _reconciler.Tell(new OwnRoute(DesiredKernel.GetUnreachableRoute(Peer.Destination)));
-        await Processed();
-        var looks = _kernel.Observations;
+        await WaitUntilProcessed();
+        var scanCount = _kernel.Observations;
         _reconciler.Tell(new KernelChanged(KernelChanges.Slaves | KernelChanges.Routes));
-        await Processed();
+        await WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(500));
-        await Processed();
-        Assert.Equal(looks, _kernel.Observations);
+        await WaitUntilProcessed();
+        Assert.Equal(scanCount, _kernel.Observations);
         _reconciler.Tell(new KernelChanged(KernelChanges.All)); // overrun: notifications were lost
-        await Processed();
+        await WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
-        await Eventually.True(() => _kernel.Observations > looks, "the kernel is scanned");
+        await Eventually.True(() => _kernel.Observations > scanCount, "the kernel is scanned");
     }
 
     [Fact]
     public async Task Continuous_route_changes_do_not_postpone_the_scan_indefinitely()
     {
-        _reconciler.Tell(All());
-        await Processed();
+        _reconciler.Tell(FullTable());
+        await WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
-        await Pass();
-        var looks = _kernel.Observations;
+        await RunPass();
+        var scanCount = _kernel.Observations;
         for (var n = 0; n < 122; n++)
         {
-            _reconciler.Tell(n % 2 == 0 ? Routes([Peer]) : Routes([], Peer));
-            await Processed();
-            Assert.True(_kernel.Observations == looks || n >= 119, $"unexpected scan after {n * 500} ms");
+            _reconciler.Tell(n % 2 == 0 ? RouteDelta([Peer]) : RouteDelta([], Peer));
+            await WaitUntilProcessed();
+            Assert.True(_kernel.Observations == scanCount || n >= 119, $"unexpected scan after {n * 500} ms");
             Clock.Advance(TimeSpan.FromMilliseconds(500));
-            await Processed();
+            await WaitUntilProcessed();
         }
 
-        await Eventually.True(() => _kernel.Observations > looks, "the kernel is scanned despite continuous changes");
+        await Eventually.True(
+            () => _kernel.Observations > scanCount,
+            "the kernel is scanned despite continuous changes"
+        );
     }
 
     [Fact]
     public async Task Notification_for_own_slave_changes_triggers_no_container_scan()
     {
         Attach("eth0");
-        await Pass();
+        await RunPass();
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
         Join();
         Assert.Null((await Plug(fresh: true)).Fault);
-        var looks = _kernel.Observations;
+        var scanCount = _kernel.Observations;
         _reconciler.Tell(new KernelChanged(KernelChanges.Slaves));
-        await Processed();
+        await WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(500));
-        await Processed();
-        Assert.Equal(looks, _kernel.Observations);
+        await WaitUntilProcessed();
+        Assert.Equal(scanCount, _kernel.Observations);
         await ExpectNoMsgAsync(TimeSpan.Zero);
 
         Clock.Advance(TimeSpan.FromMilliseconds(500));
-        await Processed();
+        await WaitUntilProcessed();
         _kernel.RemoveSandboxLink(_sandbox.Path, "eth0"); // external change: no own writes are pending
         _reconciler.Tell(new KernelChanged(KernelChanges.Slaves));
-        await Processed();
+        await WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
-        Assert.Equal(1, (await ExpectMsgAsync<KernelReport>(Patience)).Writes);
+        Assert.Equal(1, (await ExpectMsgAsync<KernelReport>(WaitTimeout)).Writes);
     }
 }

@@ -17,23 +17,23 @@ public partial class ReconcilerTests
     public async Task Block_route_is_withdrawn_while_the_host_is_fenced()
     {
         Attach("eth0");
-        await Pass();
+        await RunPass();
         var block = Route.Unreachable(Block, Ownership.BlockUnreachableMetric).ToString();
         Assert.Contains(block, _kernel.ToString(), StringComparison.Ordinal);
 
-        await Fenced(new Refusal(RefusalCodes.Fenced, "fenced"));
+        await SetFence(new Refusal(RefusalCodes.Fenced, "fenced"));
         Assert.DoesNotContain(block, _kernel.ToString(), StringComparison.Ordinal);
-        await Fenced(null);
+        await SetFence(null);
         Assert.Contains(block, _kernel.ToString(), StringComparison.Ordinal);
 
-        async Task Fenced(Refusal? why)
+        async Task SetFence(Refusal? reason)
         {
             Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
-            _node.ReadModels.Registration.Current = new(why, 0);
+            _node.ReadModels.Registration.Current = new(reason, 0);
             Sys.EventStream.Publish(FenceChanged.Instance);
-            await Processed();
+            await WaitUntilProcessed();
             Clock.Advance(TimeSpan.FromMilliseconds(20));
-            await ExpectMsgAsync<KernelReport>(Patience);
+            await ExpectMsgAsync<KernelReport>(WaitTimeout);
         }
     }
 
@@ -42,13 +42,13 @@ public partial class ReconcilerTests
     [InlineData("")]
     public async Task New_network_is_set_up_once_without_a_full_pass(string parent)
     {
-        await Pass();
+        await RunPass();
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
         Attach(parent);
-        var (first, again) = (Follow(), Follow()); // triggered by the create command and the catalogue
+        var (first, again) = (Sync(), Sync()); // triggered by the create command and the catalogue
         Assert.Equal((true, true), (await first, await again));
         await ExpectNoMsgAsync(TimeSpan.Zero);
-        Assert.Equal(0, (await Pass()).Writes);
+        Assert.Equal(0, (await RunPass()).Writes);
         Assert.Equal(
             parent.Length == 0,
             _kernel.ToString().Contains(Ownership.DummyName(Network).Value, StringComparison.Ordinal)
@@ -58,20 +58,20 @@ public partial class ReconcilerTests
     [Fact]
     public async Task Creating_parents_triggers_at_most_one_pass_per_second()
     {
-        await Processed();
+        await WaitUntilProcessed();
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
         Attach("");
-        Assert.True(await Follow());
+        Assert.True(await Sync());
         foreach (var wait in (double[])[20, 1_000])
         {
             _reconciler.Tell(new KernelChanged(KernelChanges.Links));
-            await Processed();
+            await WaitUntilProcessed();
             Clock.Advance(TimeSpan.FromMilliseconds(wait - 1));
-            await Processed();
+            await WaitUntilProcessed();
             await ExpectNoMsgAsync(TimeSpan.Zero);
             Clock.Advance(TimeSpan.FromMilliseconds(1));
-            Assert.Equal(0, (await ExpectMsgAsync<KernelReport>(Patience)).Writes);
-            await Processed();
+            Assert.Equal(0, (await ExpectMsgAsync<KernelReport>(WaitTimeout)).Writes);
+            await WaitUntilProcessed();
         }
     }
 
@@ -80,22 +80,22 @@ public partial class ReconcilerTests
     {
         Attach("eth0");
         _kernel.SetLink("eth0", up: false);
-        Assert.False(await Follow());
-        Assert.Contains("eth0 is down", (await Pass()).GetNetworkProblem(Network)?.Text, StringComparison.Ordinal);
+        Assert.False(await Sync());
+        Assert.Contains("eth0 is down", (await RunPass()).GetNetworkProblem(Network)?.Text, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Routes_of_a_detached_network_are_removed_without_a_full_pass()
     {
         Attach("eth0");
-        await Pass();
+        await RunPass();
         var before = _node.View.Current.Networks[Network];
         _node.View.Update(v => v.With(Network, HostNetworkDecider.Initial));
-        Assert.True(await Follow(before));
+        Assert.True(await Sync(before));
         Assert.DoesNotContain("unreachable", _kernel.ToString(), StringComparison.Ordinal);
-        Assert.Equal(0, (await Pass()).Writes);
+        Assert.Equal(0, (await RunPass()).Writes);
     }
 
-    private async Task<bool> Follow(HostNetworkState? gone = null) =>
-        (await _reconciler.Ask<NetworkSynced>(new SyncNetwork(Network, gone), Patience)).IsDone;
+    private async Task<bool> Sync(HostNetworkState? gone = null) =>
+        (await _reconciler.Ask<NetworkSynced>(new SyncNetwork(Network, gone), WaitTimeout)).IsDone;
 }

@@ -16,12 +16,12 @@ public sealed partial class ReconcilerTests
     {
         Attach("eth0");
         using var held = new ManualResetEventSlim();
-        _kernelGate.BeforeObserve = () => held.Wait(Patience);
-        var pass = Pass();
-        await Processed();
+        _kernelGate.BeforeObserve = () => held.Wait(WaitTimeout);
+        var pass = RunPass();
+        await WaitUntilProcessed();
         Join();
         var plug = Plug(fresh: true);
-        await Processed();
+        await WaitUntilProcessed();
         Assert.Empty(_kernelGate.Batches);
         Assert.False(plug.IsCompleted);
 
@@ -30,7 +30,7 @@ public sealed partial class ReconcilerTests
         await pass;
         Assert.Null((await plug).Fault);
         Assert.Single(_kernel.Log, l => l.Contains("type ipvlan", StringComparison.Ordinal));
-        Assert.Equal(0, (await Pass()).Writes);
+        Assert.Equal(0, (await RunPass()).Writes);
     }
 
     /// <summary>
@@ -43,13 +43,13 @@ public sealed partial class ReconcilerTests
         Attach("eth0");
         Join();
         using var held = new ManualResetEventSlim();
-        _kernelGate.BeforeObserve = () => held.Wait(Patience);
-        var pass = Pass();
-        await Processed();
+        _kernelGate.BeforeObserve = () => held.Wait(WaitTimeout);
+        var pass = RunPass();
+        await WaitUntilProcessed();
         var plug = Plug(fresh: true);
-        await Processed();
-        Happened(new EndpointJoinFailed(At, "the kernel request timed out"));
-        Happened(new EndpointRemoved(At));
+        await WaitUntilProcessed();
+        ApplyEvent(new EndpointJoinFailed(At, "the kernel request timed out"));
+        ApplyEvent(new EndpointRemoved(At));
         held.Set();
 
         await pass;
@@ -61,14 +61,14 @@ public sealed partial class ReconcilerTests
     public async Task Plug_is_undone_if_the_join_fails_while_it_is_in_progress()
     {
         Attach("eth0");
-        await Pass();
+        await RunPass();
         Join();
         using var held = new ManualResetEventSlim();
-        _kernelGate.BeforeApply = _ => held.Wait(Patience);
+        _kernelGate.BeforeApply = _ => held.Wait(WaitTimeout);
         var plug = Plug(fresh: true);
-        await Processed();
-        Happened(new EndpointJoinFailed(At, "the kernel request timed out"));
-        Happened(new EndpointRemoved(At));
+        await WaitUntilProcessed();
+        ApplyEvent(new EndpointJoinFailed(At, "the kernel request timed out"));
+        ApplyEvent(new EndpointRemoved(At));
         held.Set();
 
         await plug;
@@ -82,14 +82,14 @@ public sealed partial class ReconcilerTests
     {
         Attach("eth0");
         Join();
-        await Pass();
+        await RunPass();
         using var held = new SemaphoreSlim(0);
-        _kernelGate.BeforeObserve = () => held.Wait(Patience);
-        var first = Pass();
-        await Processed();
+        _kernelGate.BeforeObserve = () => held.Wait(WaitTimeout);
+        var first = RunPass();
+        await WaitUntilProcessed();
         var unplug = Unplug();
-        var second = Pass();
-        await Processed();
+        var second = RunPass();
+        await WaitUntilProcessed();
 
         held.Release();
         Assert.Null((await unplug).Fault);
@@ -103,25 +103,25 @@ public sealed partial class ReconcilerTests
     {
         Attach("eth0");
         Join();
-        await Pass();
+        await RunPass();
         Assert.Null((await Plug(fresh: true)).Fault);
         Assert.Null((await Plug(fresh: false)).Fault);
-        Assert.Equal(0, (await Pass()).Writes);
+        Assert.Equal(0, (await RunPass()).Writes);
     }
 
     [Fact]
     public async Task Pass_waits_for_a_plug_in_progress()
     {
         Attach("eth0");
-        await Pass();
+        await RunPass();
         Join();
         using var held = new ManualResetEventSlim();
-        _kernelGate.BeforeApply = _ => held.Wait(Patience);
+        _kernelGate.BeforeApply = _ => held.Wait(WaitTimeout);
         var observations = _kernel.Observations;
         var plug = Plug(fresh: true);
-        await Processed();
-        var pass = Pass();
-        await Processed();
+        await WaitUntilProcessed();
+        var pass = RunPass();
+        await WaitUntilProcessed();
         Assert.Equal(observations, _kernel.Observations);
 
         held.Set();
@@ -135,16 +135,16 @@ public sealed partial class ReconcilerTests
     {
         Attach("eth0");
         Join();
-        await Pass();
+        await RunPass();
         Assert.Null((await Unplug()).Fault);
 
-        Assert.Equal(0, (await Pass()).Writes);
+        Assert.Equal(0, (await RunPass()).Writes);
         Assert.DoesNotContain("ipvlan", _kernel.ToString(), StringComparison.Ordinal);
 
-        Happened(new EndpointLeft(At, LeaveReason.Asked));
-        await Pass();
-        Happened(new EndpointJoined(At, _sandbox, LinkName.Parse("eth0")));
-        Assert.Equal(1, (await Pass()).Writes);
+        ApplyEvent(new EndpointLeft(At, LeaveReason.Asked));
+        await RunPass();
+        ApplyEvent(new EndpointJoined(At, _sandbox, LinkName.Parse("eth0")));
+        Assert.Equal(1, (await RunPass()).Writes);
         Assert.Contains("ipvlan", _kernel.ToString(), StringComparison.Ordinal);
     }
 
@@ -158,28 +158,28 @@ public sealed partial class ReconcilerTests
     {
         Attach("eth0");
         Join();
-        await Pass();
+        await RunPass();
         using var held = new ManualResetEventSlim(initialState: !isLate);
-        _kernelGate.BeforeObserve = () => held.Wait(Patience);
-        var pass = Pass();
-        await (isLate ? Processed() : pass);
+        _kernelGate.BeforeObserve = () => held.Wait(WaitTimeout);
+        var pass = RunPass();
+        await (isLate ? WaitUntilProcessed() : pass);
         var unplug = Unplug();
-        await (isLate ? Processed() : unplug);
+        await (isLate ? WaitUntilProcessed() : unplug);
         _reconciler.Tell(new CancelUnplug(Web));
         held.Set();
         await pass;
         Assert.Null((await unplug).Fault);
 
-        await Processed();
+        await WaitUntilProcessed();
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
         Clock.Advance(TimeSpan.FromMilliseconds(20));
-        Assert.Equal(1, (await ExpectMsgAsync<KernelReport>(Patience)).Writes);
+        Assert.Equal(1, (await ExpectMsgAsync<KernelReport>(WaitTimeout)).Writes);
         Assert.Contains("ipvlan", _kernel.ToString(), StringComparison.Ordinal);
 
         _reconciler.Tell(new CancelUnplug(Web)); // nothing was deleted, so no scan is needed
-        await Processed();
+        await WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
-        await Processed();
+        await WaitUntilProcessed();
         await ExpectNoMsgAsync(TimeSpan.Zero);
     }
 
@@ -200,25 +200,25 @@ public sealed partial class ReconcilerTests
     {
         Attach("eth0");
         Join();
-        await Pass();
+        await RunPass();
         _kernelGate.BeforeObserve = () => throw new IOException("dump interrupted");
         var unplugged = await _reconciler.Ask<SlaveHandled>(
             new UnplugEndpoint(Network, Web, _sandbox, IsHandedOver: true),
-            Patience
+            WaitTimeout
         );
         Assert.Equal(FaultClass.Transient, unplugged.Fault!.Class);
 
         _kernelGate.BeforeObserve = static () => { };
-        Assert.Equal(0, (await Pass()).Writes);
+        Assert.Equal(0, (await RunPass()).Writes);
         Assert.Null((await Unplug()).Fault);
     }
 
     private Task<SlaveHandled> Plug(bool fresh) =>
         _reconciler.Ask<SlaveHandled>(
             new PlugEndpoint(DesiredKernel.GetSlave(_node.View.Current.Endpoints[Web], _node.View.Current)!, fresh),
-            Patience
+            WaitTimeout
         );
 
     private Task<SlaveHandled> Unplug() =>
-        _reconciler.Ask<SlaveHandled>(new UnplugEndpoint(Network, Web, _sandbox), Patience);
+        _reconciler.Ask<SlaveHandled>(new UnplugEndpoint(Network, Web, _sandbox), WaitTimeout);
 }

@@ -12,25 +12,25 @@ public sealed partial class ReconcilerTests
     public async Task Tunnel_is_created_before_its_first_route_and_deleted_after_its_last()
     {
         Attach("eth0");
-        _reconciler.Tell(All());
-        await Pass();
-        var (first, second) = (ByTunnel("10.1.0.64/26"), ByTunnel("2001:db8::40/122"));
-        _reconciler.Tell(Routes([first]));
-        await HasTunnels(first);
-        _reconciler.Tell(Routes([second])); // the same host, but another next hop
-        await HasTunnels(first, second);
+        _reconciler.Tell(FullTable());
+        await RunPass();
+        var (first, second) = (TunnelRoute("10.1.0.64/26"), TunnelRoute("2001:db8::40/122"));
+        _reconciler.Tell(RouteDelta([first]));
+        await WaitForTunnels(first);
+        _reconciler.Tell(RouteDelta([second])); // the same host, but another next hop
+        await WaitForTunnels(first, second);
 
-        var made = _kernel.Log.ToList();
+        var commands = _kernel.Log.ToList();
         Assert.True(
-            made.FindIndex(l => l.Contains("ipvland-tunnel", StringComparison.Ordinal))
-                < made.FindIndex(l => l.Contains(first.ToString(), StringComparison.Ordinal))
+            commands.FindIndex(l => l.Contains("ipvland-tunnel", StringComparison.Ordinal))
+                < commands.FindIndex(l => l.Contains(first.ToString(), StringComparison.Ordinal))
         );
 
-        _reconciler.Tell(Routes([], first, second));
-        await Pass();
+        _reconciler.Tell(RouteDelta([], first, second));
+        await RunPass();
         Assert.Null(_kernel.Observe([]).Tunnels);
         Assert.EndsWith("ip link del ipvland-tunnel", _kernel.Log[^1], StringComparison.Ordinal);
-        Assert.Equal(0, (await Pass()).Writes);
+        Assert.Equal(0, (await RunPass()).Writes);
     }
 
     /// <summary>Containers keep using the tunnels after a restart, before any peer has sent an update.</summary>
@@ -38,20 +38,20 @@ public sealed partial class ReconcilerTests
     public async Task Tunnels_of_existing_routes_survive_a_restart()
     {
         Attach("eth0");
-        var route = ByTunnel("10.1.0.64/26");
-        _reconciler.Tell(All(route));
-        await Pass();
-        var again = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, _lanes));
-        await HasTunnels(route);
-        Assert.Equal(0, (await Pass(again)).Writes);
+        var route = TunnelRoute("10.1.0.64/26");
+        _reconciler.Tell(FullTable(route));
+        await RunPass();
+        var again = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, _workers));
+        await WaitForTunnels(route);
+        Assert.Equal(0, (await RunPass(again)).Writes);
     }
 
-    private static Route ByTunnel(string block) =>
+    private static Route TunnelRoute(string block) =>
         Route.ViaTunnel(Prefix.Parse(block), Ip.Parse("10.2.0.3"), LinkName.Parse("eth0"));
 
-    private async Task HasTunnels(params Route[] routes)
+    private async Task WaitForTunnels(params Route[] routes)
     {
-        await Processed();
+        await WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
         await Eventually.True(
             () =>

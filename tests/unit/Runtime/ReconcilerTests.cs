@@ -21,7 +21,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// <summary>Tests the reconciler with virtual time.</summary>
 public sealed partial class ReconcilerTests : TestKit
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly Config TestClock = ConfigurationFactory
         .ParseString("akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"")
         .WithFallback(GateJournal.Config);
@@ -40,7 +40,7 @@ public sealed partial class ReconcilerTests : TestKit
     private readonly FakeKernel _kernel = new();
     private readonly KernelGate _kernelGate;
     private readonly NodeContext _node;
-    private readonly NetlinkWorkerPool _lanes;
+    private readonly NetlinkWorkerPool _workers;
     private readonly IActorRef _reconciler;
     private readonly Sandbox _sandbox;
 
@@ -62,8 +62,8 @@ public sealed partial class ReconcilerTests : TestKit
         {
             Fabric = new(BetweenRacks.Tunnel, new(Ip.Parse("10.0.0.1"), 4055)),
         };
-        _lanes = new NetlinkWorkerPool(Lane(), [Lane()]);
-        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, _lanes));
+        _workers = new NetlinkWorkerPool(StartWorker(), [StartWorker()]);
+        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, _workers));
     }
 
     private TestScheduler Clock => (TestScheduler)Sys.Scheduler;
@@ -75,12 +75,12 @@ public sealed partial class ReconcilerTests : TestKit
         Join();
         _kernel.AddRoute(Route.Unreachable(Prefix.Parse("10.9.0.0/24"), Ownership.BlockUnreachableMetric));
 
-        var first = await Pass();
+        var first = await RunPass();
         Assert.Equal(4, first.Writes); // adds two unreachable routes and the slave, deletes the stale route
         Assert.Contains("ip -n web addr add 10.1.0.2/16 dev eth0", _kernel.Log);
         Assert.DoesNotContain("10.9.0.0", _kernel.ToString(), StringComparison.Ordinal);
 
-        var (writes, second) = (_kernel.Attempts, await Pass());
+        var (writes, second) = (_kernel.Attempts, await RunPass());
         Assert.Equal((0, writes), (second.Writes, _kernel.Attempts));
     }
 
@@ -88,35 +88,35 @@ public sealed partial class ReconcilerTests : TestKit
     public async Task External_changes_are_repaired()
     {
         Attach("");
-        await Pass();
-        var right = _kernel.ToString();
+        await RunPass();
+        var expected = _kernel.ToString();
 
         _kernel.SetLink(Ownership.DummyName(Network).Value, up: false);
-        await Pass();
-        Assert.Equal(right, _kernel.ToString());
+        await RunPass();
+        Assert.Equal(expected, _kernel.ToString());
         _kernel.RemoveLink(Ownership.DummyName(Network).Value);
-        await Pass();
-        Assert.Equal(right, _kernel.ToString());
+        await RunPass();
+        Assert.Equal(expected, _kernel.ToString());
     }
 
     [Fact]
     public async Task Kernel_change_triggers_one_pass()
     {
         Attach("eth0");
-        await Pass();
-        var right = _kernel.ToString();
+        await RunPass();
+        var expected = _kernel.ToString();
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
 
         _kernel.RemoveRoute(Route.Unreachable(Block, Ownership.BlockUnreachableMetric));
         _reconciler.Tell(new KernelChanged(KernelChanges.Routes));
         _reconciler.Tell(new KernelChanged(KernelChanges.Routes));
-        await Processed();
+        await WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(20));
 
-        Assert.Equal(1, (await ExpectMsgAsync<KernelReport>(Patience)).Writes);
-        Assert.Equal(right, _kernel.ToString());
+        Assert.Equal(1, (await ExpectMsgAsync<KernelReport>(WaitTimeout)).Writes);
+        Assert.Equal(expected, _kernel.ToString());
         Clock.Advance(TimeSpan.FromMilliseconds(20));
-        await Processed();
+        await WaitUntilProcessed();
         await ExpectNoMsgAsync(TimeSpan.Zero);
     }
 
@@ -124,76 +124,76 @@ public sealed partial class ReconcilerTests : TestKit
     public async Task Existing_peer_routes_are_kept_until_the_full_route_set_arrives()
     {
         _kernel.AddRoute(Peer);
-        Assert.Equal(0, (await Pass()).Writes);
+        Assert.Equal(0, (await RunPass()).Writes);
         Assert.Contains(Peer.ToString(), _kernel.ToString(), StringComparison.Ordinal);
 
         var other = Peer with { NextHop = Ip.Parse("10.0.0.3") };
-        _reconciler.Tell(Routes([other]), TestActor); // after a restart, a delta arrives before the full set
-        await ExpectMsgAsync<ResendPeerRoutes>(Patience);
-        Assert.Equal(0, (await Pass()).Writes);
-        _reconciler.Tell(All(other));
-        await Pass();
+        _reconciler.Tell(RouteDelta([other]), TestActor); // after a restart, a delta arrives before the full set
+        await ExpectMsgAsync<ResendPeerRoutes>(WaitTimeout);
+        Assert.Equal(0, (await RunPass()).Writes);
+        _reconciler.Tell(FullTable(other));
+        await RunPass();
         Assert.Contains(other.ToString(), _kernel.ToString(), StringComparison.Ordinal);
-        _reconciler.Tell(Routes([], other));
-        await Pass();
+        _reconciler.Tell(RouteDelta([], other));
+        await RunPass();
         Assert.DoesNotContain("route", _kernel.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Route_change_is_applied_without_a_kernel_scan()
     {
-        _reconciler.Tell(All());
-        await Pass();
-        var looks = _kernel.Observations;
+        _reconciler.Tell(FullTable());
+        await RunPass();
+        var scanCount = _kernel.Observations;
         var other = Peer with { NextHop = Ip.Parse("10.0.0.3") };
-        _reconciler.Tell(Routes([Peer]));
-        _reconciler.Tell(Routes([other], Peer));
+        _reconciler.Tell(RouteDelta([Peer]));
+        _reconciler.Tell(RouteDelta([other], Peer));
         await Eventually.True(
             () => _kernel.ToString().Contains(other.ToString(), StringComparison.Ordinal),
             "the new route replaces the old one"
         );
-        Assert.Equal(looks, _kernel.Observations);
-        Assert.Equal(0, (await Pass()).Writes);
+        Assert.Equal(scanCount, _kernel.Observations);
+        Assert.Equal(0, (await RunPass()).Writes);
     }
 
     [Fact]
     public async Task A_route_that_the_kernel_refuses_is_followed_by_a_pass()
     {
-        _reconciler.Tell(All());
-        await Pass();
+        _reconciler.Tell(FullTable());
+        await RunPass();
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
         _kernel.FailNext(op => op is AddRoute, Errno.Fault(Errno.ENOBUFS, "injected"));
-        _reconciler.Tell(Routes([Peer]));
+        _reconciler.Tell(RouteDelta([Peer]));
         await Eventually.True(() => _kernel.Attempts > 0, "the route change is attempted");
-        await Processed();
+        await WaitUntilProcessed();
         await AwaitAssertAsync(
             async () =>
             {
                 Clock.Advance(TimeSpan.FromMilliseconds(20));
-                await Processed();
+                await WaitUntilProcessed();
                 Assert.Contains(Peer.ToString(), _kernel.ToString(), StringComparison.Ordinal);
             },
-            Patience
+            WaitTimeout
         );
     }
 
     [Fact]
     public async Task Route_received_during_a_scan_is_applied_after_the_pass()
     {
-        _reconciler.Tell(All());
-        await Pass();
+        _reconciler.Tell(FullTable());
+        await RunPass();
         using var held = new ManualResetEventSlim();
-        _kernelGate.BeforeObserve = () => held.Wait(Patience);
-        var pass = Pass();
-        _reconciler.Tell(Routes([Peer]));
-        await Processed();
+        _kernelGate.BeforeObserve = () => held.Wait(WaitTimeout);
+        var pass = RunPass();
+        _reconciler.Tell(RouteDelta([Peer]));
+        await WaitUntilProcessed();
         held.Set();
         Assert.Equal(0, (await pass).Writes);
         await Eventually.True(
             () => _kernel.ToString().Contains(Peer.ToString(), StringComparison.Ordinal),
             "the route is installed"
         );
-        Assert.Equal(0, (await Pass()).Writes);
+        Assert.Equal(0, (await RunPass()).Writes);
     }
 
     [Fact]
@@ -205,13 +205,13 @@ public sealed partial class ReconcilerTests : TestKit
             _kernel.FailNext(op => op is AddRoute o && o.Route.Destination == Block, busy);
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
 
-        Assert.Equal(busy, Assert.Single((await Pass()).Failed).Fault);
-        await ExpectMsgAsync<KernelReport>(Patience);
-        await ComesAfter(TimeSpan.FromSeconds(1), failed: 1);
-        await ComesAfter(TimeSpan.FromSeconds(2), failed: 0);
+        Assert.Equal(busy, Assert.Single((await RunPass()).Failed).Fault);
+        await ExpectMsgAsync<KernelReport>(WaitTimeout);
+        await ExpectPassAfter(TimeSpan.FromSeconds(1), failed: 1);
+        await ExpectPassAfter(TimeSpan.FromSeconds(2), failed: 0);
         Assert.Contains(Block.ToString(), _kernel.ToString(), StringComparison.Ordinal);
         Clock.Advance(TimeSpan.FromSeconds(30));
-        await Processed();
+        await WaitUntilProcessed();
         await ExpectNoMsgAsync(TimeSpan.Zero);
     }
 
@@ -221,11 +221,11 @@ public sealed partial class ReconcilerTests : TestKit
         Attach("eth0");
         _kernelGate.BeforeObserve = () => throw new IOException("dump interrupted");
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
-        Assert.Equal(0, (await Pass()).Writes);
-        await ExpectMsgAsync<KernelReport>(Patience);
+        Assert.Equal(0, (await RunPass()).Writes);
+        await ExpectMsgAsync<KernelReport>(WaitTimeout);
 
         _kernelGate.BeforeObserve = static () => { };
-        await ComesAfter(TimeSpan.FromSeconds(1), failed: 0);
+        await ExpectPassAfter(TimeSpan.FromSeconds(1), failed: 0);
         Assert.Contains(Block.ToString(), _kernel.ToString(), StringComparison.Ordinal);
     }
 
@@ -234,9 +234,9 @@ public sealed partial class ReconcilerTests : TestKit
     {
         Attach("eth0");
         Join();
-        await Pass();
+        await RunPass();
         _kernel.RemoveSandbox(_sandbox.Path);
-        var report = await Pass();
+        var report = await RunPass();
         Assert.Equal((Web, 0), (Assert.Single(report.VanishedEndpoints), report.Writes));
     }
 
@@ -248,20 +248,20 @@ public sealed partial class ReconcilerTests : TestKit
     {
         Attach("eth0");
         Join();
-        await Pass();
+        await RunPass();
         await Unplug();
-        Happened(new EndpointLeft(At, LeaveReason.Asked));
+        ApplyEvent(new EndpointLeft(At, LeaveReason.Asked));
         // The namespace is still scanned because it may contain leftover links.
-        Assert.True(Assert.Single((await Pass()).Observed.Sandboxes).Exists);
+        Assert.True(Assert.Single((await RunPass()).Observed.Sandboxes).Exists);
         _kernel.RemoveSandbox(_sandbox.Path);
-        Assert.False(Assert.Single((await Pass()).Observed.Sandboxes).Exists);
+        Assert.False(Assert.Single((await RunPass()).Observed.Sandboxes).Exists);
 
-        Assert.Empty((await Pass()).Observed.Sandboxes);
-        Assert.Empty((await Pass()).Observed.Sandboxes);
+        Assert.Empty((await RunPass()).Observed.Sandboxes);
+        Assert.Empty((await RunPass()).Observed.Sandboxes);
 
         _kernel.AddSandbox(_sandbox.Path, _sandbox.Inode); // the kernel reuses inode numbers
-        Happened(new EndpointJoined(At, _sandbox, LinkName.Parse("eth0")));
-        Assert.Equal(1, (await Pass()).Writes);
+        ApplyEvent(new EndpointJoined(At, _sandbox, LinkName.Parse("eth0")));
+        Assert.Equal(1, (await RunPass()).Writes);
     }
 
     [Fact]
@@ -269,35 +269,35 @@ public sealed partial class ReconcilerTests : TestKit
     {
         Attach("eth0");
         Join();
-        await Pass();
+        await RunPass();
         _kernel.RemoveSandboxLink(_sandbox.Path, "eth0");
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
-        await ComesAfter(TimeSpan.FromSeconds(60), failed: 0);
+        await ExpectPassAfter(TimeSpan.FromSeconds(60), failed: 0);
         Assert.Contains("ipvlan", _kernel.ToString(), StringComparison.Ordinal);
     }
 
-    private static PeerRoutes All(params Route[] all) => new(IsFullTable: true, [.. all], []);
+    private static PeerRoutes FullTable(params Route[] all) => new(IsFullTable: true, [.. all], []);
 
-    private static PeerRoutes Routes(Route[] adds, params Route[] removes) =>
+    private static PeerRoutes RouteDelta(Route[] adds, params Route[] removes) =>
         new(IsFullTable: false, [.. adds], [.. removes]);
 
-    private IActorRef Lane() => Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)_kernelGate.Open));
+    private IActorRef StartWorker() => Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)_kernelGate.Open));
 
-    private Task<KernelReport> Pass(IActorRef? reconciler = null) =>
-        (reconciler ?? _reconciler).Ask<KernelReport>(new Reconcile(WithSandboxes: true), Patience);
+    private Task<KernelReport> RunPass(IActorRef? reconciler = null) =>
+        (reconciler ?? _reconciler).Ask<KernelReport>(new Reconcile(WithSandboxes: true), WaitTimeout);
 
     /// <summary>Waits until the reconciler has processed all earlier messages.</summary>
-    private Task Processed() => _reconciler.Ask<ActorIdentity>(new Identify(null), Patience);
+    private Task WaitUntilProcessed() => _reconciler.Ask<ActorIdentity>(new Identify(null), WaitTimeout);
 
-    private async Task ComesAfter(TimeSpan wait, int failed)
+    private async Task ExpectPassAfter(TimeSpan wait, int failed)
     {
-        await Processed(); // the timer starts after the report is published
+        await WaitUntilProcessed(); // the timer starts after the report is published
         var early = TimeSpan.FromMilliseconds(1);
         Clock.Advance(wait - early);
-        await Processed();
+        await WaitUntilProcessed();
         await ExpectNoMsgAsync(TimeSpan.Zero);
         Clock.Advance(early);
-        Assert.Equal(failed, (await ExpectMsgAsync<KernelReport>(Patience)).Failed.Length);
+        Assert.Equal(failed, (await ExpectMsgAsync<KernelReport>(WaitTimeout)).Failed.Length);
     }
 
     private void Attach(string parent)
@@ -325,10 +325,10 @@ public sealed partial class ReconcilerTests : TestKit
 
     private void Join()
     {
-        Happened(new EndpointCreated(At, Web, Network, "web", [InterfaceAddress.Parse("10.1.0.2/16")]));
-        Happened(new EndpointJoined(At, _sandbox, LinkName.Parse("eth0")));
+        ApplyEvent(new EndpointCreated(At, Web, Network, "web", [InterfaceAddress.Parse("10.1.0.2/16")]));
+        ApplyEvent(new EndpointJoined(At, _sandbox, LinkName.Parse("eth0")));
     }
 
-    private void Happened(EndpointEvent @event) =>
+    private void ApplyEvent(EndpointEvent @event) =>
         _node.View.Update(v => v.Apply(PersistenceIds.Endpoint(Web), @event));
 }

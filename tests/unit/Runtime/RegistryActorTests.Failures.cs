@@ -22,7 +22,7 @@ public sealed partial class RegistryActorTests
                 ? Task.FromException(new IOException("I/O error"))
                 : Task.CompletedTask;
         Start();
-        await HasStopped();
+        await ExpectRegistryStopped();
         Gate.Of(Sys).BeforeReplay = static _ => Task.CompletedTask;
         Start();
         Assert.Contains(Id('a'), (await Catalogue()).Networks.Keys);
@@ -34,7 +34,7 @@ public sealed partial class RegistryActorTests
         await Create(Id('a'), "web");
         (_crashAt, _crash) = ("block-claim.journaled", new InvalidOperationException("injected fault"));
         _ = Claim(Two, Id('a'));
-        await HasStopped();
+        await ExpectRegistryStopped();
         _crashAt = "";
         Start();
         Assert.Single((await Catalogue()).Networks[Id('a')].Blocks);
@@ -43,9 +43,9 @@ public sealed partial class RegistryActorTests
     [Fact]
     public async Task A_network_that_could_not_be_written_is_refused_and_its_name_is_free_again()
     {
-        Gate.Of(Sys).Refused = typeof(NetworkCreated);
-        Assert.Equal(RefusalCodes.OutcomeUnknown, await Refusal(Creation(Id('a'), "web")));
-        await StartsAgain();
+        Gate.Of(Sys).FailBeforeWrite = typeof(NetworkCreated);
+        Assert.Equal(RefusalCodes.OutcomeUnknown, await GetRefusalCode(BuildCreate(Id('a'), "web")));
+        await RestartAfterFailure();
         Assert.Equal(Id('b'), (await Create(Id('b'), "web")).Network);
     }
 
@@ -54,10 +54,10 @@ public sealed partial class RegistryActorTests
     {
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
-        Gate.Of(Sys).Refused = typeof(BlockFenced);
-        Assert.Equal(RefusalCodes.NotReady, await Refusal(new ForgetHostRequest(At(One), Two)));
-        await StartsAgain();
-        await AwaitAssertAsync(async () => Assert.Empty((await Catalogue()).Networks[Id('a')].Blocks), Patience);
+        Gate.Of(Sys).FailBeforeWrite = typeof(BlockFenced);
+        Assert.Equal(RefusalCodes.NotReady, await GetRefusalCode(new ForgetHostRequest(At(One), Two)));
+        await RestartAfterFailure();
+        await AwaitAssertAsync(async () => Assert.Empty((await Catalogue()).Networks[Id('a')].Blocks), WaitTimeout);
     }
 
     [Fact]
@@ -65,9 +65,9 @@ public sealed partial class RegistryActorTests
     {
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
-        Gate.Of(Sys).Refused = typeof(HostForgotten);
-        Assert.Equal(RefusalCodes.OutcomeUnknown, await Refusal(new ForgetHostRequest(At(One), Two)));
-        await StartsAgain();
+        Gate.Of(Sys).FailBeforeWrite = typeof(HostForgotten);
+        Assert.Equal(RefusalCodes.OutcomeUnknown, await GetRefusalCode(new ForgetHostRequest(At(One), Two)));
+        await RestartAfterFailure();
         Assert.Single((await Catalogue()).Networks[Id('a')].Blocks);
     }
 
@@ -76,14 +76,14 @@ public sealed partial class RegistryActorTests
     {
         var two = CreateTestProbe();
         _hosts.Known[Two] = two;
-        Refused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
-        await two.ExpectMsgAsync<HostReportRequest>(Patience);
-        Gate.Of(Sys).Refused = typeof(ClaimRecovered);
-        _hosts.Known[One] = Sys.ActorOf(Props.Create<Willing>(One));
-        Refused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(One), "h1", 1)));
+        AssertRefused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
+        await two.ExpectMsgAsync<HostReportRequest>(WaitTimeout);
+        Gate.Of(Sys).FailBeforeWrite = typeof(ClaimRecovered);
+        _hosts.Known[One] = Sys.ActorOf(Props.Create<CooperativeHost>(One));
+        AssertRefused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(One), "h1", 1)));
 
         var blocks = PrefixMap<BlockOwner>.Empty.Add(Prefix.Parse("10.1.0.0/28"), new(Two, 4));
-        var seen = Seen(version: 20);
+        var seen = CreateLargeCatalogue(version: 20);
         two.Reply(
             HostReportParts
                 .Split(
@@ -92,29 +92,29 @@ public sealed partial class RegistryActorTests
                     {
                         Networks = seen.Networks.SetItem(
                             Id('a'),
-                            new(Creation(Id('a'), "web").Spec, DateTimeOffset.UnixEpoch, blocks, 4)
+                            new(BuildCreate(Id('a'), "web").Spec, DateTimeOffset.UnixEpoch, blocks, 4)
                         ),
                     }
                 )
                 .Single()
         );
-        await HasStopped();
+        await ExpectRegistryStopped();
         _hosts.Known.Remove(One);
-        Gate.Of(Sys).Refused = null;
+        Gate.Of(Sys).FailBeforeWrite = null;
         Start();
-        Refused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
+        AssertRefused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
     }
 
-    private async Task StartsAgain()
+    private async Task RestartAfterFailure()
     {
-        await HasStopped();
-        Gate.Of(Sys).Refused = null;
+        await ExpectRegistryStopped();
+        Gate.Of(Sys).FailBeforeWrite = null;
         Start();
     }
 
-    private async Task HasStopped()
+    private async Task ExpectRegistryStopped()
     {
         Watch(_registry);
-        await ExpectTerminatedAsync(_registry, Patience);
+        await ExpectTerminatedAsync(_registry, WaitTimeout);
     }
 }

@@ -15,10 +15,10 @@ public sealed partial class RegistryActorTests
     [Fact]
     public async Task Interrupted_claim_succeeds_on_retry()
     {
-        await StartForGood();
+        await StartSupervised();
         var other = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
-        await Fails("block-claim.journaled", () => Claim(One, Id('a')));
-        var again = Assert.IsType<BlockGranted>(await Again(() => Claim(One, Id('a'))));
+        await AssertFailsAt("block-claim.journaled", () => Claim(One, Id('a')));
+        var again = Assert.IsType<BlockGranted>(await RetryTransient(() => Claim(One, Id('a'))));
         Assert.NotEqual(other.Block, again.Block);
         Assert.Equal(2, (await Catalogue()).Networks[Id('a')].Blocks.Count);
     }
@@ -26,11 +26,11 @@ public sealed partial class RegistryActorTests
     [Fact]
     public async Task Interrupted_release_succeeds_on_retry()
     {
-        await StartForGood();
+        await StartSupervised();
         var block = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
         var release = new ReleaseBlocksRequest(At(Two), Id('a'), [new(block.Block, block.Epoch)]);
-        await Fails("block-release.released", () => Ask(release));
-        Assert.IsType<BlocksReleased>(await Again(() => Ask(release)));
+        await AssertFailsAt("block-release.released", () => Ask(release));
+        Assert.IsType<BlocksReleased>(await RetryTransient(() => Ask(release)));
         Assert.Empty((await Catalogue()).Networks[Id('a')].Blocks);
     }
 
@@ -39,13 +39,13 @@ public sealed partial class RegistryActorTests
     [InlineData("host-forget.taken")]
     public async Task Blocks_are_reclaimed_automatically_after_an_interrupted_forget(string point)
     {
-        await StartForGood();
+        await StartSupervised();
         await Claim(One, Id('a'));
         await Claim(Two, Id('a'));
-        await Fails(point, () => Ask(new ForgetHostRequest(At(One), Two)));
+        await AssertFailsAt(point, () => Ask(new ForgetHostRequest(At(One), Two)));
         await AwaitAssertAsync(
             async () => Assert.Equal(One, Assert.Single((await Catalogue()).Networks[Id('a')].Blocks).Value.Host),
-            Patience
+            WaitTimeout
         );
     }
 
@@ -53,19 +53,19 @@ public sealed partial class RegistryActorTests
     [InlineData("loan.offered", false)]
     [InlineData("loan.agreed", true)]
     [InlineData("loan.lent", true)]
-    public async Task Interrupted_loan_succeeds_on_retry(string point, bool isAsked)
+    public async Task Interrupted_loan_succeeds_on_retry(string point, bool reachesOwner)
     {
-        await StartForGood();
+        await StartSupervised();
         var two = CreateTestProbe();
         _hosts.Known[Two] = two;
         await Claim(Two, Id('a'));
         var borrow = new ClaimBlockRequest(At(One), Id('a'), Subnet, Ip.Parse("10.1.0.9"));
-        var first = Fails(point, () => Ask(borrow));
-        if (isAsked)
+        var first = AssertFailsAt(point, () => Ask(borrow));
+        if (reachesOwner)
             await Agree();
         await first;
 
-        var again = Again(() => Ask(borrow));
+        var again = RetryTransient(() => Ask(borrow));
         if (point != "loan.lent")
             await Agree();
         Assert.Equal("10.1.0.9/32", Assert.IsType<BlockGranted>(await again).Block.ToString());
@@ -73,7 +73,7 @@ public sealed partial class RegistryActorTests
 
         async Task Agree()
         {
-            var lend = await two.ExpectMsgAsync<LendRequest>(Patience);
+            var lend = await two.ExpectMsgAsync<LendRequest>(WaitTimeout);
             two.Reply(new AddressLoan(Id('a'), lend.Address, lend.Epoch, null));
         }
     }
@@ -81,7 +81,7 @@ public sealed partial class RegistryActorTests
     /// <summary>
     /// Starts a supervised registry with one network. As in production, its actor reference survives restarts.
     /// </summary>
-    private async Task StartForGood()
+    private async Task StartSupervised()
     {
         await Stop();
         _published = CreateTestProbe();
@@ -95,11 +95,11 @@ public sealed partial class RegistryActorTests
     /// <summary>
     /// Retries transient refusals, because a request may arrive while the registry is still stopping.
     /// </summary>
-    private static async Task<IClusterMessage> Again(Func<Task<IClusterMessage>> ask)
+    private static async Task<IClusterMessage> RetryTransient(Func<Task<IClusterMessage>> ask)
     {
-        var answer = await ask();
+        var reply = await ask();
         while (
-            answer
+            reply
                 is RegistryRefused
                 {
                     Reason.Code: RefusalCodes.JournalFailed
@@ -108,14 +108,14 @@ public sealed partial class RegistryActorTests
                 }
         )
         {
-            answer = await ask();
+            reply = await ask();
         }
 
-        return answer;
+        return reply;
     }
 
     /// <summary>Injects a fault and asserts that the caller promptly learns that the outcome is unknown.</summary>
-    private async Task Fails(string point, Func<Task<IClusterMessage>> request)
+    private async Task AssertFailsAt(string point, Func<Task<IClusterMessage>> request)
     {
         (_crashAt, _crash) = (point, new InvalidOperationException("injected fault"));
         var refusal = Assert.IsType<RegistryRefused>(await request().WaitAsync(TimeSpan.FromSeconds(5))).Reason;

@@ -16,10 +16,10 @@ public sealed partial class RegistryActorTests
         await Create(Id('a'), "web");
         Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
         _hosts.Known[Two] = CreateTestProbe();
-        Assert.Equal(RefusalCodes.HostAlive, await Refusal(new ForgetHostRequest(At(One), Two)));
+        Assert.Equal(RefusalCodes.HostAlive, await GetRefusalCode(new ForgetHostRequest(At(One), Two)));
         Assert.Equal(
             RefusalCodes.HostUnknown,
-            await Refusal(new ForgetHostRequest(At(One), HostId.Parse(new string('9', 32))))
+            await GetRefusalCode(new ForgetHostRequest(At(One), HostId.Parse(new string('9', 32))))
         );
         _hosts.Known.Clear();
 
@@ -29,7 +29,7 @@ public sealed partial class RegistryActorTests
         Assert.DoesNotContain(Two, catalogue.Hosts.Keys);
         Assert.Empty(catalogue.Networks[Id('a')].Blocks);
         Assert.Equal(2, catalogue.Networks[Id('a')].LastEpoch);
-        Assert.Equal(RefusalCodes.Fenced, await Refusal(new ClaimBlockRequest(At(Two), Id('a'), Subnet, null)));
+        Assert.Equal(RefusalCodes.Fenced, await GetRefusalCode(new ClaimBlockRequest(At(Two), Id('a'), Subnet, null)));
         Assert.Equal(new HostGone(Two), await Ask(new ForgetHostRequest(At(One), Two)));
 
         var other = Assert.IsType<BlockGranted>(await Claim(One, Id('a')));
@@ -60,10 +60,10 @@ public sealed partial class RegistryActorTests
         _crashAt = "host-forget.journaled";
         Watch(_registry);
         _registry.Tell(new ForgetHostRequest(At(One), Two), ActorRefs.Nobody);
-        await ExpectTerminatedAsync(_registry, Patience);
+        await ExpectTerminatedAsync(_registry, WaitTimeout);
         _crashAt = "";
         _registry = Sys.ActorOf(Props.Create<RegistryActor>(_node, _hosts, CreateTestProbe().Ref));
-        await AwaitAssertAsync(async () => Assert.Empty((await Catalogue()).Networks[Id('a')].Blocks), Patience);
+        await AwaitAssertAsync(async () => Assert.Empty((await Catalogue()).Networks[Id('a')].Blocks), WaitTimeout);
     }
 
     /// <summary>The machine's containers keep running, so their blocks must never become free.</summary>
@@ -72,45 +72,48 @@ public sealed partial class RegistryActorTests
     {
         await Create(Id('a'), "web");
         await Ask(new RegisterHostRequest(At(Two), "h2") { Machine = "m2" });
-        var had = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
-        var (clone, renamed, heir) = (
+        var originalGrant = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
+        var (clone, renamed, successor) = (
             HostId.Parse(new string('7', 32)),
             HostId.Parse(new string('8', 32)),
             HostId.Parse(new string('9', 32))
         );
         await Ask(new RegisterHostRequest(At(renamed), "h3") { Machine = "m2" });
-        Assert.Equal(new(Two, had.Epoch), (await Catalogue()).Networks[Id('a')].Blocks[had.Block]);
+        Assert.Equal(new(Two, originalGrant.Epoch), (await Catalogue()).Networks[Id('a')].Blocks[originalGrant.Block]);
         _hosts.Known[Two] = CreateTestProbe();
         await Ask(new RegisterHostRequest(At(clone), "h2") { Machine = "m2" });
-        Assert.Equal(new(Two, had.Epoch), (await Catalogue()).Networks[Id('a')].Blocks[had.Block]);
+        Assert.Equal(new(Two, originalGrant.Epoch), (await Catalogue()).Networks[Id('a')].Blocks[originalGrant.Block]);
         _hosts.Known.Remove(Two);
         _hosts.Known[clone] = CreateTestProbe();
-        _hosts.Known[heir] = Sys.ActorOf(Props.Create<Willing>(heir));
+        _hosts.Known[successor] = Sys.ActorOf(Props.Create<CooperativeHost>(successor));
 
-        Assert.IsType<HostKnown>(await Ask(new RegisterHostRequest(At(heir), "h2") { Machine = "m2" }));
+        Assert.IsType<HostKnown>(await Ask(new RegisterHostRequest(At(successor), "h2") { Machine = "m2" }));
 
         var catalogue = await Catalogue();
-        Assert.Equal(new(heir, had.Epoch + 1), Assert.Single(catalogue.Networks[Id('a')].Blocks).Value);
+        Assert.Equal(new(successor, originalGrant.Epoch + 1), Assert.Single(catalogue.Networks[Id('a')].Blocks).Value);
         Assert.DoesNotContain(Two, catalogue.Hosts.Keys);
         Assert.Contains(clone, catalogue.Hosts.Keys);
         var again = Assert.IsType<BlockGranted>(
-            await Ask(new ClaimBlockRequest(At(heir), Id('a'), Subnet, had.Block.First.Offset(2)))
+            await Ask(new ClaimBlockRequest(At(successor), Id('a'), Subnet, originalGrant.Block.First.Offset(2)))
         );
-        Assert.Equal((had.Block, had.Epoch + 2), (again.Block, again.Epoch));
+        Assert.Equal((originalGrant.Block, originalGrant.Epoch + 2), (again.Block, again.Epoch));
     }
 
     [Fact]
     public async Task Blocks_of_a_forgotten_host_without_a_machine_id_pass_to_the_host_of_the_same_name()
     {
         await Create(Id('a'), "web");
-        var had = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
-        var heir = HostId.Parse(new string('9', 32));
-        await Ask(new RegisterHostRequest(At(heir), "h2") { Machine = "m2" });
-        _hosts.Known[heir] = Sys.ActorOf(Props.Create<Willing>(heir));
+        var originalGrant = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
+        var successor = HostId.Parse(new string('9', 32));
+        await Ask(new RegisterHostRequest(At(successor), "h2") { Machine = "m2" });
+        _hosts.Known[successor] = Sys.ActorOf(Props.Create<CooperativeHost>(successor));
 
         Assert.Equal(new HostGone(Two), await Ask(new ForgetHostRequest(At(One), Two)));
 
-        Assert.Equal(new(heir, had.Epoch + 1), Assert.Single((await Catalogue()).Networks[Id('a')].Blocks).Value);
+        Assert.Equal(
+            new(successor, originalGrant.Epoch + 1),
+            Assert.Single((await Catalogue()).Networks[Id('a')].Blocks).Value
+        );
     }
 
     [Fact]
@@ -121,17 +124,17 @@ public sealed partial class RegistryActorTests
         await Claim(Two, Id('a'));
         _crashAt = "merge.network-written";
         Watch(_registry);
-        var heir = new RegisterHostRequest(At(HostId.Parse(new string('9', 32))), "h2") { Machine = "m2" };
-        _hosts.Known[heir.Stamp.Host] = Sys.ActorOf(Props.Create<Willing>(heir.Stamp.Host));
-        _registry.Tell(heir, ActorRefs.NoSender);
-        await ExpectTerminatedAsync(_registry, Patience);
+        var successor = new RegisterHostRequest(At(HostId.Parse(new string('9', 32))), "h2") { Machine = "m2" };
+        _hosts.Known[successor.Stamp.Host] = Sys.ActorOf(Props.Create<CooperativeHost>(successor.Stamp.Host));
+        _registry.Tell(successor, ActorRefs.NoSender);
+        await ExpectTerminatedAsync(_registry, WaitTimeout);
         _crashAt = "";
         _registry = Sys.ActorOf(Props.Create<RegistryActor>(_node, _hosts, CreateTestProbe().Ref));
 
-        Assert.IsType<HostKnown>(await Ask(heir));
+        Assert.IsType<HostKnown>(await Ask(successor));
 
         var catalogue = await Catalogue();
-        Assert.Equal(heir.Stamp.Host, Assert.Single(catalogue.Networks[Id('a')].Blocks).Value.Host);
+        Assert.Equal(successor.Stamp.Host, Assert.Single(catalogue.Networks[Id('a')].Blocks).Value.Host);
         Assert.DoesNotContain(Two, catalogue.Hosts.Keys);
     }
 
@@ -160,7 +163,7 @@ public sealed partial class RegistryActorTests
         _hosts.Known[Two] = two;
         await Claim(Two, Id('a'));
         var wanted = Ask(new ClaimBlockRequest(At(One), Id('a'), Subnet, Ip.Parse("10.1.0.9")));
-        var lend = await two.ExpectMsgAsync<LendRequest>(Patience);
+        var lend = await two.ExpectMsgAsync<LendRequest>(WaitTimeout);
         Assert.Equal(
             new BlockOwner(One, lend.Epoch, IsOffered: true),
             (await Catalogue()).Networks[Id('a')].FindOwner(Prefix.Parse("10.1.0.9/32"))
@@ -169,13 +172,13 @@ public sealed partial class RegistryActorTests
         Assert.Equal(new BlockGranted(Id('a'), Prefix.Parse("10.1.0.9/32"), lend.Epoch), await wanted);
 
         var refused = Ask(new ClaimBlockRequest(At(One), Id('a'), Subnet, Ip.Parse("10.1.0.10")));
-        lend = await two.ExpectMsgAsync<LendRequest>(Patience);
+        lend = await two.ExpectMsgAsync<LendRequest>(WaitTimeout);
         two.Reply(new AddressLoan(Id('a'), lend.Address, lend.Epoch, new(RefusalCodes.AddressInUse, "it is in use")));
         Assert.Equal(RefusalCodes.AddressInUse, Assert.IsType<RegistryRefused>(await refused).Reason.Code);
         _hosts.Known.Clear();
         Assert.Equal(
             RefusalCodes.HostUnreachable,
-            await Refusal(new ClaimBlockRequest(At(One), Id('a'), Subnet, Ip.Parse("10.1.0.11")))
+            await GetRefusalCode(new ClaimBlockRequest(At(One), Id('a'), Subnet, Ip.Parse("10.1.0.11")))
         );
         Assert.Equal(2, (await Catalogue()).Networks[Id('a')].Blocks.Count);
     }
@@ -188,10 +191,10 @@ public sealed partial class RegistryActorTests
         _hosts.Known[Two] = two;
         await Claim(Two, Id('a'));
         _ = Ask(new ClaimBlockRequest(At(One), Id('a'), Subnet, Ip.Parse("10.1.0.9")));
-        await two.ExpectMsgAsync<LendRequest>(Patience);
+        await two.ExpectMsgAsync<LendRequest>(WaitTimeout);
         await Stop();
         Start();
-        await AwaitAssertAsync(async () => Assert.Single((await Catalogue()).Networks[Id('a')].Blocks), Patience);
+        await AwaitAssertAsync(async () => Assert.Single((await Catalogue()).Networks[Id('a')].Blocks), WaitTimeout);
     }
 
     [Theory]
@@ -203,13 +206,13 @@ public sealed partial class RegistryActorTests
         var two = CreateTestProbe();
         _hosts.Known[Two] = two;
         await Claim(Two, Id('a'));
-        var network = await Sys.ActorSelection(_registry.Path / Id('a').Value).ResolveOne(Patience);
+        var network = await Sys.ActorSelection(_registry.Path / Id('a').Value).ResolveOne(WaitTimeout);
         Watch(network);
         _crashAt = point;
         var first = Ask(new ClaimBlockRequest(At(One), Id('a'), Subnet, Ip.Parse("10.1.0.9")));
-        var lend = await two.ExpectMsgAsync<LendRequest>(Patience);
+        var lend = await two.ExpectMsgAsync<LendRequest>(WaitTimeout);
         two.Reply(new AddressLoan(Id('a'), lend.Address, lend.Epoch, null));
-        await ExpectTerminatedAsync(network, Patience);
+        await ExpectTerminatedAsync(network, WaitTimeout);
         _crashAt = "";
         Assert.Equal(RefusalCodes.OutcomeUnknown, Assert.IsType<RegistryRefused>(await first).Reason.Code);
 
@@ -217,12 +220,12 @@ public sealed partial class RegistryActorTests
         Start();
         await AwaitAssertAsync(
             async () => Assert.Equal(owned, (await Catalogue()).Networks[Id('a')].Blocks.Count),
-            Patience
+            WaitTimeout
         );
         var again = Ask(new ClaimBlockRequest(At(One), Id('a'), Subnet, Ip.Parse("10.1.0.9")));
         if (owned == 1)
         {
-            lend = await two.ExpectMsgAsync<LendRequest>(Patience);
+            lend = await two.ExpectMsgAsync<LendRequest>(WaitTimeout);
             two.Reply(new AddressLoan(Id('a'), lend.Address, lend.Epoch, null));
         }
 
@@ -234,10 +237,13 @@ public sealed partial class RegistryActorTests
     {
         await Create(Id('a'), "web");
         var stranger = HostId.Parse(new string('9', 32));
-        Assert.Equal(RefusalCodes.NotReady, await Refusal(new ClaimBlockRequest(At(stranger), Id('a'), Subnet, null)));
         Assert.Equal(
             RefusalCodes.NotReady,
-            await Refusal(Creation(Id('b'), "web2", "10.2.0.0/24") with { Stamp = At(stranger) })
+            await GetRefusalCode(new ClaimBlockRequest(At(stranger), Id('a'), Subnet, null))
+        );
+        Assert.Equal(
+            RefusalCodes.NotReady,
+            await GetRefusalCode(BuildCreate(Id('b'), "web2", "10.2.0.0/24") with { Stamp = At(stranger) })
         );
     }
 }

@@ -17,32 +17,35 @@ public sealed partial class RegistryActorTests
         var (one, two) = (CreateTestProbe(), CreateTestProbe());
         await Ask(new RegisterHostRequest(At(Two), "h2"));
         (_hosts.Known[One], _hosts.Known[Two]) = (one, two);
-        var parts = HostReportParts.Split(Two, Seen(version: 5_000));
+        var parts = HostReportParts.Split(Two, CreateLargeCatalogue(version: 5_000));
         Assert.True(parts.Length > 3);
         Assert.All(parts, p => Assert.True(p.Part.Changes.Sum(c => c.Bytes) < 64_000));
 
-        Refused("accepts no changes", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
-        await Wanted(0);
-        two.Reply(HostReportParts.Split(Two, Seen(version: 4_999))[0]); // part of an older report
-        await Wanted(1);
+        AssertRefused("accepts no changes", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
+        await ExpectPartRequest(0);
+        two.Reply(HostReportParts.Split(Two, CreateLargeCatalogue(version: 4_999))[0]); // part of an older report
+        await ExpectPartRequest(1);
         two.Reply(parts[1]);
-        await Wanted(0);
+        await ExpectPartRequest(0);
         for (var n = 0; n < parts.Length; n++)
         {
             two.Reply(parts[n]);
             two.Reply(parts[n]);
             if (n == 1)
             {
-                await Wanted(2); // dropped; the next registration requests it again
-                Refused("accepts no changes", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
+                await ExpectPartRequest(2); // dropped; the next registration requests it again
+                AssertRefused(
+                    "accepts no changes",
+                    await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000))
+                );
             }
 
             if (n < parts.Length - 1)
-                await Wanted(n + 1);
+                await ExpectPartRequest(n + 1);
         }
 
-        Refused("accepts no changes", await Ask(new RegisterHostRequest(At(One), "h1", 1)));
-        await one.ExpectMsgAsync<HostReportRequest>(Patience);
+        AssertRefused("accepts no changes", await Ask(new RegisterHostRequest(At(One), "h1", 1)));
+        await one.ExpectMsgAsync<HostReportRequest>(WaitTimeout);
         one.Reply(HostReportParts.Split(One, Domain.Registry.Catalogue.Empty).Single());
         await Eventually.True(
             async () => await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)) is HostKnown,
@@ -50,7 +53,8 @@ public sealed partial class RegistryActorTests
         );
         Assert.Equal(Blocks, Assert.Single((await Catalogue()).Networks).Value.Blocks.Count);
 
-        async Task Wanted(int part) => Assert.Equal(part, (await two.ExpectMsgAsync<HostReportRequest>(Patience)).Part);
+        async Task ExpectPartRequest(int part) =>
+            Assert.Equal(part, (await two.ExpectMsgAsync<HostReportRequest>(WaitTimeout)).Part);
     }
 
     /// <summary>After a database restore, a claim can arrive before any host has registered again.</summary>
@@ -59,9 +63,9 @@ public sealed partial class RegistryActorTests
     {
         await Create(Id('a'), "web");
         await Stop();
-        _node.ReadModels.Catalogue.Current = Seen(version: 5_000);
+        _node.ReadModels.Catalogue.Current = CreateLargeCatalogue(version: 5_000);
         Start();
-        Refused("accepts no changes", await Claim(Two, Id('a')));
+        AssertRefused("accepts no changes", await Claim(Two, Id('a')));
         await _published.ExpectNoMsgAsync(TimeSpan.Zero);
     }
 
@@ -70,12 +74,12 @@ public sealed partial class RegistryActorTests
     {
         await Ask(new ForgetHostRequest(At(Two), One));
         await Stop();
-        _node.ReadModels.Catalogue.Current = Seen(version: 5_000);
+        _node.ReadModels.Catalogue.Current = CreateLargeCatalogue(version: 5_000);
         _registry = Sys.ActorOf(Props.Create<RegistryActor>(_node, _hosts, CreateTestProbe().Ref));
-        Refused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1)));
+        AssertRefused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1)));
     }
 
-    private static Catalogue Seen(long version)
+    private static Catalogue CreateLargeCatalogue(long version)
     {
         var subnet = Prefix.Parse("10.64.0.0/10");
         var blocks = Enumerable
@@ -87,7 +91,7 @@ public sealed partial class RegistryActorTests
             Hosts = Domain.Registry.Catalogue.Empty.Hosts.Add(Two, new("h2", 1)),
             Networks = Domain.Registry.Catalogue.Empty.Networks.Add(
                 Id('a'),
-                new(Creation(Id('a'), "web", "10.64.0.0/10").Spec, DateTimeOffset.UnixEpoch, blocks, Blocks)
+                new(BuildCreate(Id('a'), "web", "10.64.0.0/10").Spec, DateTimeOffset.UnixEpoch, blocks, Blocks)
             ),
         };
     }

@@ -17,7 +17,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// <summary>Tests the registry and its network actors with simulated hosts.</summary>
 public sealed partial class RegistryActorTests : TestKit
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly HostId One = HostId.Parse(new string('1', 32));
     private static readonly HostId Two = HostId.Parse(new string('2', 32));
     private static readonly Prefix Subnet = Prefix.Parse("10.1.0.0/24");
@@ -38,7 +38,7 @@ public sealed partial class RegistryActorTests : TestKit
             TimeProvider.System,
             new(new HostViewStore(HostView.Empty)),
             TimeSpan.Zero,
-            Reached
+            OnCrashPoint
         );
         Start();
     }
@@ -51,12 +51,12 @@ public sealed partial class RegistryActorTests : TestKit
         await Stop();
         var held = new TaskCompletionSource();
         Gate.Of(Sys).BeforeReplay = id =>
-            id == PersistenceIds.Network(network) ? held.Task.WaitAsync(Patience) : Task.CompletedTask;
+            id == PersistenceIds.Network(network) ? held.Task.WaitAsync(WaitTimeout) : Task.CompletedTask;
         Start();
         var claim = Claim(One, network);
-        var create = Ask(Creation(Id('b'), "web2", "10.2.0.0/24"));
+        var create = Ask(BuildCreate(Id('b'), "web2", "10.2.0.0/24"));
         var catalogue = Catalogue();
-        await _registry.Ask<ActorIdentity>(new Identify(null), Patience);
+        await _registry.Ask<ActorIdentity>(new Identify(null), WaitTimeout);
         Assert.False(claim.IsCompleted || create.IsCompleted || catalogue.IsCompleted);
 
         held.SetResult();
@@ -72,12 +72,12 @@ public sealed partial class RegistryActorTests : TestKit
         await Create(Id('a'), "web");
         _crashAt = "network-create.reserved";
         Watch(_registry);
-        _registry.Tell(Creation(Id('b'), "half", "10.2.0.0/24"));
-        await ExpectTerminatedAsync(_registry, Patience);
+        _registry.Tell(BuildCreate(Id('b'), "half", "10.2.0.0/24"));
+        await ExpectTerminatedAsync(_registry, WaitTimeout);
         _crashAt = "";
         var held = new TaskCompletionSource();
         Gate.Of(Sys).BeforeReplay = id =>
-            id == PersistenceIds.Network(Id('a')) ? held.Task.WaitAsync(Patience) : Task.CompletedTask;
+            id == PersistenceIds.Network(Id('a')) ? held.Task.WaitAsync(WaitTimeout) : Task.CompletedTask;
         Start();
         await Eventually.True(
             () => Gate.Of(Sys).Writes.Any(w => w.Any(e => e is NetworkNameFreed)),
@@ -87,7 +87,10 @@ public sealed partial class RegistryActorTests : TestKit
 
         held.SetResult();
 
-        Assert.Equal([Id('a')], (await _published.ExpectMsgAsync<PublishCatalogue>(Patience)).Catalogue.Networks.Keys);
+        Assert.Equal(
+            [Id('a')],
+            (await _published.ExpectMsgAsync<PublishCatalogue>(WaitTimeout)).Catalogue.Networks.Keys
+        );
     }
 
     [Fact]
@@ -95,8 +98,8 @@ public sealed partial class RegistryActorTests : TestKit
     {
         _crashAt = "network-create.reserved";
         Watch(_registry);
-        _registry.Tell(Creation(Id('a'), "web"));
-        await ExpectTerminatedAsync(_registry, Patience);
+        _registry.Tell(BuildCreate(Id('a'), "web"));
+        await ExpectTerminatedAsync(_registry, WaitTimeout);
         _crashAt = "";
         Start();
         Assert.Empty((await Catalogue()).Networks);
@@ -110,7 +113,7 @@ public sealed partial class RegistryActorTests : TestKit
         Assert.Equal(first, await Create(Id('a'), "web"));
         Assert.Equal(
             RefusalCodes.NetworkExists,
-            Assert.IsType<RegistryRefused>(await Ask(Creation(Id('b'), "web", "10.2.0.0/24"))).Reason.Code
+            Assert.IsType<RegistryRefused>(await Ask(BuildCreate(Id('b'), "web", "10.2.0.0/24"))).Reason.Code
         );
         Assert.Equal(first.Version, (await Catalogue()).Version);
     }
@@ -141,9 +144,9 @@ public sealed partial class RegistryActorTests : TestKit
         await Claim(Two, Id('a'));
 
         var refused = Ask(new RemoveNetworkRequest(At(One), Id('a')));
-        await one.ExpectMsgAsync<SurrenderRequest>(Patience);
+        await one.ExpectMsgAsync<SurrenderRequest>(WaitTimeout);
         one.Reply(new BlocksSurrendered(Id('a'), One, null) { Claims = [new(Prefix.Parse("10.1.0.0/28"), 1)] });
-        await two.ExpectMsgAsync<SurrenderRequest>(Patience);
+        await two.ExpectMsgAsync<SurrenderRequest>(WaitTimeout);
         Assert.Equal(
             RefusalCodes.NetworkRemoving,
             Assert.IsType<RegistryRefused>(await Claim(One, Id('a'))).Reason.Code
@@ -153,7 +156,7 @@ public sealed partial class RegistryActorTests : TestKit
         Assert.Equal(Two, Assert.Single((await Catalogue()).Networks[Id('a')].Blocks).Value.Host);
 
         var gone = Ask(new RemoveNetworkRequest(At(One), Id('a')));
-        await two.ExpectMsgAsync<SurrenderRequest>(Patience);
+        await two.ExpectMsgAsync<SurrenderRequest>(WaitTimeout);
         two.Reply(new BlocksSurrendered(Id('a'), Two, null));
         Assert.Equal(new NetworkGone(Id('a')), await gone);
         await one.ExpectNoMsgAsync(TimeSpan.Zero);
@@ -178,19 +181,19 @@ public sealed partial class RegistryActorTests : TestKit
     [Fact]
     public async Task Recorded_incarnation_is_reported_to_a_new_host_process_until_it_is_exceeded()
     {
-        var (life, other) = (Guid.NewGuid(), Guid.NewGuid());
-        Assert.Equal(0, await Later(5, life));
-        Assert.Equal(0, await Later(5, life));
-        Assert.Equal(5, await Later(4, other));
-        Assert.Equal(5, await Later(5, other));
-        Assert.Equal(0, await Later(6, other));
+        var (instance, other) = (Guid.NewGuid(), Guid.NewGuid());
+        Assert.Equal(0, await RegisterIncarnation(5, instance));
+        Assert.Equal(0, await RegisterIncarnation(5, instance));
+        Assert.Equal(5, await RegisterIncarnation(4, other));
+        Assert.Equal(5, await RegisterIncarnation(5, other));
+        Assert.Equal(0, await RegisterIncarnation(6, other));
         Assert.Equal(new KnownHost("h2", 6), (await Catalogue()).Hosts[Two]);
         await Stop();
         Start();
-        Assert.Equal(6, await Later(6, other)); // the restarted registry cannot tell the processes apart
-        Assert.Equal(0, await Later(7, other));
+        Assert.Equal(6, await RegisterIncarnation(6, other)); // the restarted registry cannot tell the processes apart
+        Assert.Equal(0, await RegisterIncarnation(7, other));
 
-        async Task<long> Later(long incarnation, Guid by)
+        async Task<long> RegisterIncarnation(long incarnation, Guid by)
         {
             var known = Assert.IsType<HostKnown>(
                 await Ask(new RegisterHostRequest(At(Two), "h2", incarnation, 0, false, by))
@@ -222,7 +225,7 @@ public sealed partial class RegistryActorTests : TestKit
         var (one, two) = (CreateTestProbe(), CreateTestProbe());
         (_hosts.Known[One], _hosts.Known[Two]) = (one, two);
         await Create(Id('c'), "old");
-        var spec = Creation(Id('a'), "web", "10.9.0.0/24").Spec;
+        var spec = BuildCreate(Id('a'), "web", "10.9.0.0/24").Spec;
         var (first, second) = (Prefix.Parse("10.9.0.0/28"), Prefix.Parse("10.9.0.16/28"));
         var owners = PrefixMap<BlockOwner>.Empty.Add(first, new(Two, 4));
         var seen = new Catalogue(
@@ -231,9 +234,9 @@ public sealed partial class RegistryActorTests : TestKit
             Domain.Registry.Catalogue.Empty.Networks.Add(Id('a'), new(spec, DateTimeOffset.UnixEpoch, owners, 6))
         );
 
-        Refused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
-        await two.ExpectMsgAsync<HostReportRequest>(Patience);
-        Refused("accepts no changes", await Ask(Creation(Id('b'), "new")));
+        AssertRefused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
+        await two.ExpectMsgAsync<HostReportRequest>(WaitTimeout);
+        AssertRefused("accepts no changes", await Ask(BuildCreate(Id('b'), "new")));
         two.Reply(HostReportParts.Split(Two, seen).Single());
         await Eventually.True(
             async () =>
@@ -243,8 +246,8 @@ public sealed partial class RegistryActorTests : TestKit
             "the registry is waiting only for h1's report"
         );
 
-        Refused("Waiting for h1", await Ask(new RegisterHostRequest(At(One), "h1", 4, SeenVersion: 19)));
-        await one.ExpectMsgAsync<HostReportRequest>(Patience);
+        AssertRefused("Waiting for h1", await Ask(new RegisterHostRequest(At(One), "h1", 4, SeenVersion: 19)));
+        await one.ExpectMsgAsync<HostReportRequest>(WaitTimeout);
         one.Reply(
             HostReportParts
                 .Split(
@@ -284,8 +287,8 @@ public sealed partial class RegistryActorTests : TestKit
         Assert.True((await Catalogue()).Version > catalogue.Version);
     }
 
-    private static void Refused(string words, IClusterMessage answer) =>
-        Assert.Contains(words, Assert.IsType<RegistryRefused>(answer).Reason.Text, StringComparison.Ordinal);
+    private static void AssertRefused(string expectedText, IClusterMessage reply) =>
+        Assert.Contains(expectedText, Assert.IsType<RegistryRefused>(reply).Reason.Text, StringComparison.Ordinal);
 
     [Fact]
     public async Task Catalogue_version_never_decreases()
@@ -293,17 +296,17 @@ public sealed partial class RegistryActorTests : TestKit
         var last = (await Catalogue()).Version;
         foreach (var (name, digit) in new[] { ("one", 'a'), ("two", 'b'), ("three", 'c') })
         {
-            await Grows(() => Ask(new RegisterHostRequest(At(One), "name before " + name)));
-            await Grows(() => Create(Id(digit), name));
-            await Grows(() => Claim(Two, Id(digit)));
-            _hosts.Known[Two] = Sys.ActorOf(Props.Create<Willing>(Two));
-            await Grows(() => Ask(new RemoveNetworkRequest(At(One), Id(digit))));
+            await AssertVersionIncreases(() => Ask(new RegisterHostRequest(At(One), "name before " + name)));
+            await AssertVersionIncreases(() => Create(Id(digit), name));
+            await AssertVersionIncreases(() => Claim(Two, Id(digit)));
+            _hosts.Known[Two] = Sys.ActorOf(Props.Create<CooperativeHost>(Two));
+            await AssertVersionIncreases(() => Ask(new RemoveNetworkRequest(At(One), Id(digit))));
             await Stop();
             Start("name before " + name);
             Assert.Equal(last, (await Catalogue()).Version);
         }
 
-        async Task Grows<T>(Func<Task<T>> change)
+        async Task AssertVersionIncreases<T>(Func<Task<T>> change)
         {
             await change();
             var version = (await Catalogue()).Version;
@@ -316,39 +319,39 @@ public sealed partial class RegistryActorTests : TestKit
 
     private static Stamp At(HostId host) => new(DateTimeOffset.UnixEpoch, host);
 
-    private static CreateNetworkRequest Creation(NetworkId id, string name, string subnet = "10.1.0.0/24") =>
+    private static CreateNetworkRequest BuildCreate(NetworkId id, string name, string subnet = "10.1.0.0/24") =>
         new(At(One), id, NetworkSpecReader.Read(new() { Name = name, Subnets = [subnet] }).Spec!, []);
 
     private void Start(string name = "h1")
     {
         _published = CreateTestProbe();
         _registry = Sys.ActorOf(Props.Create<RegistryActor>(_node, _hosts, _published.Ref));
-        foreach (var (host, called) in new[] { (One, name), (Two, "h2") })
-            _registry.Tell(new RegisterHostRequest(At(host), called), CreateTestProbe());
+        foreach (var (host, hostName) in new[] { (One, name), (Two, "h2") })
+            _registry.Tell(new RegisterHostRequest(At(host), hostName), CreateTestProbe());
     }
 
     private async Task Stop()
     {
         Watch(_registry);
         _registry.Tell(RegistryActor.Stop.Instance);
-        await ExpectTerminatedAsync(_registry, Patience);
+        await ExpectTerminatedAsync(_registry, WaitTimeout);
     }
 
-    private Task<IClusterMessage> Ask(IRegistryRequest request) => _registry.Ask<IClusterMessage>(request, Patience);
+    private Task<IClusterMessage> Ask(IRegistryRequest request) => _registry.Ask<IClusterMessage>(request, WaitTimeout);
 
-    private async Task<string> Refusal(IRegistryRequest request) =>
+    private async Task<string> GetRefusalCode(IRegistryRequest request) =>
         Assert.IsType<RegistryRefused>(await Ask(request)).Reason.Code;
 
     private async Task<NetworkGranted> Create(NetworkId id, string name) =>
-        Assert.IsType<NetworkGranted>(await Ask(Creation(id, name)));
+        Assert.IsType<NetworkGranted>(await Ask(BuildCreate(id, name)));
 
     private Task<IClusterMessage> Claim(HostId host, NetworkId network, long seen = 0) =>
         Ask(new ClaimBlockRequest(At(host), network, Subnet, null, seen));
 
     private async Task<Catalogue> Catalogue() =>
-        (await _registry.Ask<CatalogueUpdate>(new CatalogueRequest(), Patience)).Catalogue;
+        (await _registry.Ask<CatalogueUpdate>(new CatalogueRequest(), WaitTimeout)).Catalogue;
 
-    private void Reached(string point)
+    private void OnCrashPoint(string point)
     {
         if (point != _crashAt)
             return;
@@ -383,7 +386,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     /// <summary>A fake host that accepts every surrender request and reports an empty catalogue.</summary>
-    private sealed class Willing(HostId self) : UntypedActor
+    private sealed class CooperativeHost(HostId self) : UntypedActor
     {
         protected override void OnReceive(object message)
         {

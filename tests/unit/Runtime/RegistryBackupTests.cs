@@ -20,7 +20,7 @@ public sealed class RegistryBackupTests
         await Eventually.True(() => two.ReadModels.Catalogue.Current.Hosts.Count == 2, "both hosts are registered");
         var network = Assert
             .IsType<NetworkReply>(
-                await one.Ask(TestNode.Creation("later", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+                await one.Ask(TestNode.BuildCreate("later", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
             )
             .Network;
         await Eventually.True(() => two.View.Networks.ContainsKey(network), "h2 has attached the network");

@@ -20,7 +20,7 @@ public sealed class RegistryRestartTests
         await Task.WhenAll(one.Start(), two.Start());
         await Eventually.True(() => two.View.Host.Cluster?.Members.Length == 2, "both hosts are registered");
         Assert.IsType<NetworkReply>(
-            await one.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
+            await one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );
         await Eventually.True(() => two.View.Networks.Count == 1, "the network is attached");
 

@@ -25,7 +25,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 public sealed class RouteTableTests : TestKit
 {
     private const long Incarnation = 7;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly HostId Self = HostId.Parse(new string('1', 32));
     private static readonly HostId Other = HostId.Parse(new string('2', 32));
     private static readonly NetworkId Network = NetworkId.Parse(new string('a', 32));
@@ -67,92 +67,100 @@ public sealed class RouteTableTests : TestKit
         );
         _node.View.Update(v => v.Apply(PersistenceIds.Host, new HostBorn(At, Self)));
         _node.View.Update(v => v.Apply(PersistenceIds.Host, new HostStarted(At, Incarnation, "boot", "file 1")));
-        Happened(
+        ApplyEvents(
             new NetworkAttached(At, Network, Spec, ParentLink.Given(LinkName.Parse("eth0")), At.At),
             new BlockReceived(At, Own, 1)
         );
         (_reconciler, _mesh) = (CreateTestProbe(), CreateTestProbe());
-        Look();
+        ObserveKernelState();
         _table = Sys.ActorOf(Props.Create<RouteTableActor>(_node, _reconciler.Ref, _mesh.Ref));
         _table.Tell(new Identify(null), TestActor);
-        ExpectMsg<ActorIdentity>(Patience); // the read models must not change until the actor has started
+        ExpectMsg<ActorIdentity>(WaitTimeout); // the read models must not change until the actor has started
     }
 
     [Fact]
     public async Task Local_routes_are_advertised_only_when_they_change()
     {
         _table.Tell(OwnRoutesChanged.Instance);
-        Assert.Equal((1, 0), await Told() is var first ? (first.Version, first.All.Count) : default);
+        Assert.Equal((1, 0), await ExpectOwnRoutes() is var first ? (first.Version, first.All.Count) : default);
 
-        Happened(new AddressAllocated(At, Ip.Parse("10.1.0.2"), Web, "web", AddressKind.Dynamic));
+        ApplyEvents(new AddressAllocated(At, Ip.Parse("10.1.0.2"), Web, "web", AddressKind.Dynamic));
         _table.Tell(OwnRoutesChanged.Instance);
         var ad = Hop("10.0.0.1");
-        var told = await Told();
+        var advertised = await ExpectOwnRoutes();
         Assert.Equal(
             (Incarnation, 2, ad, ad),
-            (told.Incarnation, told.Version, Assert.Single(told.Advertised), Assert.Single(told.All))
+            (
+                advertised.Incarnation,
+                advertised.Version,
+                Assert.Single(advertised.Advertised),
+                Assert.Single(advertised.All)
+            )
         );
 
         _table.Tell(OwnRoutesChanged.Instance); // no change, so the version must not advance
-        Happened(new AddressReleased(At, Ip.Parse("10.1.0.2"), Web));
+        ApplyEvents(new AddressReleased(At, Ip.Parse("10.1.0.2"), Web));
         _table.Tell(OwnRoutesChanged.Instance);
-        told = await Told();
-        Assert.Equal((3, ad.Key), (told.Version, Assert.Single(told.Withdrawn)));
-        Assert.Empty(told.All);
+        advertised = await ExpectOwnRoutes();
+        Assert.Equal((3, ad.Key), (advertised.Version, Assert.Single(advertised.Withdrawn)));
+        Assert.Empty(advertised.All);
     }
 
     [Fact]
     public async Task Unconfirmed_host_advertises_only_after_confirmation_with_the_new_incarnation()
     {
         _table.Tell(OwnRoutesChanged.Instance);
-        await Told();
+        await ExpectOwnRoutes();
         _node.View.Update(v => v.Apply(PersistenceIds.Host, new HostStarted(At, Incarnation + 1, "boot", "file 2")));
         _table.Tell(OwnRoutesChanged.Instance);
         await _table.Ask<ActorIdentity>(new Identify(null), TimeSpan.FromSeconds(15));
 
         _node.View.Update(v => v.Apply(PersistenceIds.Host, new HostConfirmed(At, 20)));
         _table.Tell(OwnRoutesChanged.Instance);
-        var told = await Told();
-        Assert.Equal((20, 0), (told.Incarnation, told.All.Count));
+        var advertised = await ExpectOwnRoutes();
+        Assert.Equal((20, 0), (advertised.Incarnation, advertised.All.Count));
     }
 
     [Fact]
     public async Task Local_routes_are_withdrawn_when_the_parent_goes_down()
     {
-        Happened(new AddressAllocated(At, Ip.Parse("10.1.0.2"), Web, "web", AddressKind.Dynamic));
+        ApplyEvents(new AddressAllocated(At, Ip.Parse("10.1.0.2"), Web, "web", AddressKind.Dynamic));
         _table.Tell(OwnRoutesChanged.Instance);
-        Assert.Single((await Told()).All);
+        Assert.Single((await ExpectOwnRoutes()).All);
         _kernel.SetLink("eth0", up: false);
-        Look();
+        ObserveKernelState();
         Sys.EventStream.Publish(_node.ReadModels.Kernel.Current);
-        Assert.Empty((await Told()).All);
+        Assert.Empty((await ExpectOwnRoutes()).All);
     }
 
     [Fact]
     public async Task Route_is_accepted_only_after_the_catalogue_lists_its_block()
     {
-        Hear(Hop("10.0.0.2"));
-        await Processed();
+        SendPeerHops(Hop("10.0.0.2"));
+        await WaitUntilProcessed();
         await _reconciler.ExpectNoMsgAsync(TimeSpan.Zero);
 
         Catalogue(Theirs);
 
-        Assert.Equal(Route.ToPeer(Theirs, Ip.Parse("10.0.0.2"), LinkName.Parse("eth0")), Assert.Single(await Wanted()));
+        Assert.Equal(
+            Route.ToPeer(Theirs, Ip.Parse("10.0.0.2"), LinkName.Parse("eth0")),
+            Assert.Single(await ExpectAddedRoutes())
+        );
         Assert.True(Assert.Single(_node.ReadModels.Routes.Current.Advertised).Verdict.IsAccepted);
     }
 
     [Theory]
     [InlineData("10.7.0.2", "not on-link")]
     [InlineData("10.0.0.1", "is also assigned to this host")]
-    public async Task Invalid_next_hop_is_rejected_with_a_reason(string hop, string why)
+    public async Task Invalid_next_hop_is_rejected_with_a_reason(string hop, string reason)
     {
         Catalogue(Theirs);
-        Assert.Empty(await Wanted());
-        Hear(Hop(hop));
-        await Processed();
+        Assert.Empty(await ExpectAddedRoutes());
+        SendPeerHops(Hop(hop));
+        await WaitUntilProcessed();
         await _reconciler.ExpectNoMsgAsync(TimeSpan.Zero);
         Assert.Contains(
-            why,
+            reason,
             Assert.Single(_node.ReadModels.Routes.Current.Advertised).Verdict.Rejection!.Reason,
             StringComparison.Ordinal
         );
@@ -163,20 +171,20 @@ public sealed class RouteTableTests : TestKit
     {
         var next = Prefix.Parse("10.1.0.128/26");
         Catalogue(Theirs);
-        Assert.Empty(await Wanted());
-        Hear(Hop("10.0.0.2"));
-        Assert.Single((await Changed()).Adds);
+        Assert.Empty(await ExpectAddedRoutes());
+        SendPeerHops(Hop("10.0.0.2"));
+        Assert.Single((await ExpectPeerRoutes()).Adds);
         Catalogue(Theirs, next);
-        var changed = await Changed();
+        var changed = await ExpectPeerRoutes();
         Assert.Equal((false, next), (changed.IsFullTable, Assert.Single(changed.Adds).Destination));
         Catalogue(next);
-        changed = await Changed();
+        changed = await ExpectPeerRoutes();
         Assert.Equal((false, Theirs), (changed.IsFullTable, Assert.Single(changed.Removes).Destination));
         _table.Tell(ResendPeerRoutes.Instance, _reconciler.Ref); // simulates a reconciler restart
-        changed = await Changed();
+        changed = await ExpectPeerRoutes();
         Assert.Equal((true, next), (changed.IsFullTable, Assert.Single(changed.Adds).Destination));
         Sys.EventStream.Publish(_node.ReadModels.Kernel.Current); // no change that affects routes
-        await Processed();
+        await WaitUntilProcessed();
         await _reconciler.ExpectNoMsgAsync(TimeSpan.Zero);
     }
 
@@ -185,18 +193,18 @@ public sealed class RouteTableTests : TestKit
     {
         Sys.EventStream.Subscribe(TestActor, typeof(RouteRejected));
         Catalogue(Theirs);
-        var lie = Hop("10.9.0.2");
-        Hear(lie);
-        Hear(lie);
+        var invalidHop = Hop("10.9.0.2");
+        SendPeerHops(invalidHop);
+        SendPeerHops(invalidHop);
         Assert.Equal(
             (Theirs.ToString(), RejectCodes.NextHop),
-            await ExpectMsgAsync<RouteRejected>(Patience) is var e ? (e.Subject, e.Code) : default
+            await ExpectMsgAsync<RouteRejected>(WaitTimeout) is var e ? (e.Subject, e.Code) : default
         );
         _table.Tell(
             new FeedRefused(FeedId.Routes(Other), new(1, 9), FeedOutcome.Unproven, "akka.tcp://ipvland@10.0.0.9:4053")
         );
-        Assert.Equal("unproven", (await ExpectMsgAsync<RouteRejected>(Patience)).Code);
-        await Processed();
+        Assert.Equal("unproven", (await ExpectMsgAsync<RouteRejected>(WaitTimeout)).Code);
+        await WaitUntilProcessed();
         Assert.Equal(
             [("next-hop", 1), ("unproven", 1)],
             _node.ReadModels.Routes.Current.Rejected.Select(r => (r.Key, r.Value))
@@ -206,10 +214,10 @@ public sealed class RouteTableTests : TestKit
     [Fact]
     public async Task Not_attached_rejection_is_counted_only_after_a_grace_period()
     {
-        Happened(new NetworkDetached(At));
+        ApplyEvents(new NetworkDetached(At));
         Catalogue(Theirs);
-        Hear(Hop("10.0.0.2"));
-        await Processed();
+        SendPeerHops(Hop("10.0.0.2"));
+        await WaitUntilProcessed();
         Assert.Empty(_node.ReadModels.Routes.Current.Rejected);
         await Eventually.True(() => _node.ReadModels.Routes.Current.Rejected.Count > 0, "the rejection is counted");
         Assert.Equal([("not-attached", 1)], _node.ReadModels.Routes.Current.Rejected.Select(r => (r.Key, r.Value)));
@@ -221,26 +229,26 @@ public sealed class RouteTableTests : TestKit
         var kept = Route.ToPeer(Theirs, Ip.Parse("10.0.0.2"), LinkName.Parse("eth0"));
         _kernel.AddRoute(kept);
         _kernel.AddRoute(Route.ToPeer(Prefix.Parse("10.1.0.128/26"), Ip.Parse("10.0.0.3"), LinkName.Parse("eth0")));
-        Look();
+        ObserveKernelState();
         Sys.EventStream.Publish(_node.ReadModels.Kernel.Current);
-        await Processed();
+        await WaitUntilProcessed();
         Catalogue(Theirs);
-        Assert.Equal(kept, Assert.Single(await Wanted()));
-        Hear();
-        Assert.Empty(await Wanted());
+        Assert.Equal(kept, Assert.Single(await ExpectAddedRoutes()));
+        SendPeerHops();
+        Assert.Empty(await ExpectAddedRoutes());
     }
 
     [Fact]
     public async Task Shadowed_routes_are_reported_with_the_cause()
     {
-        Hear(Hop("10.0.0.2"));
+        SendPeerHops(Hop("10.0.0.2"));
         Catalogue(Theirs);
-        var theirs = Assert.Single(await Wanted());
+        var theirs = Assert.Single(await ExpectAddedRoutes());
         var own = Route.Unreachable(Own, Ownership.BlockUnreachableMetric);
         _kernel.AddRoute(theirs);
         _kernel.AddRoute(own);
-        Look();
-        Assert.Equal(("installed", "native", ""), Shown());
+        ObserveKernelState();
+        Assert.Equal(("installed", "native", ""), GetDisplayedRoute());
         Assert.DoesNotContain(NodeProblems.List(_node.ReadModels), p => p.Contains("BIRD", StringComparison.Ordinal));
 
         Route[] ours = [theirs, own];
@@ -257,7 +265,7 @@ public sealed class RouteTableTests : TestKit
                 "router",
                 "a route added by BIRD takes precedence: 10.1.0.64/26 via 10.0.0.2 dev eth0 proto 12 metric 32"
             ),
-            Shown()
+            GetDisplayedRoute()
         );
         Assert.Contains(NodeProblems.List(_node.ReadModels), p =>
             p.StartsWith(
@@ -266,7 +274,7 @@ public sealed class RouteTableTests : TestKit
             )
         );
 
-        (string, string, string) Shown()
+        (string, string, string) GetDisplayedRoute()
         {
             var shown = Assert.Single(RouteListBuilder.Build(_node), r => r.Prefix == Theirs);
             return (shown.Kernel, shown.Path, shown.Reason);
@@ -275,17 +283,18 @@ public sealed class RouteTableTests : TestKit
 
     private static HopAdvertisement Hop(string address) => new(Network, IpFamily.V4, Ip.Parse(address));
 
-    private void Hear(params HopAdvertisement[] ads) =>
+    private void SendPeerHops(params HopAdvertisement[] ads) =>
         _table.Tell(new PeerHopsUpdate(Other, ads.Length == 0, [.. ads], [], []));
 
-    private void Happened(params HostNetworkEvent[] events)
+    private void ApplyEvents(params HostNetworkEvent[] events)
     {
         foreach (var @event in events)
             _node.View.Update(v => v.Apply(PersistenceIds.HostNetwork(Self, Network), @event));
     }
 
     /// <summary>Updates the kernel read model as a reconciler pass would.</summary>
-    private void Look() => _node.ReadModels.Kernel.Current = KernelReport.Empty with { Observed = _kernel.Observe([]) };
+    private void ObserveKernelState() =>
+        _node.ReadModels.Kernel.Current = KernelReport.Empty with { Observed = _kernel.Observe([]) };
 
     /// <summary>Publishes a catalogue in which the other host owns the given blocks.</summary>
     private void Catalogue(params Prefix[] theirs)
@@ -296,17 +305,17 @@ public sealed class RouteTableTests : TestKit
         _table.Tell(new CatalogueUpdate(_node.ReadModels.Catalogue.Current));
     }
 
-    private ValueTask<OwnRoutes> Told() => _mesh.ExpectMsgAsync<OwnRoutes>(Patience);
+    private ValueTask<OwnRoutes> ExpectOwnRoutes() => _mesh.ExpectMsgAsync<OwnRoutes>(WaitTimeout);
 
-    private ValueTask<PeerRoutes> Changed() => _reconciler.ExpectMsgAsync<PeerRoutes>(Patience);
+    private ValueTask<PeerRoutes> ExpectPeerRoutes() => _reconciler.ExpectMsgAsync<PeerRoutes>(WaitTimeout);
 
     /// <summary>Waits until the route table has processed all earlier messages.</summary>
-    private Task Processed() => _table.Ask<ActorIdentity>(new Identify(null), Patience);
+    private Task WaitUntilProcessed() => _table.Ask<ActorIdentity>(new Identify(null), WaitTimeout);
 
-    private async Task<IEnumerable<Route>> Wanted()
+    private async Task<IEnumerable<Route>> ExpectAddedRoutes()
     {
-        var routes = (await Changed()).Adds;
-        await Processed(); // the read model is updated after the message is sent
+        var routes = (await ExpectPeerRoutes()).Adds;
+        await WaitUntilProcessed(); // the read model is updated after the message is sent
         return routes;
     }
 }

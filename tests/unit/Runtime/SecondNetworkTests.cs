@@ -30,13 +30,13 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         await _node.Join("one", "c1");
-        await _node.Granted<EndpointReply>(Second("two"));
+        await _node.AssertSuccess<EndpointReply>(Second("two"));
         Assert.Equal((1, 0), (Routes("c1"), Routes("second")));
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
 
         await _node.Stop();
         _node = await _host.Start();
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         Assert.Equal((1, 0), (Routes("c1"), Routes("second")));
     }
 
@@ -45,9 +45,9 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         await _node.Join("one", "c1");
-        await _node.Granted<EndpointReply>(Second("two"));
+        await _node.AssertSuccess<EndpointReply>(Second("two"));
 
-        await _node.Granted<EndpointReply>(new LeaveEndpointCommand("c1"));
+        await _node.AssertSuccess<EndpointReply>(new LeaveEndpointCommand("c1"));
         Assert.Equal(["default via 192.168.2.1 dev eth1 proto 3"], Defaults());
         await _node.Join("one", "c1");
         Assert.Equal(["default via 192.168.2.1 dev eth1 proto 3"], Defaults());
@@ -55,9 +55,9 @@ public sealed class SecondNetworkTests : IAsyncLifetime
 
         await _node.Stop();
         _node = await _host.Start();
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         Assert.Equal((0, 1), (Routes("c1"), Routes("second")));
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("second"));
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("second"));
         Assert.Equal(["default via 192.168.1.1 dev eth0 proto 3"], Defaults());
     }
 
@@ -72,40 +72,40 @@ public sealed class SecondNetworkTests : IAsyncLifetime
         if (isLast)
         {
             await _node.Join("one", "c1");
-            await _node.Granted<EndpointReply>(wanted);
+            await _node.AssertSuccess<EndpointReply>(wanted);
         }
         else
         {
-            await _node.Granted<EndpointReply>(wanted);
+            await _node.AssertSuccess<EndpointReply>(wanted);
             await _node.Join("one", "c1");
         }
 
         Assert.Equal(["default via 192.168.2.1 dev eth1 proto 3"], Defaults());
         Assert.Equal((0, 1), (Routes("c1"), Routes("second")));
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
 
         await _node.Stop();
         _node = await _host.Start();
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
         Assert.Equal((0, 1), (Routes("c1"), Routes("second")));
 
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("second"));
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("second"));
         Assert.Equal(["default via 192.168.1.1 dev eth0 proto 3"], Defaults());
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
     public async Task Endpoint_that_opts_out_never_provides_the_default_route()
     {
-        await _node.Granted<EndpointReply>(Second("one") with { BringsDefault = false });
+        await _node.AssertSuccess<EndpointReply>(Second("one") with { BringsDefault = false });
         Assert.Empty(Defaults());
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         await _node.Join("two", "c1");
         Assert.Equal(["default via 192.168.2.1 dev eth0 proto 3"], Defaults());
 
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c1"));
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c1"));
         Assert.Empty(Defaults());
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
         _host.Kernel.AddSandboxLink("/run/netns/c1", "veth0");
         var foreign = Route.Default(IpFamily.V4, Ip.Parse("10.9.0.1"), LinkName.Parse("veth0"));
         _host.Kernel.AddSandboxRoute("/run/netns/c1", foreign);
-        var refusal = await _node.IsRefused(Second("one") with { BringsDefault = true });
+        var refusal = await _node.AssertRefused(Second("one") with { BringsDefault = true });
         Assert.Equal(RefusalCodes.InterfaceExists, refusal.Code);
         Assert.Equal([foreign.ToString()], Defaults());
     }
@@ -124,7 +124,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         var first = await _node.Join("one", "c1");
-        await _node.Granted<EndpointReply>(Second("two"));
+        await _node.AssertSuccess<EndpointReply>(Second("two"));
         _host.Kernel.AddSandboxLink("/run/netns/c1", "veth0");
         var foreign = Route.Default(IpFamily.V4, Ip.Parse("10.9.0.1"), LinkName.Parse("veth0")) with { Metric = 100 };
         _host.Kernel.AddSandboxRoute("/run/netns/c1", foreign);
@@ -141,9 +141,9 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     public async Task Concurrent_joins_install_one_default_route()
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
-        await Task.WhenAll(_node.Join("one", "c1"), _node.Granted<EndpointReply>(Second("two")));
+        await Task.WhenAll(_node.Join("one", "c1"), _node.AssertSuccess<EndpointReply>(Second("two")));
         Assert.Single(Defaults());
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     /// <summary>
@@ -162,21 +162,21 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     [Fact]
     public async Task Second_network_provides_the_default_route_of_a_family_that_the_first_lacks()
     {
-        await _node.Granted<NetworkReply>(
+        await _node.AssertSuccess<NetworkReply>(
             new CreateNetworkCommand(
-                TestNode.Creation("two", "192.168.2.0/24", ("parent", "eth0")).Request with
+                TestNode.BuildCreate("two", "192.168.2.0/24", ("parent", "eth0")).Request with
                 {
                     Subnets = ["192.168.2.0/24", "2001:db8:2::/64"],
                 }
             )
         );
         await _node.Join("one", "c1");
-        await _node.Granted<EndpointReply>(Second("two"));
+        await _node.AssertSuccess<EndpointReply>(Second("two"));
         Assert.Equal(
             "default via 2001:db8:2::1 dev eth1 proto 3 metric 1024",
             Assert.Single(StateItems.GetRoutes(Named("second"), _node.Context.ReadModels)).ToString()
         );
-        await _node.Agrees();
+        await _node.WaitUntilConsistent();
     }
 
     [Fact]
@@ -187,9 +187,13 @@ public sealed class SecondNetworkTests : IAsyncLifetime
             "/run/netns/c1",
             Route.Default(IpFamily.V4, Ip.Parse("10.9.0.1"), LinkName.Parse("veth0"))
         );
-        var refusal = await _node.IsRefused(TestNode.Joining("one", "c1"));
+        var refusal = await _node.AssertRefused(TestNode.BuildJoin("one", "c1"));
         Assert.Equal(RefusalCodes.InterfaceExists, refusal.Code);
-        Assert.Contains("'default via 10.9.0.1 dev veth0 proto 3' already exists in /run/netns/c1", refusal.Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "'default via 10.9.0.1 dev veth0 proto 3' already exists in /run/netns/c1",
+            refusal.Text,
+            StringComparison.Ordinal
+        );
         Assert.Contains("-o default_route=no", refusal.Text, StringComparison.Ordinal);
     }
 
@@ -221,7 +225,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     {
         var endpoint = await _node.Join("one", "c1");
         _node.Networks.Tell(new SandboxGone(endpoint.Network, endpoint.Endpoint, endpoint.Sandbox! with { Inode = 1 }));
-        await _node.Granted<EndpointReply>(new CheckEndpointCommand("c1", "one"));
+        await _node.AssertSuccess<EndpointReply>(new CheckEndpointCommand("c1", "one"));
         Assert.True(Named("c1").IsJoined);
     }
 

@@ -51,14 +51,14 @@ public class SleepingSchedulerTests()
     [Fact]
     public async Task Nothing_runs_after_the_actor_system_terminates()
     {
-        var came = 0;
+        var runCount = 0;
         var scheduler = Sys.Scheduler;
-        scheduler.Advanced.ScheduleRepeatedly(Later, Soon, () => came++);
+        scheduler.Advanced.ScheduleRepeatedly(Later, Soon, () => runCount++);
         await Sys.Terminate();
 
-        var before = came;
+        var before = runCount;
         await Task.Delay(2 * Later);
-        Assert.Equal(before, came);
-        Assert.Throws<SchedulerException>(() => scheduler.Advanced.ScheduleOnce(Soon, () => came++));
+        Assert.Equal(before, runCount);
+        Assert.Throws<SchedulerException>(() => scheduler.Advanced.ScheduleOnce(Soon, () => runCount++));
     }
 }

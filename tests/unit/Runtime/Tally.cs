@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 internal sealed record Take(int Count);
 
 /// <summary>Commands that are decided in order and persisted in a single write.</summary>
-internal sealed record TakeTogether(params int[] Counts);
+internal sealed record TakeBatch(params int[] Counts);
 
 internal sealed record Taken(int Count);
 
@@ -32,13 +32,13 @@ internal sealed class TallyDecider : IDecider<Take, Taken, int>
 /// <summary>
 /// The reply to <see cref="Take"/>, with the persisted total and the total seen by the event callback.
 /// </summary>
-internal sealed record TallyAnswer(Refusal? Refusal, int Stored, int Happened) : INoSerializationVerificationNeeded;
+internal sealed record TallyReply(Refusal? Refusal, int Stored, int CallbackTotal) : INoSerializationVerificationNeeded;
 
 internal sealed class TallyActor(string id) : DeciderActor<TallyDecider, Take, Taken, int>(id)
 {
-    private int _happened;
+    private int _callbackTotal;
 
-    protected override void OnEventPersisted(Taken @event) => _happened += @event.Count;
+    protected override void OnEventPersisted(Taken @event) => _callbackTotal += @event.Count;
 
     protected override void OnCommand(object message)
     {
@@ -47,22 +47,22 @@ internal sealed class TallyActor(string id) : DeciderActor<TallyDecider, Take, T
             case Take take:
                 Take(take.Count, Sender);
                 break;
-            case TakeTogether together:
-                var asker = Sender;
+            case TakeBatch batch:
+                var replyTo = Sender;
                 PersistAsBatch(() =>
                 {
-                    foreach (var count in together.Counts)
-                        Take(count, asker);
+                    foreach (var count in batch.Counts)
+                        Take(count, replyTo);
                 });
                 break;
             case Exception e:
                 throw e;
             default:
-                Sender.Tell(new TallyAnswer(null, State, _happened));
+                Sender.Tell(new TallyReply(null, State, _callbackTotal));
                 break;
         }
     }
 
-    private void Take(int count, IActorRef asker) =>
-        Decide(new(count), refusal => asker.Tell(new TallyAnswer(refusal, State, _happened)));
+    private void Take(int count, IActorRef replyTo) =>
+        Decide(new(count), refusal => replyTo.Tell(new TallyReply(refusal, State, _callbackTotal)));
 }

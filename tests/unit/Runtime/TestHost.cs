@@ -27,7 +27,7 @@ internal sealed class TestHost : IAsyncDisposable
     public string? DefaultLink { get; set; }
 
     /// <summary>Whether the registry is unreachable after the next node start.</summary>
-    public bool IsAlone { get; set; }
+    public bool IsRegistryUnreachable { get; set; }
 
     public string Journal => Path.Combine(_folder, "journal.db");
 

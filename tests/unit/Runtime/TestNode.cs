@@ -31,8 +31,8 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 internal sealed class TestNode
 {
     private const string Interface = "eth0";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
-    private static readonly Config Quiet = ConfigurationFactory.ParseString(
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private static readonly Config QuietConfig = ConfigurationFactory.ParseString(
         """
         akka.loglevel = OFF
         akka.stdout-loglevel = OFF
@@ -62,7 +62,7 @@ internal sealed class TestNode
             TimeProvider.System,
             new(new HostViewStore(view)),
             TimeSpan.Zero,
-            Reached
+            OnCrashPoint
         )
         {
             Journal = host.Identity,
@@ -71,7 +71,7 @@ internal sealed class TestNode
         };
         _system = ActorSystem.Create(
             "host",
-            Quiet.WithFallback(SqlitePersistence.ConfigFor(host.Journal)).WithFallback(JournalSerializer.Config)
+            QuietConfig.WithFallback(SqlitePersistence.ConfigFor(host.Journal)).WithFallback(JournalSerializer.Config)
         );
     }
 
@@ -82,7 +82,7 @@ internal sealed class TestNode
     public HostView View => Context.View.Current;
 
     /// <summary>Completes when the point passed to <see cref="CrashAt"/> is reached.</summary>
-    public Task HasCrashed() => _crashed.Task.WaitAsync(Patience);
+    public Task WaitForCrash() => _crashed.Task.WaitAsync(WaitTimeout);
 
     public IActorRef Cluster { get; private set; } = ActorRefs.Nobody;
 
@@ -95,7 +95,7 @@ internal sealed class TestNode
     public ActorSystem System => _system;
 
     /// <summary>The node object that the APIs call.</summary>
-    public IpvlanActors.Daemon.Node Behind => new(_system, Context, Commands, View.Host.Incarnation);
+    public IpvlanActors.Daemon.Node DaemonNode => new(_system, Context, Commands, View.Host.Incarnation);
 
     public static async Task<TestNode> Start(TestHost host)
     {
@@ -107,7 +107,7 @@ internal sealed class TestNode
     public void CrashAt(string point) => _crashAt = point;
 
     /// <summary>Throws once, the nth time the point is reached. The node keeps running.</summary>
-    public void FailAt(string point, int time = 1) => (_passes, _failAt) = (time, point);
+    public void FailAt(string point, int occurrence = 1) => (_passes, _failAt) = (occurrence, point);
 
     /// <summary>Whether the point passed to <see cref="FailAt"/> was reached.</summary>
     public bool HasFailed => Volatile.Read(ref _passes) <= 0;
@@ -116,15 +116,15 @@ internal sealed class TestNode
     {
         KernelGate.Shut();
         _watch?.Dispose();
-        await _system.Terminate().WaitAsync(Patience);
+        await _system.Terminate().WaitAsync(WaitTimeout);
     }
 
-    public Task<object> Ask(INodeCommand command) => Commands.Ask<object>(command, Patience);
+    public Task<object> Ask(INodeCommand command) => Commands.Ask<object>(command, WaitTimeout);
 
     public async Task<NetworkId> Create(string name, string subnet, params (string Key, string Value)[] options) =>
-        (await Granted<NetworkReply>(Creation(name, subnet, options))).Network;
+        (await AssertSuccess<NetworkReply>(BuildCreate(name, subnet, options))).Network;
 
-    public static CreateNetworkCommand Creation(
+    public static CreateNetworkCommand BuildCreate(
         string name,
         string subnet,
         params (string Key, string Value)[] options
@@ -139,16 +139,16 @@ internal sealed class TestNode
         );
 
     public async Task<EndpointState> Join(string network, string container, string? name = null, string? ip = null) =>
-        (await Granted<EndpointReply>(Joining(network, container, name, ip))).Endpoint;
+        (await AssertSuccess<EndpointReply>(BuildJoin(network, container, name, ip))).Endpoint;
 
-    public static JoinEndpointCommand Joining(
+    public static JoinEndpointCommand BuildJoin(
         string network,
         string container,
         string? name = null,
         string? ip = null
     ) => new(network, container, name ?? container, ip, null, Interface);
 
-    public async Task<T> Granted<T>(INodeCommand command) =>
+    public async Task<T> AssertSuccess<T>(INodeCommand command) =>
         await Ask(command) switch
         {
             T reply => reply,
@@ -161,32 +161,33 @@ internal sealed class TestNode
     /// <summary>
     /// Asserts that the command is refused for exactly one reason and changes neither journal nor kernel.
     /// </summary>
-    public async Task<Refusal> IsRefusedWithoutATrace(INodeCommand command)
+    public async Task<Refusal> AssertRefusedWithoutChanges(INodeCommand command)
     {
         var (kernel, events) = (_host.Kernel.ToString(), View.Events);
-        var refusal = await IsRefused(command);
+        var refusal = await AssertRefused(command);
         Assert.Equal(kernel, _host.Kernel.ToString());
         Assert.Equal(events, View.Events);
         return refusal;
     }
 
-    public async Task<Refusal> IsRefused(INodeCommand command) =>
+    public async Task<Refusal> AssertRefused(INodeCommand command) =>
         Assert.Single(Assert.IsType<Refused>(await Ask(command)).Reasons);
 
     /// <summary>Runs a reconciler pass that scans every container and returns its report.</summary>
-    public Task<KernelReport> Reconcile() => Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: true), Patience);
+    public Task<KernelReport> Reconcile() =>
+        Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: true), WaitTimeout);
 
     public async Task<Catalogue> Catalogue() =>
-        (await Cluster.Ask<CatalogueUpdate>(new CatalogueRequest(), Patience)).Catalogue;
+        (await Cluster.Ask<CatalogueUpdate>(new CatalogueRequest(), WaitTimeout)).Catalogue;
 
     /// <summary>Waits until the journal, kernel, view and registry are consistent.</summary>
-    public async Task Agrees()
+    public async Task WaitUntilConsistent()
     {
         var catalogue = await Catalogue();
-        await Eventually.Nothing(() =>
+        await Eventually.NoProblems(() =>
             Context.ReadModels.Catalogue.Current.Version < catalogue.Version
                 ? [$"this host has not received catalogue version {catalogue.Version}"]
-                : Disagreements()
+                : FindInconsistencies()
         );
     }
 
@@ -195,21 +196,24 @@ internal sealed class TestNode
         _system.ActorOf(Props.Create<DeadLetterReplyActor>(false), "undelivered");
         await _system
             .ActorOf(Props.Create<CatalogueCacheActor>(Context), "catalogue")
-            .Ask<Done>(CatalogueCacheActor.Load.Instance, Patience);
+            .Ask<Done>(CatalogueCacheActor.Load.Instance, WaitTimeout);
         var self = _system.ActorOf(HostActor.Supervised(Context), "host");
-        Assert.IsType<HostState>(await self.Ask<object>(HostActor.Start.Instance, Patience));
-        var lanes = new NetlinkWorkerPool(Lane("netlink"), [Lane("netlink-delete-1"), Lane("netlink-delete-2")]);
-        Reconciler = _system.ActorOf(ReconcilerActor.Supervised(Context, lanes).Props, "kernel");
-        Cluster = _system.ActorOf(Props.Create<LocalCluster>(Context, _host.IsAlone), "cluster");
+        Assert.IsType<HostState>(await self.Ask<object>(HostActor.Start.Instance, WaitTimeout));
+        var workers = new NetlinkWorkerPool(
+            StartWorker("netlink"),
+            [StartWorker("netlink-delete-1"), StartWorker("netlink-delete-2")]
+        );
+        Reconciler = _system.ActorOf(ReconcilerActor.Supervised(Context, workers).Props, "kernel");
+        Cluster = _system.ActorOf(Props.Create<LocalCluster>(Context, _host.IsRegistryUnreachable), "cluster");
         var routes = _system.ActorOf(Props.Create<RouteTableActor>(Context, Reconciler, Cluster), "routes");
-        var services = new NetworkServices(lanes, Reconciler, Cluster, routes, () =>
+        var services = new NetworkServices(workers, Reconciler, Cluster, routes, () =>
             _host.DefaultLink is { } link ? LinkName.Parse(link) : null
         );
         Networks = _system.ActorOf(NetworksActor.Supervised(Context, services).Props, "networks");
         _system.ActorOf(Props.Create<AdoptionActor>(Context, Networks, Reconciler), "adoption");
-        Func<ImmutableArray<Prefix>> surroundings = static () => [];
+        Func<ImmutableArray<Prefix>> getLocalPrefixes = static () => [];
         Commands = _system.ActorOf(
-            Props.Create<CommandDispatcherActor>(Context, services, Networks, surroundings, Watch()),
+            Props.Create<CommandDispatcherActor>(Context, services, Networks, getLocalPrefixes, Watch()),
             "commands"
         );
         _watch = _host.Kernel.Watch(changes => Reconciler.Tell(new KernelChanged(changes)));
@@ -217,7 +221,7 @@ internal sealed class TestNode
         await Reconcile();
         await Eventually.True(
             () =>
-                _host.IsAlone
+                _host.IsRegistryUnreachable
                 || View.Host.Cluster is not null
                 || Context.ReadModels.Registration.Current.Refusal is not null,
             "the registration is journaled or refused"
@@ -230,14 +234,14 @@ internal sealed class TestNode
         return _system.ActorOf(Props.Create<WatchActor>(Context, open), "watch");
     }
 
-    private IActorRef Lane(string name) =>
+    private IActorRef StartWorker(string name) =>
         _system.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)KernelGate.Open), name);
 
     /// <summary>
     /// Injects the configured fault or crash. A killed actor is not restarted, and shutting the gate cuts the other
     /// actors off from the kernel.
     /// </summary>
-    private void Reached(string point)
+    private void OnCrashPoint(string point)
     {
         if (point == _failAt && Interlocked.Decrement(ref _passes) == 0)
             throw new InvalidOperationException("injected fault at " + point);
@@ -248,7 +252,7 @@ internal sealed class TestNode
         throw new ActorKilledException("crash at " + point);
     }
 
-    private IEnumerable<string> Disagreements()
+    private IEnumerable<string> FindInconsistencies()
     {
         var stored = HostJournal.LoadView(_host.Journal);
         if (!stored.Endpoints.Keys.ToHashSet().SetEquals(View.Endpoints.Keys))
@@ -264,12 +268,12 @@ internal sealed class TestNode
             yield return $"network {id} of the catalogue is not attached";
         foreach (var (id, network) in stored.Networks)
         {
-            foreach (var wrong in Disagreements(id, network, stored, catalogue.Networks.GetValueOrDefault(id)))
-                yield return wrong;
+            foreach (var problem in FindInconsistencies(id, network, stored, catalogue.Networks.GetValueOrDefault(id)))
+                yield return problem;
         }
     }
 
-    private IEnumerable<string> Disagreements(
+    private IEnumerable<string> FindInconsistencies(
         NetworkId id,
         HostNetworkState network,
         HostView stored,

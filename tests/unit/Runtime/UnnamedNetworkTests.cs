@@ -29,19 +29,22 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
         var web = await node.Create("web", "10.1.0.0/24", ("parent", "eth0"));
         var idle = await node.Create("idle", "10.2.0.0/24", ("parent", "eth0"));
         var gone = await node.Create("gone", "10.3.0.0/24", ("parent", "eth0"));
-        await node.Granted<NetworkReply>(new RemoveNetworkCommand("gone"));
+        await node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand("gone"));
         var kept = await node.Join("web", _host.Container("c1"));
         await Free(web, idle);
         Assert.Equal(2, Problems().Count(p => p.Contains("has no name reservation", StringComparison.Ordinal)));
 
         node = await _host.Start();
 
-        await node.Agrees();
+        await node.WaitUntilConsistent();
         var catalogue = await node.Catalogue();
         Assert.Equal([.. new[] { web, idle }.Order()], catalogue.Networks.Keys.Order());
         Assert.DoesNotContain(gone, catalogue.Networks.Keys);
         Assert.True(node.View.Endpoints[kept.Endpoint].IsJoined);
-        Assert.Equal(RefusalCodes.NetworkExists, (await node.IsRefused(TestNode.Creation("web", "10.9.0.0/24"))).Code);
+        Assert.Equal(
+            RefusalCodes.NetworkExists,
+            (await node.AssertRefused(TestNode.BuildCreate("web", "10.9.0.0/24"))).Code
+        );
         await node.Join("idle", _host.Container("c2"));
         await _host.Stop();
         Assert.Empty(Problems());
@@ -70,7 +73,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
         );
         Assert.Equal(
             RefusalCodes.SubnetTaken,
-            (await node.IsRefused(TestNode.Creation("third", "10.1.0.128/25"))).Code
+            (await node.AssertRefused(TestNode.BuildCreate("third", "10.1.0.128/25"))).Code
         );
         Assert.Equal(Newer, Assert.Single((await node.Catalogue()).Networks).Key);
 
@@ -78,7 +81,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
             () => node.Context.ReadModels.Catalogue.Current.Networks.ContainsKey(Newer),
             "the host's catalogue has the newer network"
         );
-        await node.Granted<NetworkReply>(new RemoveNetworkCommand(Newer.Value));
+        await node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand(Newer.Value));
         await Eventually.True(async () => (await node.Catalogue()).Networks.ContainsKey(web), "web is restored");
         await Eventually.True(() => node.Context.ReadModels.Conflicts.IsEmpty, "the conflict is resolved");
         await _host.Stop();
@@ -92,7 +95,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
         {
             JournalFile.Append(
                 _host.Journal,
-                (PersistenceIds.Registry, new NetworkNameFreed(JournalStory.At, network, 0))
+                (PersistenceIds.Registry, new NetworkNameFreed(SampleJournal.At, network, 0))
             );
         }
     }

@@ -30,8 +30,8 @@ public sealed class OutputEscapingTests
         ];
         foreach (var line in lines)
         {
-            var ran = await Tool.Run(line, node.Socket);
-            AssertEscaped(ran.Out + ran.Error);
+            var result = await Tool.Run(line, node.Socket);
+            AssertEscaped(result.Out + result.Error);
         }
 
         using var inspected = JsonDocument.Parse((await Tool.Run("network inspect web", node.Socket)).Out);
@@ -41,8 +41,8 @@ public sealed class OutputEscapingTests
         foreach (var line in (string[])[$"replay {id}", $"replay {id} --format json", $"show {id} --format json"])
         {
             using var output = new StringWriter();
-            string[] words = [.. line.Split(' '), "--data", Path.GetDirectoryName(node.Host.Journal)!];
-            Assert.Equal(0, JournalCommand.Run(words, output, output, null));
+            string[] args = [.. line.Split(' '), "--data", Path.GetDirectoryName(node.Host.Journal)!];
+            Assert.Equal(0, JournalCommand.Run(args, output, output, null));
             AssertEscaped(output.ToString());
         }
     }

@@ -25,8 +25,8 @@ public sealed class RevocationListTests : IAsyncLifetime
     {
         await _first.Start();
         await _second.Start();
-        await _second.Registered();
-        await CatalogueIsStored(c => c.Hosts.Count == 2);
+        await _second.WaitUntilRegistered();
+        await WaitForStoredCatalogue(c => c.Hosts.Count == 2);
         _backup = _second.Host.Backup();
         Assert.IsType<AccessReply>(await _second.Host.Ask(new ChangeAccessCommand("eve", IsRevoked: true)));
     }
@@ -49,15 +49,18 @@ public sealed class RevocationListTests : IAsyncLifetime
         else
             _second.Host.Restore(_backup);
         await _second.Start();
-        var watch = RevocationListMonitor.Run(_second.Facts, CancellationToken.None);
+        var watch = RevocationListMonitor.Run(_second.Context, CancellationToken.None);
         var conditions = _second.Host.ReadModels.Reported;
 
         await using (
-            var client = _second.Client(SecuredHost.Authority.Of(CertificateRole.Client, "eve").Certificate, 8)
+            var client = _second.Client(
+                SecuredHost.Authority.IssueForRole(CertificateRole.Client, "eve").Certificate,
+                8
+            )
         )
         {
             var request = client.Networks();
-            var statuses = await Task.WhenAll(Status(_second, "eve"), Status(_second, "ops"));
+            var statuses = await Task.WhenAll(GetStatusCode(_second, "eve"), GetStatusCode(_second, "ops"));
             Assert.All(statuses, s => Assert.Equal(HttpStatusCode.ServiceUnavailable, s));
             await Assert.ThrowsAsync<TimeoutException>(() => request);
         }
@@ -67,17 +70,17 @@ public sealed class RevocationListTests : IAsyncLifetime
         await _first.Start();
         await watch.WaitAsync(TimeSpan.FromSeconds(90));
         Assert.Empty(conditions.Get(HealthCodes.RevocationListMissing));
-        await EnforcesTheList(_second);
+        await AssertRevocationEnforced(_second);
     }
 
     [Fact]
     public async Task Host_uses_its_stored_list_while_the_registry_is_down()
     {
-        await CatalogueIsStored(c => c.Revoked.ContainsKey("eve"));
+        await WaitForStoredCatalogue(c => c.Revoked.ContainsKey("eve"));
         await _second.Stop();
         await _first.Stop();
         await _second.Start();
-        await EnforcesTheList(_second);
+        await AssertRevocationEnforced(_second);
     }
 
     [Fact]
@@ -91,10 +94,10 @@ public sealed class RevocationListTests : IAsyncLifetime
         var models = _first.Host.ReadModels;
         Assert.True(await models.RevocationList.Wait(TimeSpan.FromSeconds(90), CancellationToken.None));
         Assert.True(models.IsRevoked("eve", ""));
-        await EnforcesTheList(_first);
+        await AssertRevocationEnforced(_first);
     }
 
-    private Task CatalogueIsStored(Func<Catalogue, bool> condition)
+    private Task WaitForStoredCatalogue(Func<Catalogue, bool> condition)
     {
         var store = Persistence.Instance.Apply(_second.Host.Node.System).SnapshotStoreFor("");
         var load = new LoadSnapshot(PersistenceIds.Catalogue, SnapshotSelectionCriteria.Latest, long.MaxValue);
@@ -107,15 +110,15 @@ public sealed class RevocationListTests : IAsyncLifetime
         );
     }
 
-    private static async Task EnforcesTheList(SecuredHost host)
+    private static async Task AssertRevocationEnforced(SecuredHost host)
     {
-        Assert.Equal(HttpStatusCode.Unauthorized, await Status(host, "eve"));
-        Assert.Equal(HttpStatusCode.OK, await Status(host, "ops"));
+        Assert.Equal(HttpStatusCode.Unauthorized, await GetStatusCode(host, "eve"));
+        Assert.Equal(HttpStatusCode.OK, await GetStatusCode(host, "ops"));
     }
 
-    private static async Task<HttpStatusCode> Status(SecuredHost host, string holder)
+    private static async Task<HttpStatusCode> GetStatusCode(SecuredHost host, string holder)
     {
-        using var http = host.Http(SecuredHost.Authority.Of(CertificateRole.Client, holder).Certificate);
+        using var http = host.Http(SecuredHost.Authority.IssueForRole(CertificateRole.Client, holder).Certificate);
         using var response = await http.GetAsync("v1/networks");
         return response.StatusCode;
     }

@@ -17,7 +17,7 @@ namespace IpvlanActors.Tests.Unit.Security;
 /// <summary>A cluster host on loopback that serves the HTTP API and the actor client over TLS.</summary>
 internal sealed class SecuredHost : IAsyncDisposable
 {
-    private readonly HostCredentials _own;
+    private readonly HostCredentials _credentials;
     private readonly ShiftedClock _clock = new();
     private TcpApi? _api;
 
@@ -25,10 +25,10 @@ internal sealed class SecuredHost : IAsyncDisposable
     public SecuredHost(int number = 1, SecuredHost? seed = null)
     {
         var port = FreePort.Next();
-        _own = Authority.Of(CertificateRole.Host, $"h{number}");
+        _credentials = Authority.IssueForRole(CertificateRole.Host, $"h{number}");
         Host = new($"h{number}", $"10.0.0.{number}", port, seed?.Host.Port ?? port)
         {
-            Credentials = () => ActorSystemSetup.Create(_own.ForRemoting()),
+            Credentials = () => ActorSystemSetup.Create(_credentials.ForRemoting()),
             Clock = _clock,
             Machine = $"machine {number}",
         };
@@ -39,7 +39,7 @@ internal sealed class SecuredHost : IAsyncDisposable
 
     public ClusterHost Host { get; }
 
-    public DaemonContext Facts { get; private set; } = null!;
+    public DaemonContext Context { get; private set; } = null!;
 
     public WebApplication App => _api!.App!;
 
@@ -51,14 +51,14 @@ internal sealed class SecuredHost : IAsyncDisposable
     {
         await Host.Start();
         var settings = DaemonSettings.Read(HoconFiles.Load(null, new Dictionary<string, string>()), Host.Folder, null);
-        var tcp = new ApiTcp(IPAddress.Loopback, 0, _own.Certificate, TokenFile.Open(Tokens), Trusted);
-        Facts = new(Host.Node, settings with { ApiTcp = tcp }, 0, DateTimeOffset.UtcNow);
-        _api = await TcpApi.Open(Facts);
+        var tcp = new ApiTcp(IPAddress.Loopback, 0, _credentials.Certificate, TokenFile.Open(Tokens), Trusted);
+        Context = new(Host.Node, settings with { ApiTcp = tcp }, 0, DateTimeOffset.UtcNow);
+        _api = await TcpApi.Open(Context);
     }
 
     public void AdvanceClock(TimeSpan time) => _clock.Offset += time;
 
-    public Task Registered() =>
+    public Task WaitUntilRegistered() =>
         Eventually.True(
             () => Host.ReadModels.Catalogue.Current.Hosts.ContainsKey(Host.Node.Context.Host),
             "the host has registered",

@@ -18,7 +18,7 @@ public sealed class StreamAccessTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await _host.Start();
-        await _host.Registered();
+        await _host.WaitUntilRegistered();
     }
 
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
@@ -38,7 +38,7 @@ public sealed class StreamAccessTests : IAsyncLifetime
                 ? _host.Http(
                     new Token("eve", TokenRole.Read) { ValidUntil = DateOnly.FromDateTime(DateTime.UtcNow).AddDays(1) }
                 )
-                : _host.Http(SecuredHost.Authority.Of(CertificateRole.Reader, "eve").Certificate);
+                : _host.Http(SecuredHost.Authority.IssueForRole(CertificateRole.Reader, "eve").Certificate);
         using var unaffected = await OpenStream(other);
         using var stream = await OpenStream(http);
         using var before = await http.GetAsync("v1/version"); // Leaves a second connection open.
@@ -61,35 +61,37 @@ public sealed class StreamAccessTests : IAsyncLifetime
     [InlineData("expired")]
     public async Task Actor_client_receives_nothing_after_its_certificate_becomes_invalid(string cause)
     {
-        await using var client = _host.Client(SecuredHost.Authority.Of(CertificateRole.Reader, "eve").Certificate);
+        await using var client = _host.Client(
+            SecuredHost.Authority.IssueForRole(CertificateRole.Reader, "eve").Certificate
+        );
         await CreateNetwork("before", "10.2.0.0/24");
-        using var end = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        await using var news = client
-            .Follow(new() { Kinds = [Client.ItemKind.Endpoint] }, end.Token)
-            .GetAsyncEnumerator(end.Token);
-        Assert.True(await news.MoveNextAsync());
-        var pending = news.MoveNextAsync().AsTask();
+        using var cancellation = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        await using var updates = client
+            .Follow(new() { Kinds = [Client.ItemKind.Endpoint] }, cancellation.Token)
+            .GetAsyncEnumerator(cancellation.Token);
+        Assert.True(await updates.MoveNextAsync());
+        var pending = updates.MoveNextAsync().AsTask();
         await client.Cluster(); // Sent after the long poll, so the host has received that too.
 
         await Invalidate(cause);
         await _host.Host.Join("before", "c1");
 
-        end.CancelAfter(TimeSpan.FromSeconds(3));
+        cancellation.CancelAfter(TimeSpan.FromSeconds(3));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => pending);
     }
 
     private async Task CreateNetwork(string name = "afterwards", string subnet = "10.1.0.0/24") =>
-        Assert.IsType<NetworkReply>(await _host.Host.Ask(TestNode.Creation(name, subnet, ("parent", "eth0"))));
+        Assert.IsType<NetworkReply>(await _host.Host.Ask(TestNode.BuildCreate(name, subnet, ("parent", "eth0"))));
 
     private async Task Invalidate(string cause)
     {
-        var settings = _host.Facts.Settings;
+        var settings = _host.Context.Settings;
         if (cause == "revoked")
             Assert.IsType<AccessReply>(await _host.Host.Ask(new ChangeAccessCommand("eve", IsRevoked: true)));
         else if (cause == "expired")
             _host.AdvanceClock(TimeSpan.FromDays(3));
         else if (cause == "untrusted")
-            _host.Facts.Settings = settings with { ApiTcp = settings.ApiTcp! with { Clients = new([]) } };
+            _host.Context.Settings = settings with { ApiTcp = settings.ApiTcp! with { Clients = new([]) } };
         else
             RemoveLastToken();
     }

@@ -12,17 +12,17 @@ namespace IpvlanActors.Tests.Unit.Services;
 /// <summary>Tests the client API of a single host.</summary>
 public sealed class ClientApiActorTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(20);
     private readonly TestHost _host = new();
     private TestNode _node = null!;
-    private IActorRef _door = ActorRefs.Nobody;
+    private IActorRef _clientApi = ActorRefs.Nobody;
 
     public async Task InitializeAsync()
     {
         _node = await _host.Start();
         await _node.Create("db", "10.9.0.0/24", ("parent", "eth0"));
         await _node.Join("db", _host.Container("d1"));
-        _door = _node.System.ActorOf(Props.Create<ClientApiActor>(_node.Context, _node.Commands), "door");
+        _clientApi = _node.System.ActorOf(Props.Create<ClientApiActor>(_node.Context, _node.Commands), "door");
     }
 
     public async Task DisposeAsync() => await _host.DisposeAsync();
@@ -32,13 +32,13 @@ public sealed class ClientApiActorTests : IAsyncLifetime
     {
         var serializer = new ClientSerializer((ExtendedActorSystem)_node.System);
         var refused = 0;
-        foreach (var bytes in Altered().Concat(Random()))
+        foreach (var bytes in CorruptedRequests().Concat(RandomPayloads()))
         {
             var message = serializer.FromBinary(bytes, ClientSerializer.RequestManifest);
             if (message is Wire.Request { AskCase: Wire.Request.AskOneofCase.Follow } follow)
                 follow.Follow.WaitMs = 0;
             var before = (_node.View.Events, _host.Kernel.ToString());
-            var reply = Assert.IsType<Wire.Reply>(await _door.Ask<object>(message, Patience));
+            var reply = Assert.IsType<Wire.Reply>(await _clientApi.Ask<object>(message, ReplyTimeout));
             Assert.NotEqual(Wire.Reply.AnswerOneofCase.None, reply.AnswerCase);
             if (reply.AnswerCase != Wire.Reply.AnswerOneofCase.Refused)
                 continue;
@@ -70,7 +70,9 @@ public sealed class ClientApiActorTests : IAsyncLifetime
             },
         };
         Assert.InRange(all.CalculateSize(), 20_000, ClientProtocol.MaxBytes);
-        var reply = Assert.IsType<Wire.Reply>(await _door.Ask<object>(new Wire.Request { Cluster = new() }, Patience));
+        var reply = Assert.IsType<Wire.Reply>(
+            await _clientApi.Ask<object>(new Wire.Request { Cluster = new() }, ReplyTimeout)
+        );
         Assert.Equal("h1", reply.Cluster.Self.Name);
     }
 
@@ -78,9 +80,9 @@ public sealed class ClientApiActorTests : IAsyncLifetime
     [InlineData("auto", false)]
     [InlineData("true", true)]
     [InlineData("false", false)]
-    public void Client_API_without_certificates_is_disabled_unless_explicitly_enabled(string setting, bool open) =>
+    public void Client_API_without_certificates_is_disabled_unless_explicitly_enabled(string setting, bool expected) =>
         Assert.Equal(
-            open,
+            expected,
             DaemonSettings
                 .Read(
                     HoconFiles.Load(null, new Dictionary<string, string> { ["IPVLAND_CLIENT_ENABLED"] = setting }),
@@ -109,7 +111,7 @@ public sealed class ClientApiActorTests : IAsyncLifetime
             StringComparison.Ordinal
         );
 
-    private static IEnumerable<byte[]> Altered()
+    private static IEnumerable<byte[]> CorruptedRequests()
     {
         foreach (var bytes in WireSamples.All.OfType<Wire.Request>().Select(r => r.ToByteArray()))
         {
@@ -125,7 +127,7 @@ public sealed class ClientApiActorTests : IAsyncLifetime
         }
     }
 
-    private static IEnumerable<byte[]> Random()
+    private static IEnumerable<byte[]> RandomPayloads()
     {
         var random = new Random(7);
         for (var i = 0; i < 300; i++)

@@ -13,12 +13,12 @@ using Wire = IpvlanActors.Client.Wire;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Tests the client library against real hosts with fake kernels.</summary>
-public sealed class ClientTests : ServedCluster
+public sealed class ClientTests : ClientClusterTestBase
 {
     [Fact]
     public async Task Non_member_client_manages_networks_and_endpoints_on_chosen_hosts()
     {
-        var web = await Web();
+        var web = await CreateWebNetwork();
         var detail = await Client.On("h3").Network("web");
         Assert.Equal(
             (web.Id, "web", "l3", "eth0"),
@@ -70,7 +70,7 @@ public sealed class ClientTests : ServedCluster
     [Fact]
     public async Task Trace_context_propagates_to_the_executing_node()
     {
-        await Web();
+        await CreateWebNetwork();
         var ended = new ConcurrentQueue<Activity>();
         using var service = new ActivitySource("billing");
         using var listener = new ActivityListener
@@ -102,12 +102,12 @@ public sealed class ClientTests : ServedCluster
     [Fact]
     public async Task Invalid_requests_are_refused_with_error_codes_and_change_nothing()
     {
-        await Web();
+        await CreateWebNetwork();
         await Eventually.True(() => Hosts.All(h => h.View.Networks.Count == 1), "every host has the network");
         var before = Hosts.Select(NetworksAndEndpoints).ToList();
 
-        Assert.Equal("network-exists", (await Refused(Web)).Code);
-        var all = await Refused(() =>
+        Assert.Equal("network-exists", (await AssertRefused(CreateWebNetwork)).Code);
+        var all = await AssertRefused(() =>
             Client.CreateNetwork(
                 new("-")
                 {
@@ -117,15 +117,18 @@ public sealed class ClientTests : ServedCluster
             )
         );
         Assert.Equal(["name-invalid", "option-unknown", "subnet-invalid"], all.Reasons.Select(r => r.Code).Order());
-        Assert.Equal("network-unknown", (await Refused(() => Client.RemoveNetwork("mail"))).Code);
-        Assert.Equal("network-unknown", (await Refused(() => Client.Network("mail"))).Code);
-        Assert.Equal("endpoint-unknown", (await Refused(() => Client.On("h2").LeaveEndpoint("c9"))).Code);
-        Assert.Equal("netns-invalid", (await Refused(() => Client.On("h2").JoinEndpoint(new("web", "nowhere")))).Code);
-        Assert.Equal("host-unknown", (await Refused(() => Client.On("h9").Endpoints())).Code);
+        Assert.Equal("network-unknown", (await AssertRefused(() => Client.RemoveNetwork("mail"))).Code);
+        Assert.Equal("network-unknown", (await AssertRefused(() => Client.Network("mail"))).Code);
+        Assert.Equal("endpoint-unknown", (await AssertRefused(() => Client.On("h2").LeaveEndpoint("c9"))).Code);
+        Assert.Equal(
+            "netns-invalid",
+            (await AssertRefused(() => Client.On("h2").JoinEndpoint(new("web", "nowhere")))).Code
+        );
+        Assert.Equal("host-unknown", (await AssertRefused(() => Client.On("h9").Endpoints())).Code);
         Assert.Equal(
             "request-invalid",
             (
-                await Refused(() =>
+                await AssertRefused(() =>
                     Client.CreateNetwork(
                         new("big") { Labels = new Dictionary<string, string> { ["a"] = new('x', 70_000) } }
                     )
@@ -135,7 +138,7 @@ public sealed class ClientTests : ServedCluster
         Assert.Equal(
             "cursor-invalid",
             (
-                await Refused(async () =>
+                await AssertRefused(async () =>
                     await Client.On("h1").Follow(new() { Events = "yesterday" }).GetAsyncEnumerator().MoveNextAsync()
                 )
             ).Code
@@ -153,7 +156,7 @@ public sealed class ClientTests : ServedCluster
     [Fact]
     public async Task Long_list_is_returned_completely()
     {
-        await Web();
+        await CreateWebNetwork();
         foreach (var n in Enumerable.Range(0, 400))
         {
             await Hosts[1]
@@ -180,7 +183,7 @@ public sealed class ClientTests : ServedCluster
     {
         var contact = (await Client.Cluster()).Self.Name;
         var followed = Hosts.Select(h => $"h{Hosts.IndexOf(h) + 1}").First(n => n != contact && n != "h1");
-        await Web();
+        await CreateWebNetwork();
         await Join(followed, "c1");
         await using var follower = new Follower(
             Client.On(followed),
@@ -227,7 +230,7 @@ public sealed class ClientTests : ServedCluster
     [Fact]
     public async Task Follower_resumes_from_saved_cursors()
     {
-        await Web();
+        await CreateWebNetwork();
         FollowFrom next;
         await using (var first = new Follower(Client.On("h2"), new() { Events = FollowFrom.Now, Network = "web" }))
         {
@@ -247,7 +250,7 @@ public sealed class ClientTests : ServedCluster
     [Fact]
     public async Task Member_client_reaches_hosts_directly_and_does_not_prevent_them_from_rejoining()
     {
-        await Web();
+        await CreateWebNetwork();
         var config = ConfigurationFactory
             .ParseString(
                 $$"""
@@ -299,17 +302,26 @@ public sealed class ClientTests : ServedCluster
                 )
                 .WithFallback(IpvlanClient.Config)
         );
-        var door = system.ActorSelection($"akka.tcp://ipvland@127.0.0.1:{Hosts[1].Port}/user/client");
+        var clientApi = system.ActorSelection($"akka.tcp://ipvland@127.0.0.1:{Hosts[1].Port}/user/client");
         Assert.Equal(
             "request-unknown",
-            await Code(door, new Wire.Request { Needs = ClientProtocol.NodeLevel + 1, Cluster = new() })
+            await GetRefusalCode(clientApi, new Wire.Request { Needs = ClientProtocol.NodeLevel + 1, Cluster = new() })
         );
-        Assert.Equal("request-unknown", await Code(door, new Wire.Request()));
-        Assert.Equal("request-unknown", await Code(door, new Wire.Request { List = new() { Kind = 7 } }));
-        Assert.Equal("request-unknown", await Code(door, new Wire.Request { List = new() { Kind = 256 } }));
+        Assert.Equal("request-unknown", await GetRefusalCode(clientApi, new Wire.Request()));
+        Assert.Equal(
+            "request-unknown",
+            await GetRefusalCode(clientApi, new Wire.Request { List = new() { Kind = 7 } })
+        );
+        Assert.Equal(
+            "request-unknown",
+            await GetRefusalCode(clientApi, new Wire.Request { List = new() { Kind = 256 } })
+        );
         await system.Terminate();
     }
 
-    private static async Task<string> Code(ICanTell door, Wire.Request request) =>
-        Assert.IsType<Wire.Reply>(await door.Ask<object>(request, TimeSpan.FromSeconds(20))).Refused.Reasons[0].Code;
+    private static async Task<string> GetRefusalCode(ICanTell clientApi, Wire.Request request) =>
+        Assert
+            .IsType<Wire.Reply>(await clientApi.Ask<object>(request, TimeSpan.FromSeconds(20)))
+            .Refused.Reasons[0]
+            .Code;
 }

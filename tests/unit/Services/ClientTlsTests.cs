@@ -19,11 +19,11 @@ namespace IpvlanActors.Tests.Unit.Services;
 /// <summary>Verifies that only clients with a certificate from the cluster's CA are served.</summary>
 public sealed class ClientTlsTests
 {
-    private static readonly TestAuthority Ours = new("our CA");
-    private static readonly TestAuthority Theirs = new("their CA");
+    private static readonly TestAuthority TrustedCa = new("our CA");
+    private static readonly TestAuthority UntrustedCa = new("their CA");
 
     /// <summary>The number of seconds to wait before concluding that no reply will arrive.</summary>
-    private const int Silence = 4;
+    private const int NoReplySeconds = 4;
 
     [Fact]
     public async Task Only_clients_with_a_trusted_certificate_are_served()
@@ -31,13 +31,13 @@ public sealed class ClientTlsTests
         var port = FreePort.Next();
         await using var host = new ClusterHost("h1", "10.0.0.1", port, port)
         {
-            Credentials = () => ActorSystemSetup.Create(Ours.Host().ForRemoting()),
+            Credentials = () => ActorSystemSetup.Create(TrustedCa.Host().ForRemoting()),
         };
         await host.Start();
 
-        await using var good = Client(port, Of(Ours.Host("service")), 60);
+        await using var good = Client(port, ToMeshCredentials(TrustedCa.Host("service")), 60);
         Assert.Equal("h1", (await good.Cluster()).Self.Name);
-        await using var foreign = Client(port, Of(Theirs.Host("service")), 2);
+        await using var foreign = Client(port, ToMeshCredentials(UntrustedCa.Host("service")), 2);
         await Assert.ThrowsAsync<TimeoutException>(() => foreign.Cluster());
         await using var plain = Client(port, null, 2);
         await Assert.ThrowsAsync<TimeoutException>(() => plain.Cluster());
@@ -51,21 +51,34 @@ public sealed class ClientTlsTests
         var port = FreePort.Next();
         await using var host = new ClusterHost("h1", "10.0.0.1", port, port)
         {
-            Credentials = () => ActorSystemSetup.Create(Ours.Of(CertificateRole.Host, "h1").ForRemoting()),
+            Credentials = () =>
+                ActorSystemSetup.Create(TrustedCa.IssueForRole(CertificateRole.Host, "h1").ForRemoting()),
         };
         await host.Start();
 
-        await using var client = Client(port, Of(Ours.Of(CertificateRole.Client, "ci")), 60);
+        await using var client = Client(
+            port,
+            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "ci")),
+            60
+        );
         Assert.Equal("web", (await client.CreateNetwork(new("web") { Subnets = ["10.1.0.0/24"] })).Name);
         var created = JournalReader.Read(host.Backup()).Single(e => e.Event is NetworkCreated);
         Assert.Equal("certificate ci", created.Principal);
 
-        await using var reader = Client(port, Of(Ours.Of(CertificateRole.Reader, "eve")), 60);
+        await using var reader = Client(
+            port,
+            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Reader, "eve")),
+            60
+        );
         Assert.Equal("web", Assert.Single(await reader.Networks()).Name);
-        await Forbidden(() => reader.RemoveNetwork("web"), "certificate eve has read-only access");
+        await AssertForbidden(() => reader.RemoveNetwork("web"), "certificate eve has read-only access");
 
-        await using var limited = Client(port, Of(Ours.Of(CertificateRole.Client, "lab", "lab-*")), 60);
-        await Forbidden(() => limited.RemoveNetwork("web"), "lab-*");
+        await using var limited = Client(
+            port,
+            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "lab", "lab-*")),
+            60
+        );
+        await AssertForbidden(() => limited.RemoveNetwork("web"), "lab-*");
         Assert.Equal("lab-1", (await limited.CreateNetwork(new("lab-1") { Subnets = ["10.2.0.0/24"] })).Name);
     }
 
@@ -76,32 +89,33 @@ public sealed class ClientTlsTests
         var port = FreePort.Next();
         await using var host = new ClusterHost("h1", "10.0.0.1", port, port)
         {
-            Credentials = () => ActorSystemSetup.Create(Ours.Of(CertificateRole.Host, "h1").ForRemoting()),
+            Credentials = () =>
+                ActorSystemSetup.Create(TrustedCa.IssueForRole(CertificateRole.Host, "h1").ForRemoting()),
         };
         await host.Start();
-        var (client, roleless) = (Ours.Of(CertificateRole.Client, "ci"), Ours.Host("old"));
+        var (client, roleless) = (TrustedCa.IssueForRole(CertificateRole.Client, "ci"), TrustedCa.Host("old"));
 
         foreach (
             var path in (string[])
                 ["/user/client", "/user/node", "/system/cluster/core/daemon", "/system/receptionist/x"]
         )
         {
-            Assert.False(await Answers(client, port, path, new Identify(path), Silence), path);
+            Assert.False(await GetsReply(client, port, path, new Identify(path), NoReplySeconds), path);
         }
 
-        Assert.True(await Answers(client, port, "/system/receptionist", new Identify("r")));
-        Assert.True(await Answers(roleless, port, "/user/client", new Identify("c")));
-        Assert.False(await Answers(client, port, "/system/receptionist", PoisonPill.Instance, Silence));
-        Assert.True(await Answers(client, port, "/system/receptionist", new Identify("it is still there")));
+        Assert.True(await GetsReply(client, port, "/system/receptionist", new Identify("r")));
+        Assert.True(await GetsReply(roleless, port, "/user/client", new Identify("c")));
+        Assert.False(await GetsReply(client, port, "/system/receptionist", PoisonPill.Instance, NoReplySeconds));
+        Assert.True(await GetsReply(client, port, "/system/receptionist", new Identify("it is still there")));
     }
 
-    /// <param name="wait">The timeout in seconds. The default allows for a busy machine.</param>
-    private static async Task<bool> Answers(
+    /// <param name="timeoutSeconds">The timeout in seconds. The default allows for a busy machine.</param>
+    private static async Task<bool> GetsReply(
         HostCredentials credentials,
         int port,
         string path,
         object message,
-        int wait = 60
+        int timeoutSeconds = 60
     )
     {
         var config = ConfigurationFactory
@@ -117,18 +131,18 @@ public sealed class ClientTlsTests
         );
         try
         {
-            var (asked, there) = (
+            var (stopwatch, target) = (
                 Stopwatch.StartNew(),
                 system.ActorSelection($"akka.ssl.tcp://ipvland@127.0.0.1:{port}{path}")
             );
             // An undeliverable Identify gets a local reply with a null subject, so retry.
-            while (await there.Ask<object>(message, Left()) is ActorIdentity { Subject: null })
+            while (await target.Ask<object>(message, GetRemainingTime()) is ActorIdentity { Subject: null })
                 await Task.Delay(100);
             return true;
 
-            TimeSpan Left() =>
-                TimeSpan.FromSeconds(wait) - asked.Elapsed is var left && left > TimeSpan.Zero
-                    ? left
+            TimeSpan GetRemainingTime() =>
+                TimeSpan.FromSeconds(timeoutSeconds) - stopwatch.Elapsed is var remaining && remaining > TimeSpan.Zero
+                    ? remaining
                     : throw new AskTimeoutException("Timed out waiting for a reply.");
         }
         catch (AskTimeoutException)
@@ -144,19 +158,25 @@ public sealed class ClientTlsTests
     [Fact]
     public async Task Revocation_on_one_host_takes_effect_on_all_hosts_immediately()
     {
-        var (one, two) = (FreePort.Next(), FreePort.Next());
-        await using var first = new ClusterHost("h1", "10.0.0.1", one, one)
+        var (port1, port2) = (FreePort.Next(), FreePort.Next());
+        await using var first = new ClusterHost("h1", "10.0.0.1", port1, port1)
         {
-            Credentials = () => ActorSystemSetup.Create(Ours.Of(CertificateRole.Host, "h1").ForRemoting()),
+            Credentials = () =>
+                ActorSystemSetup.Create(TrustedCa.IssueForRole(CertificateRole.Host, "h1").ForRemoting()),
         };
-        await using var second = new ClusterHost("h2", "10.0.0.2", two, one)
+        await using var second = new ClusterHost("h2", "10.0.0.2", port2, port1)
         {
-            Credentials = () => ActorSystemSetup.Create(Ours.Of(CertificateRole.Host, "h2").ForRemoting()),
+            Credentials = () =>
+                ActorSystemSetup.Create(TrustedCa.IssueForRole(CertificateRole.Host, "h2").ForRemoting()),
         };
         await first.Start();
         await second.Start();
         await Eventually.True(() => first.ReadModels.Catalogue.Current.Hosts.Count == 2, "both hosts registered", 60);
-        await using var client = Client(two, Of(Ours.Of(CertificateRole.Client, "ci")), 12);
+        await using var client = Client(
+            port2,
+            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "ci")),
+            12
+        );
         Assert.NotEmpty((await client.Cluster()).Self.Name);
 
         Assert.IsType<AccessReply>(await first.Ask(new ChangeAccessCommand("ci", IsRevoked: true)));
@@ -164,7 +184,11 @@ public sealed class ClientTlsTests
         await Assert.ThrowsAsync<TimeoutException>(() => client.Cluster());
 
         Assert.IsType<AccessReply>(await first.Ask(new ChangeAccessCommand("ci", IsRevoked: false)));
-        await using var again = Client(two, Of(Ours.Of(CertificateRole.Client, "ci")), 60);
+        await using var again = Client(
+            port2,
+            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "ci")),
+            60
+        );
         Assert.NotEmpty((await again.Cluster()).Self.Name);
     }
 
@@ -172,14 +196,16 @@ public sealed class ClientTlsTests
     [Fact]
     public async Task Host_with_a_certificate_for_another_name_is_fenced()
     {
-        var (one, two) = (FreePort.Next(), FreePort.Next());
-        await using var host = new ClusterHost("h1", "10.0.0.1", one, one)
+        var (port1, port2) = (FreePort.Next(), FreePort.Next());
+        await using var host = new ClusterHost("h1", "10.0.0.1", port1, port1)
         {
-            Credentials = () => ActorSystemSetup.Create(Ours.Of(CertificateRole.Host, "h1").ForRemoting()),
+            Credentials = () =>
+                ActorSystemSetup.Create(TrustedCa.IssueForRole(CertificateRole.Host, "h1").ForRemoting()),
         };
-        await using var other = new ClusterHost("h3", "10.0.0.2", two, one)
+        await using var other = new ClusterHost("h3", "10.0.0.2", port2, port1)
         {
-            Credentials = () => ActorSystemSetup.Create(Ours.Of(CertificateRole.Host, "h2").ForRemoting()),
+            Credentials = () =>
+                ActorSystemSetup.Create(TrustedCa.IssueForRole(CertificateRole.Host, "h2").ForRemoting()),
         };
         await host.Start();
         await other.Start();
@@ -195,11 +221,11 @@ public sealed class ClientTlsTests
         Assert.DoesNotContain(host.ReadModels.Catalogue.Current.Hosts, h => h.Value.Name == "h3");
     }
 
-    private static async Task Forbidden(Func<Task> ask, string why)
+    private static async Task AssertForbidden(Func<Task> request, string reason)
     {
-        var refused = await Assert.ThrowsAsync<IpvlanRefusedException>(ask);
+        var refused = await Assert.ThrowsAsync<IpvlanRefusedException>(request);
         Assert.Equal("forbidden", refused.Code);
-        Assert.Contains(why, refused.Message, StringComparison.Ordinal);
+        Assert.Contains(reason, refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -211,7 +237,7 @@ public sealed class ClientTlsTests
         Assert.Contains("InsecureRemoting", e.Message, StringComparison.Ordinal);
     }
 
-    private static MeshCredentials Of(HostCredentials c) => new(c.Certificate, c.Authorities);
+    private static MeshCredentials ToMeshCredentials(HostCredentials c) => new(c.Certificate, c.Authorities);
 
     private static IpvlanClient Client(int port, MeshCredentials? credentials, int seconds) =>
         IpvlanClient.Connect(

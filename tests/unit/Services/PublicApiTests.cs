@@ -14,8 +14,8 @@ public sealed class PublicApiTests
     [Fact]
     public void Public_API_matches_the_approved_baseline()
     {
-        var today = typeof(IpvlanClient).Assembly.GeneratePublicApi(new() { IncludeAssemblyAttributes = false });
-        Repository.MustHave("actors/client/PublicApi.txt", today.ReplaceLineEndings("\n").TrimEnd() + "\n");
+        var actual = typeof(IpvlanClient).Assembly.GeneratePublicApi(new() { IncludeAssemblyAttributes = false });
+        Repository.AssertGeneratedFile("actors/client/PublicApi.txt", actual.ReplaceLineEndings("\n").TrimEnd() + "\n");
     }
 
     [Fact]

@@ -29,11 +29,11 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     {
         var message = WireSamples.All[sample];
         var serializer = Serializer();
-        var today = $"{serializer.Manifest(message)} {Convert.ToHexStringLower(serializer.ToBinary(message))}";
-        Assert.True(sample < WireSamples.Lines.Length, $"Add this line to WireSamples.Lines:\n{today}");
+        var actual = $"{serializer.Manifest(message)} {Convert.ToHexStringLower(serializer.ToBinary(message))}";
+        Assert.True(sample < WireSamples.Lines.Length, $"Add this line to WireSamples.Lines:\n{actual}");
         var line = WireSamples.Lines[sample].Split(' ');
         Assert.Equal(message, serializer.FromBinary(Convert.FromHexString(line[1]), line[0]));
-        Assert.Equal(WireSamples.Lines[sample], today);
+        Assert.Equal(WireSamples.Lines[sample], actual);
     }
 
     [Fact]
@@ -88,23 +88,23 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
                 message,
                 Serializer()
                     .FromBinary(
-                        [.. Future, .. ((IMessage)message).ToByteArray(), .. Future],
+                        [.. UnknownFields, .. ((IMessage)message).ToByteArray(), .. UnknownFields],
                         Serializer().Manifest(message)
                     )
             );
         }
 
-        var question = Assert.IsType<Wire.Request>(Serializer().FromBinary([.. Field(50, Future)], "Q1"));
-        Assert.Equal(Wire.Request.AskOneofCase.None, question.AskCase);
-        var answer = Assert.IsType<Wire.Reply>(Serializer().FromBinary([.. Field(50, Future)], "A1"));
-        Assert.Equal(Wire.Reply.AnswerOneofCase.None, answer.AnswerCase);
+        var request = Assert.IsType<Wire.Request>(Serializer().FromBinary([.. Field(50, UnknownFields)], "Q1"));
+        Assert.Equal(Wire.Request.AskOneofCase.None, request.AskCase);
+        var reply = Assert.IsType<Wire.Reply>(Serializer().FromBinary([.. Field(50, UnknownFields)], "A1"));
+        Assert.Equal(Wire.Reply.AnswerOneofCase.None, reply.AnswerCase);
 
-        byte[] thing = [.. new Wire.Item { Kind = 7, Key = "k" }.ToByteArray(), .. Field(17, Future)];
-        byte[] news = [.. Field(4, thing), .. Field(4, new Wire.Item { Kind = 2, Key = "gone" }.ToByteArray())];
-        var told = Assert.IsType<Wire.Reply>(Serializer().FromBinary([.. Field(16, news)], "A1"));
+        byte[] unknownItem = [.. new Wire.Item { Kind = 7, Key = "k" }.ToByteArray(), .. Field(17, UnknownFields)];
+        byte[] news = [.. Field(4, unknownItem), .. Field(4, new Wire.Item { Kind = 2, Key = "gone" }.ToByteArray())];
+        var newsReply = Assert.IsType<Wire.Reply>(Serializer().FromBinary([.. Field(16, news)], "A1"));
         Assert.Equal(
             new StateChange(ItemKind.Host, "gone", null),
-            Assert.Single(FromWire.News(told.News, new()).State)
+            Assert.Single(FromWire.News(newsReply.News, new()).State)
         );
     }
 
@@ -136,9 +136,9 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     [Fact]
     public void Invalid_payloads_are_reported_as_unreadable()
     {
-        Assert.Contains("failed to parse", Unreadable("Q1", 0xFF), StringComparison.Ordinal);
-        Assert.Contains("unknown message type 'Q2'", Unreadable("Q2"), StringComparison.Ordinal);
-        Assert.Contains("is too large", Unreadable("A1", new byte[70_000]), StringComparison.Ordinal);
+        Assert.Contains("failed to parse", GetUnreadableReason("Q1", 0xFF), StringComparison.Ordinal);
+        Assert.Contains("unknown message type 'Q2'", GetUnreadableReason("Q2"), StringComparison.Ordinal);
+        Assert.Contains("is too large", GetUnreadableReason("A1", new byte[70_000]), StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -151,19 +151,20 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
         {
             var (manifest, bytes) = (Serializer().Manifest(message), Serializer().ToBinary(message));
             for (var length = 0; length < bytes.Length; length++)
-                Try(manifest, bytes[..length]);
+                AssertReadsOrRejects(manifest, bytes[..length]);
             for (var bit = 0; bit < bytes.Length * 8; bit++)
             {
                 var altered = (byte[])bytes.Clone();
                 altered[bit / 8] ^= (byte)(1 << (bit % 8));
-                Try(manifest, altered);
+                AssertReadsOrRejects(manifest, altered);
             }
         }
 
-        Gen.Select(Gen.Int[0, 3].Select(n => Manifests[n]), Gen.Byte.Array[0, 200]).Sample(Try, iter: 20_000);
+        Gen.Select(Gen.Int[0, 3].Select(n => Manifests[n]), Gen.Byte.Array[0, 200])
+            .Sample(AssertReadsOrRejects, iter: 20_000);
     }
 
-    private void Try(string manifest, byte[] bytes)
+    private void AssertReadsOrRejects(string manifest, byte[] bytes)
     {
         switch (Serializer().FromBinary(bytes, manifest))
         {
@@ -188,7 +189,8 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
     }
 
     // Field 91 is a varint.
-    private static byte[] Future => [.. Field(90, "new"u8.ToArray()), 0xD8, 0x05, 0x96, 0x01, .. Field(92, [1, 2, 3])];
+    private static byte[] UnknownFields =>
+        [.. Field(90, "new"u8.ToArray()), 0xD8, 0x05, 0x96, 0x01, .. Field(92, [1, 2, 3])];
 
     private static byte[] Field(int number, byte[] bytes)
     {
@@ -202,7 +204,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
         return stream.ToArray();
     }
 
-    private string Unreadable(string manifest, params byte[] bytes) =>
+    private string GetUnreadableReason(string manifest, params byte[] bytes) =>
         Assert.IsType<UnreadableMessage>(Serializer().FromBinary(bytes, manifest)).Reason;
 
     private ClientSerializer Serializer() => new((ExtendedActorSystem)Sys);

@@ -96,18 +96,18 @@ internal static class Domains
     /// <summary>
     /// Asserts that the decision is a refusal with the given code and text fragments, and returns it.
     /// </summary>
-    public static Refusal Refused<TEvent>(string code, Decision<TEvent> decision, params string[] words)
+    public static Refusal Refused<TEvent>(string code, Decision<TEvent> decision, params string[] fragments)
     {
-        var why = Assert.IsType<Decision<TEvent>.Refused>(decision).Reason;
-        return Refused(code, why, words);
+        var refusal = Assert.IsType<Decision<TEvent>.Refused>(decision).Reason;
+        return Refused(code, refusal, fragments);
     }
 
-    public static Refusal Refused(string code, Refusal? why, params string[] words)
+    public static Refusal Refused(string code, Refusal? refusal, params string[] fragments)
     {
-        Assert.NotNull(why);
-        Assert.Equal(code, why.Code);
-        Assert.All(words, w => Assert.Contains(w, why.Text, StringComparison.Ordinal));
-        return why;
+        Assert.NotNull(refusal);
+        Assert.Equal(code, refusal.Code);
+        Assert.All(fragments, w => Assert.Contains(w, refusal.Text, StringComparison.Ordinal));
+        return refusal;
     }
 
     private static ImmutableArray<string> Words(string text) =>

@@ -56,9 +56,9 @@ public sealed partial class FakeKernel
     {
         if (Find(op.Slave.Parent) is not { } parent)
             return Errno.Fault(Errno.ENODEV, KernelText.Format(op), $"link {op.Slave.Parent} not found");
-        if (Find(op.Slave.Name) is { } there)
+        if (Find(op.Slave.Name) is { } existing)
         {
-            there.Alias = op.Slave.Alias;
+            existing.Alias = op.Slave.Alias;
             return null;
         }
 
@@ -112,7 +112,7 @@ public sealed partial class FakeKernel
     private void SetMtu(FakeLink link, int mtu)
     {
         link.Mtu = mtu;
-        foreach (var slave in SlavesOf(link.Index))
+        foreach (var slave in GetSlaves(link.Index))
             slave.Mtu = mtu;
         foreach (var vlan in _links.Where(l => l.Kind == "vlan" && l.ParentIndex == link.Index && l.Mtu > mtu))
             SetMtu(vlan, mtu);
@@ -163,33 +163,33 @@ public sealed partial class FakeKernel
         return null;
     }
 
-    private static KernelFault? Check(Route route, FakeLink? device, List<Route> table, string words)
+    private static KernelFault? Check(Route route, FakeLink? device, List<Route> table, string operation)
     {
         if (route.Device is { } name && device is null)
-            return Errno.Fault(Errno.ENODEV, words, $"link {name} not found");
+            return Errno.Fault(Errno.ENODEV, operation, $"link {name} not found");
         if (
             route.NextHop is { } hop
             && device is not null
             && !route.OnLink
             && !IsOnLink(hop, device)
-            && !ByDeviceRoute(hop, device, table)
+            && !HasDeviceRoute(hop, device, table)
         )
         {
             return hop.IsV4
-                ? Errno.Fault(Errno.ENETUNREACH, words, "Nexthop has invalid gateway.")
-                : Errno.Fault(Errno.EHOSTUNREACH, words);
+                ? Errno.Fault(Errno.ENETUNREACH, operation, "Nexthop has invalid gateway.")
+                : Errno.Fault(Errno.EHOSTUNREACH, operation);
         }
 
         // The kernel checks the gateway first, so an IPv4 gateway on a down link fails as not on-link.
         if (device is { Up: false })
-            return Errno.Fault(Errno.ENETDOWN, words);
-        return table.Exists(r => r.Key == route.Key) ? Errno.Fault(Errno.EEXIST, words) : null;
+            return Errno.Fault(Errno.ENETDOWN, operation);
+        return table.Exists(r => r.Key == route.Key) ? Errno.Fault(Errno.EEXIST, operation) : null;
     }
 
     private static bool IsOnLink(Ip hop, FakeLink link) =>
         hop is { IsV6: true, IsLinkLocal: true } || (link.Up && link.Addresses.Exists(a => a.Prefix.Contains(hop)));
 
-    private static bool ByDeviceRoute(Ip hop, FakeLink link, List<Route> table) =>
+    private static bool HasDeviceRoute(Ip hop, FakeLink link, List<Route> table) =>
         table.Exists(r => r.NextHop is null && r.Device == link.Name && r.Destination.Contains(hop));
 
     private void SetUp(FakeLink link, bool up)
@@ -215,7 +215,7 @@ public sealed partial class FakeKernel
         foreach (var sandbox in _sandboxes.Values)
         {
             foreach (var slave in sandbox.Links.Where(l => l.ParentIndex == link.Index).ToArray())
-                Forget(sandbox, slave);
+                RemoveFromSandbox(sandbox, slave);
         }
 
         _links.Remove(link);
@@ -223,11 +223,11 @@ public sealed partial class FakeKernel
         Change(KernelChanges.Links);
     }
 
-    private static void Forget(FakeSandbox sandbox, FakeLink link)
+    private static void RemoveFromSandbox(FakeSandbox sandbox, FakeLink link)
     {
         sandbox.Links.Remove(link);
         foreach (var slave in sandbox.Links.Where(l => l.ParentIndex == link.Index).ToArray())
-            Forget(sandbox, slave);
+            RemoveFromSandbox(sandbox, slave);
         sandbox.Routes.RemoveAll(r => r.Device == link.Name);
     }
 
@@ -235,16 +235,16 @@ public sealed partial class FakeKernel
 
     private FakeSandbox? Find(Sandbox sandbox) =>
         sandbox == _host.Identity ? _host
-        : _sandboxes.TryGetValue(sandbox.Path, out var found) && Is(found, sandbox) ? found
+        : _sandboxes.TryGetValue(sandbox.Path, out var found) && IsSameNamespace(found, sandbox) ? found
         : null;
 
     /// <summary>Finds the sandbox even if it is reachable only through another path.</summary>
     private FakeSandbox? FindAnywhere(Sandbox sandbox) =>
-        Find(sandbox) ?? _sandboxes.Values.FirstOrDefault(s => Is(s, sandbox));
+        Find(sandbox) ?? _sandboxes.Values.FirstOrDefault(s => IsSameNamespace(s, sandbox));
 
-    private static bool Is(FakeSandbox found, Sandbox sandbox) =>
+    private static bool IsSameNamespace(FakeSandbox found, Sandbox sandbox) =>
         (found.Identity.Inode, found.Identity.BootId) == (sandbox.Inode, sandbox.BootId);
 
-    private IEnumerable<FakeLink> SlavesOf(int parent) =>
+    private IEnumerable<FakeLink> GetSlaves(int parent) =>
         _sandboxes.Values.SelectMany(s => s.Links).Where(l => l.Kind == "ipvlan" && l.ParentIndex == parent);
 }

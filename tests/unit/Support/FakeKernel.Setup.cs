@@ -11,7 +11,7 @@ public sealed partial class FakeKernel
     /// </summary>
     /// <returns>The link's index.</returns>
     public int AddLink(string name, params string[] addresses) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
             var link = new FakeLink(_nextIndex, name) { Up = true, Mac = $"02:00:00:00:00:{_nextIndex++:x2}" };
             link.Addresses.AddRange(addresses.Select(InterfaceAddress.Parse));
@@ -21,33 +21,33 @@ public sealed partial class FakeKernel
         });
 
     /// <summary>Removes a link along with its VLANs, its routes and its slaves in every sandbox.</summary>
-    public void RemoveLink(string name) => Outside(() => Destroy(Named(name)));
+    public void RemoveLink(string name) => ApplyExternalChange(() => Destroy(GetLink(name)));
 
     /// <summary>
     /// Sets a link up or down. Going down removes IPv4 routes silently, and IPv6 routes and addresses with a
     /// notification. They are not restored when the link comes up.
     /// </summary>
-    public void SetLink(string name, bool up) => Outside(() => SetUp(Named(name), up));
+    public void SetLink(string name, bool up) => ApplyExternalChange(() => SetUp(GetLink(name), up));
 
     /// <summary>Sets the carrier state. Routes are unaffected.</summary>
     public void SetCarrier(string name, bool running) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
-            Named(name).Running = running;
+            GetLink(name).Running = running;
             Change(KernelChanges.Links);
         });
 
     public void SetMtu(string name, int mtu) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
-            SetMtu(Named(name), mtu);
+            SetMtu(GetLink(name), mtu);
             Change(KernelChanges.Links);
         });
 
     public void RenameLink(string name, string newName) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
-            var link = Named(name);
+            var link = GetLink(name);
             var (from, to) = (link.Name, LinkName.Parse(newName));
             link.Name = to;
             for (var i = 0; i < _routes.Count; i++)
@@ -56,23 +56,25 @@ public sealed partial class FakeKernel
         });
 
     public void AddAddress(string link, string address) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
-            Named(link).Addresses.Add(InterfaceAddress.Parse(address));
+            GetLink(link).Addresses.Add(InterfaceAddress.Parse(address));
             Change(KernelChanges.Addresses);
         });
 
     /// <summary>Removes an address and silently drops the routes whose next hop is no longer on-link.</summary>
     public void RemoveAddress(string link, string address) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
-            var on = Named(link);
+            var on = GetLink(link);
             on.Addresses.Remove(InterfaceAddress.Parse(address));
             _routes.RemoveAll(r => r.Device == on.Name && r.NextHop is { } hop && !IsOnLink(hop, on));
             Change(KernelChanges.Addresses);
         });
 
-    /// <summary>Sets the state that <see cref="CheckNeighbours"/> reports for a hop. The default is reachable.</summary>
+    /// <summary>
+    /// Sets the state that <see cref="CheckNeighbours"/> reports for a hop. The default is reachable.
+    /// </summary>
     public void SetNeighbour(Hop hop, NeighbourState state)
     {
         lock (_lock)
@@ -82,27 +84,27 @@ public sealed partial class FakeKernel
     /// <summary>
     /// Makes another device on the segment respond to probes for an address, or stop if the MAC is null.
     /// </summary>
-    public void SetAnswer(string address, string? mac)
+    public void SetProbeResponse(string address, string? mac)
     {
         lock (_lock)
         {
             if (mac is null)
-                _others.Remove(Ip.Parse(address));
+                _probeResponders.Remove(Ip.Parse(address));
             else
-                _others[Ip.Parse(address)] = mac;
+                _probeResponders[Ip.Parse(address)] = mac;
         }
     }
 
     /// <summary>Adds a route. Watchers are notified only if it has the daemon's protocol number.</summary>
     public void AddRoute(Route route) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
             _routes.Add(route);
             Change(route.Protocol == Ownership.RouteProtocol ? KernelChanges.Routes : 0);
         });
 
     public void RemoveRoute(Route route) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
             if (_routes.Remove(route) && route.Protocol == Ownership.RouteProtocol)
                 Change(KernelChanges.Routes);
@@ -113,7 +115,7 @@ public sealed partial class FakeKernel
     /// </summary>
     /// <param name="inode">The inode number of a destroyed namespace, to simulate reuse.</param>
     public Sandbox AddSandbox(string path, ulong? inode = null) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
             var sandbox = new FakeSandbox(new(path, inode ?? _nextInode++, BootId), [], []);
             sandbox.Links.Add(new(1, "lo") { IsLoopback = true, Up = true });
@@ -122,33 +124,34 @@ public sealed partial class FakeKernel
         });
 
     /// <summary>Adds another path to the same namespace.</summary>
-    public void AddPath(string path, string other) => Outside(() => _sandboxes.Add(other, _sandboxes[path]));
+    public void AddPath(string path, string other) =>
+        ApplyExternalChange(() => _sandboxes.Add(other, _sandboxes[path]));
 
     /// <summary>
     /// Simulates a container exit. Its links are destroyed unless another path refers to the namespace.
     /// </summary>
-    public void RemoveSandbox(string path) => Outside(() => _sandboxes.Remove(path));
+    public void RemoveSandbox(string path) => ApplyExternalChange(() => _sandboxes.Remove(path));
 
     /// <summary>Adds an endpoint's slave to the host namespace, where a crash can leave it.</summary>
     public void AddSlaveLink(string name, string parent, NetworkId network, EndpointId endpoint) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
             _links.Add(
                 new(_nextIndex++, name)
                 {
                     Kind = "ipvlan",
                     Alias = Ownership.SlaveAlias(network, endpoint),
-                    ParentIndex = Named(parent).Index,
+                    ParentIndex = GetLink(parent).Index,
                 }
             );
             Change(KernelChanges.Links);
         });
 
     /// <summary>Moves a host link into a sandbox, renames it and brings it up, as a container runtime does.</summary>
-    public void TakeLink(string name, string path, string newName, params string[] addresses) =>
-        Outside(() =>
+    public void MoveLinkToSandbox(string name, string path, string newName, params string[] addresses) =>
+        ApplyExternalChange(() =>
         {
-            var link = Named(name);
+            var link = GetLink(name);
             _links.Remove(link);
             (link.Name, link.Up) = (LinkName.Parse(newName), true);
             link.Addresses.AddRange(addresses.Select(InterfaceAddress.Parse));
@@ -157,8 +160,8 @@ public sealed partial class FakeKernel
         });
 
     /// <summary>Moves a link back to the host, down and with its original name.</summary>
-    public void GiveBackLink(string path, string name, string oldName) =>
-        Outside(() =>
+    public void MoveLinkToHost(string path, string name, string oldName) =>
+        ApplyExternalChange(() =>
         {
             var link = _sandboxes[path].Links.Single(l => l.Name.Value == name);
             _sandboxes[path].Links.Remove(link);
@@ -170,40 +173,42 @@ public sealed partial class FakeKernel
 
     /// <summary>Adds a foreign link to a sandbox, such as another driver's <c>eth0</c>.</summary>
     public void AddSandboxLink(string path, string name) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
             _sandboxes[path].Links.Add(new(_nextIndex, name) { Up = true, Mac = $"02:00:00:00:01:{_nextIndex++:x2}" })
         );
 
     public void SetSandboxLink(string path, string name, bool up) =>
-        Outside(() => _sandboxes[path].Links.Single(l => l.Name.Value == name).Up = up);
+        ApplyExternalChange(() => _sandboxes[path].Links.Single(l => l.Name.Value == name).Up = up);
 
     /// <summary>Simulates a process in the container deleting a link.</summary>
     public void RemoveSandboxLink(string path, string name) =>
-        Outside(() =>
+        ApplyExternalChange(() =>
         {
-            Forget(_sandboxes[path], _sandboxes[path].Links.Single(l => l.Name.Value == name));
+            RemoveFromSandbox(_sandboxes[path], _sandboxes[path].Links.Single(l => l.Name.Value == name));
             Change(KernelChanges.Slaves);
         });
 
     /// <summary>Simulates a process in the container changing or removing a link's rate limits.</summary>
     public void SetBandwidth(string path, string name, Bandwidth? limits) =>
-        Outside(() => _sandboxes[path].Links.Find(l => l.Name.Value == name)!.Bandwidth = limits);
+        ApplyExternalChange(() => _sandboxes[path].Links.Find(l => l.Name.Value == name)!.Bandwidth = limits);
 
-    public void AddSandboxRoute(string path, Route route) => Outside(() => _sandboxes[path].Routes.Add(route));
+    public void AddSandboxRoute(string path, Route route) =>
+        ApplyExternalChange(() => _sandboxes[path].Routes.Add(route));
 
-    public void RemoveSandboxRoute(string path, Route route) => Outside(() => _sandboxes[path].Routes.Remove(route));
+    public void RemoveSandboxRoute(string path, Route route) =>
+        ApplyExternalChange(() => _sandboxes[path].Routes.Remove(route));
 
     /// <summary>Notifies watchers that messages were lost.</summary>
-    public void Overrun() => Outside(() => Change(KernelChanges.All));
+    public void Overrun() => ApplyExternalChange(() => Change(KernelChanges.All));
 
-    private void Outside(Action change) =>
-        Outside(() =>
+    private void ApplyExternalChange(Action change) =>
+        ApplyExternalChange(() =>
         {
             change();
             return 0;
         });
 
-    private T Outside<T>(Func<T> change)
+    private T ApplyExternalChange<T>(Func<T> change)
     {
         T result;
         lock (_lock)
@@ -212,7 +217,7 @@ public sealed partial class FakeKernel
         return result;
     }
 
-    private FakeLink Named(string name) =>
+    private FakeLink GetLink(string name) =>
         _links.Find(l => l.Name.Value == name)
         ?? throw new ArgumentException($"The fake kernel has no link {name}.", nameof(name));
 }

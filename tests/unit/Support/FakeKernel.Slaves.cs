@@ -8,21 +8,21 @@ public sealed partial class FakeKernel
 {
     private KernelFault? Plug(Slave slave)
     {
-        var words = KernelText.AddSlave(slave);
+        var operation = KernelText.AddSlave(slave);
         if (Find(slave.Sandbox) is not { } sandbox)
-            return Gone(slave.Sandbox, words);
+            return NamespaceGoneFault(slave.Sandbox, operation);
         if (
             (slave.IsParentInSandbox ? sandbox.Links.Find(l => l.Name == slave.Parent) : Find(slave.Parent))
             is not { } parent
         )
         {
-            return Errno.Fault(Errno.ENODEV, words, KernelText.ParentNotFound(slave));
+            return Errno.Fault(Errno.ENODEV, operation, KernelText.ParentNotFound(slave));
         }
 
         if (parent.IsLoopback)
-            return Errno.Fault(Errno.EINVAL, words);
+            return Errno.Fault(Errno.EINVAL, operation);
         if (sandbox.Links.Exists(l => l.Name == slave.TemporaryName))
-            return Errno.Fault(Errno.EEXIST, words);
+            return Errno.Fault(Errno.EEXIST, operation);
         if (sandbox.Links.Exists(l => l.Name == slave.Name))
         {
             return Errno.Fault(
@@ -41,15 +41,15 @@ public sealed partial class FakeKernel
             Ipv6 = slave.HasIpv6,
         };
         sandbox.Links.Add(link);
-        List<string> lines = [words, KernelText.MarkSlave(slave)];
+        List<string> lines = [operation, KernelText.MarkSlave(slave)];
         if (Complete(slave, sandbox, link, lines) is { } fault)
         {
-            Forget(sandbox, link);
+            RemoveFromSandbox(sandbox, link);
             return fault;
         }
 
         // Mode and flag belong to the parent's port, so the last values written apply to all its slaves.
-        foreach (var sibling in SlavesOf(parent.Index))
+        foreach (var sibling in GetSlaves(parent.Index))
             (sibling.Mode, sibling.Flag) = (slave.Mode, slave.Flag);
         Record(lines);
         Change(KernelChanges.Slaves);
@@ -59,8 +59,8 @@ public sealed partial class FakeKernel
     private KernelFault? Repair(Slave slave)
     {
         if (FindAnywhere(slave.Sandbox) is not { } sandbox)
-            return Gone(slave.Sandbox, KernelText.SlaveUp(slave));
-        if (Ours(sandbox, slave.Alias, slave.TemporaryName) is not { } link)
+            return NamespaceGoneFault(slave.Sandbox, KernelText.SlaveUp(slave));
+        if (FindOwnedLink(sandbox, slave.Alias, slave.TemporaryName) is not { } link)
             return Errno.Fault(Errno.ENODEV, KernelText.SlaveUp(slave));
         if (sandbox.Links.Exists(l => l != link && l.Name == slave.Name))
         {
@@ -84,10 +84,10 @@ public sealed partial class FakeKernel
     private KernelFault? Unplug(UnplugSlave op)
     {
         if (FindAnywhere(op.Sandbox) is not { } sandbox)
-            return Gone(op.Sandbox, KernelText.Format(op));
-        if (Ours(sandbox, op.Alias, op.TemporaryName) is not { } link)
+            return NamespaceGoneFault(op.Sandbox, KernelText.Format(op));
+        if (FindOwnedLink(sandbox, op.Alias, op.TemporaryName) is not { } link)
             return Errno.Fault(Errno.ENODEV, KernelText.Format(op));
-        Forget(sandbox, link);
+        RemoveFromSandbox(sandbox, link);
         Change(KernelChanges.Slaves, $"ip -n {KernelText.GetNamespaceName(op.Sandbox)} link del {link.Name}");
         return null;
     }
@@ -102,11 +102,13 @@ public sealed partial class FakeKernel
 
         foreach (var address in slave.Addresses.Except(link.Addresses).ToArray())
         {
-            var words = KernelText.AddAddress(slave, address);
-            if (SlavesOf(link.ParentIndex).Any(l => l != link && l.Addresses.Exists(a => a.Address == address.Address)))
-                return Errno.Fault(Errno.EADDRINUSE, words, "Address already assigned to an ipvlan device.");
+            var operation = KernelText.AddAddress(slave, address);
+            if (
+                GetSlaves(link.ParentIndex).Any(l => l != link && l.Addresses.Exists(a => a.Address == address.Address))
+            )
+                return Errno.Fault(Errno.EADDRINUSE, operation, "Address already assigned to an ipvlan device.");
             link.Addresses.Add(address);
-            lines.Add(words);
+            lines.Add(operation);
         }
 
         if (!link.Up)
@@ -116,9 +118,9 @@ public sealed partial class FakeKernel
             lines.Add(KernelText.DeleteRoute(route, slave.Sandbox));
         foreach (var route in slave.Routes.Except(sandbox.Routes).ToArray())
         {
-            var words = KernelText.AddRoute(route, slave.Sandbox);
+            var operation = KernelText.AddRoute(route, slave.Sandbox);
             var device = route.Device is { } name ? sandbox.Links.Find(l => l.Name == name) : null;
-            if (Check(route, device, sandbox.Routes, words) is { } fault)
+            if (Check(route, device, sandbox.Routes, operation) is { } fault)
             {
                 return fault.Errno == Errno.EEXIST
                     ? KernelText.RouteExistsFault(route, sandbox.Routes.Find(r => r.Key == route.Key), slave.Sandbox)
@@ -126,7 +128,7 @@ public sealed partial class FakeKernel
             }
 
             sandbox.Routes.Add(route);
-            lines.Add(words);
+            lines.Add(operation);
         }
 
         return null;
@@ -138,9 +140,9 @@ public sealed partial class FakeKernel
             Change(0, line);
     }
 
-    private static FakeLink? Ours(FakeSandbox sandbox, string alias, LinkName temporary) =>
+    private static FakeLink? FindOwnedLink(FakeSandbox sandbox, string alias, LinkName temporary) =>
         sandbox.Links.Find(l => l.Alias == alias) ?? sandbox.Links.Find(l => l.Name == temporary);
 
-    private static KernelFault Gone(Sandbox sandbox, string words) =>
-        Errno.Fault(Errno.ENOENT, words, $"namespace {sandbox.Inode} at {sandbox.Path} no longer exists");
+    private static KernelFault NamespaceGoneFault(Sandbox sandbox, string operation) =>
+        Errno.Fault(Errno.ENOENT, operation, $"namespace {sandbox.Inode} at {sandbox.Path} no longer exists");
 }

@@ -28,7 +28,7 @@ public sealed partial class FakeKernel : IKernel
     private readonly Dictionary<int, KernelFault> _failAt = [];
     private readonly List<Action<KernelChanges>> _watchers = [];
     private readonly Dictionary<Hop, NeighbourState> _neighbours = [];
-    private readonly Dictionary<Ip, string> _others = [];
+    private readonly Dictionary<Ip, string> _probeResponders = [];
     private readonly List<string> _log = [];
     private readonly List<string> _refused = [];
     private KernelChanges _changed;
@@ -80,13 +80,13 @@ public sealed partial class FakeKernel : IKernel
     public bool IsDisposed { get; private set; }
 
     /// <summary>The result of <see cref="Probe"/>.</summary>
-    public KernelFeatures Abilities { get; set; } = new(true, true, true, []);
+    public KernelFeatures Features { get; set; } = new(true, true, true, []);
 
     /// <summary>Fails the next matching operation without applying it. Several faults can be queued.</summary>
-    public void FailNext(Func<KernelOp, bool> which, KernelFault fault)
+    public void FailNext(Func<KernelOp, bool> predicate, KernelFault fault)
     {
         lock (_lock)
-            _failNext.Add((which, fault));
+            _failNext.Add((predicate, fault));
     }
 
     /// <summary>Fails the operation with the given zero-based index (see <see cref="Attempts"/>).</summary>
@@ -128,7 +128,7 @@ public sealed partial class FakeKernel : IKernel
 
     public ImmutableArray<ObservedSandbox> ScanNamespaces(IReadOnlySet<ulong> excludedInodes)
     {
-        if (SurveyFailure is { } failure)
+        if (ScanFailure is { } failure)
             throw new IOException(failure);
         lock (_lock)
         {
@@ -163,13 +163,15 @@ public sealed partial class FakeKernel : IKernel
     public ImmutableDictionary<Ip, string> ProbeAddresses(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses)
     {
         lock (_lock)
-            return addresses.Where(_others.ContainsKey).ToImmutableDictionary(a => a, a => _others[a]);
+            return addresses
+                .Where(_probeResponders.ContainsKey)
+                .ToImmutableDictionary(a => a, a => _probeResponders[a]);
     }
 
     /// <summary>If set, <see cref="ScanNamespaces"/> fails with this message.</summary>
-    public string? SurveyFailure { get; set; }
+    public string? ScanFailure { get; set; }
 
-    public KernelFeatures Probe() => Abilities;
+    public KernelFeatures Probe() => Features;
 
     /// <summary>
     /// Calls back on the thread that made the change, once per <see cref="IKernel.Apply"/> or set-up call.
@@ -188,10 +190,10 @@ public sealed partial class FakeKernel : IKernel
             ? new(sandbox, Find(sandbox) is not null, [.. found.Links.Where(IsOurs).Select(l => Observe(found, l))])
             {
                 Path = Find(sandbox) is null ? _sandboxes.First(s => s.Value == found).Key : sandbox.Path,
-                UnmanagedLinks = [.. found.Links.Where(IsOthers).Select(l => l.Observed())],
+                UnmanagedLinks = [.. found.Links.Where(IsUnmanaged).Select(l => l.Observed())],
                 DefaultLink = found
                     .Routes.FindAll(r =>
-                        r.Destination.IsDefault && found.Links.Exists(l => IsOthers(l) && l.Name == r.Device)
+                        r.Destination.IsDefault && found.Links.Exists(l => IsUnmanaged(l) && l.Name == r.Device)
                     )
                     .OrderBy(r => r.Destination.Family)
                     .ThenBy(r => r.Metric)
@@ -209,11 +211,11 @@ public sealed partial class FakeKernel : IKernel
     private static bool IsOurs(FakeLink link) =>
         Ownership.IsOurAlias(link.Alias) || Ownership.IsTemporaryName(link.Name.Value);
 
-    private static bool IsOthers(FakeLink link) => !IsOurs(link) && !link.IsLoopback;
+    private static bool IsUnmanaged(FakeLink link) => !IsOurs(link) && !link.IsLoopback;
 
     private KernelFault? ApplyOne(KernelOp op)
     {
-        var fault = Injected(op, Attempts++) ?? Rule(op);
+        var fault = TakeInjectedFault(op, Attempts++) ?? Execute(op);
         if (fault is null)
             Writes++;
         else
@@ -221,7 +223,7 @@ public sealed partial class FakeKernel : IKernel
         return fault;
     }
 
-    private KernelFault? Injected(KernelOp op, int n)
+    private KernelFault? TakeInjectedFault(KernelOp op, int n)
     {
         if (_failAt.Remove(n, out var fault))
             return fault;
@@ -233,7 +235,7 @@ public sealed partial class FakeKernel : IKernel
         return fault;
     }
 
-    private KernelFault? Rule(KernelOp op) =>
+    private KernelFault? Execute(KernelOp op) =>
         op switch
         {
             CreateDummy o => Create(o),
@@ -251,9 +253,9 @@ public sealed partial class FakeKernel : IKernel
             _ => throw new ArgumentException($"The fake kernel does not support {op}.", nameof(op)),
         };
 
-    private void Change(KernelChanges what, string? line = null)
+    private void Change(KernelChanges changes, string? line = null)
     {
-        _changed |= what;
+        _changed |= changes;
         if (line is not null)
             _log.Add(line);
     }

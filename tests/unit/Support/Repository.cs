@@ -15,7 +15,7 @@ internal static class Repository
             .Where(f => !f.Contains("/bin/", StringComparison.Ordinal));
 
     /// <summary>Asserts that a generated file has the given content. Regenerates it first if IPVLAND_WRITE=1.</summary>
-    public static void MustHave(string file, string text)
+    public static void AssertGeneratedFile(string file, string text)
     {
         var path = Path.Combine(Root, file);
         if (Environment.GetEnvironmentVariable("IPVLAND_WRITE") == "1")

@@ -18,7 +18,7 @@ internal sealed class Follower(WatchCommand command)
     public IEnumerable<string> Names => Events.Select(e => e.Name);
 
     /// <summary>Sends one watch request and applies the reply.</summary>
-    public async Task<WatchReply> Ask(TestNode node, TimeSpan wait = default)
+    public async Task<WatchReply> Poll(TestNode node, TimeSpan wait = default)
     {
         var reply = Assert.IsType<WatchReply>(await node.Ask(Command with { Wait = wait }));
         if (reply.StateReset)
@@ -40,19 +40,19 @@ internal sealed class Follower(WatchCommand command)
     /// <summary>Polls until no more changes are pending.</summary>
     public async Task CatchUp(TestNode node)
     {
-        while ((await Ask(node)).More) { }
+        while ((await Poll(node)).More) { }
     }
 
-    public async Task Until(TestNode node, Func<bool> seen, string what)
+    public async Task PollUntil(TestNode node, Func<bool> condition, string description)
     {
-        var until = DateTime.UtcNow.AddSeconds(20);
-        while (!seen())
+        var deadline = DateTime.UtcNow.AddSeconds(20);
+        while (!condition())
         {
             Assert.True(
-                DateTime.UtcNow < until,
-                $"Timed out waiting for {what}. Last events: {string.Join(", ", Names.TakeLast(5))}"
+                DateTime.UtcNow < deadline,
+                $"Timed out waiting for {description}. Last events: {string.Join(", ", Names.TakeLast(5))}"
             );
-            await Ask(node, TimeSpan.FromSeconds(1));
+            await Poll(node, TimeSpan.FromSeconds(1));
         }
     }
 }

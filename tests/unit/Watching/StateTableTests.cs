@@ -21,10 +21,10 @@ public class StateTableTests
                 Gen.Int[0, 3]
             ) // number of tombstones retained
             .Sample(
-                (states, asks, limit, gone) =>
+                (states, polls, limit, maxTombstones) =>
                 {
-                    var table = new StateTable(7, gone);
-                    var (held, mark) = (new Dictionary<string, StateItem>(), (StateMark?)null);
+                    var table = new StateTable(7, maxTombstones);
+                    var (replica, mark) = (new Dictionary<string, StateItem>(), (StateMark?)null);
                     var last = new Dictionary<string, StateItem>();
                     for (var n = 0; n < states.Length; n++)
                     {
@@ -33,21 +33,21 @@ public class StateTableTests
                             .DistinctBy(b => b.Key)
                             .ToDictionary(b => b.Key, b => (StateItem)b);
                         table.ReplaceAll(StateItemKind.Block, last);
-                        if (asks[n % asks.Length])
-                            mark = Ask(table, mark, limit, held).Mark;
+                        if (polls[n % polls.Length])
+                            mark = Poll(table, mark, limit, replica).Mark;
                     }
 
-                    StateDelta news;
-                    var questions = 0;
+                    StateDelta delta;
+                    var requests = 0;
                     do
                     {
-                        news = Ask(table, mark, limit, held);
-                        mark = news.Mark;
-                        Assert.True(questions++ < 100, "paging did not finish within 100 requests");
-                    } while (news.More);
+                        delta = Poll(table, mark, limit, replica);
+                        mark = delta.Mark;
+                        Assert.True(requests++ < 100, "paging did not finish within 100 requests");
+                    } while (delta.More);
                     Assert.Equal(
                         last.Values.OrderBy(b => b.Key, StringComparer.Ordinal),
-                        held.Values.OrderBy(b => b.Key, StringComparer.Ordinal)
+                        replica.Values.OrderBy(b => b.Key, StringComparer.Ordinal)
                     );
                 },
                 iter: 3000
@@ -57,20 +57,20 @@ public class StateTableTests
     public void Unchanged_items_are_not_sent_again()
     {
         var table = new StateTable(7);
-        table.ReplaceAll(StateItemKind.Block, Of(Block(1, 0), Block(2, 0)));
+        table.ReplaceAll(StateItemKind.Block, ByKey(Block(1, 0), Block(2, 0)));
         var mark = table.GetChangesSince(null, 10, _ => true).Mark;
-        table.ReplaceAll(StateItemKind.Block, Of(Block(1, 0), Block(2, 1)));
-        var news = table.GetChangesSince(mark, 10, _ => true);
-        Assert.Equal(Block(2, 1), Assert.Single(news.Changes).Value);
-        Assert.False(news.Reset);
-        Assert.Empty(table.GetChangesSince(news.Mark, 10, _ => true).Changes);
+        table.ReplaceAll(StateItemKind.Block, ByKey(Block(1, 0), Block(2, 1)));
+        var delta = table.GetChangesSince(mark, 10, _ => true);
+        Assert.Equal(Block(2, 1), Assert.Single(delta.Changes).Value);
+        Assert.False(delta.Reset);
+        Assert.Empty(table.GetChangesSince(delta.Mark, 10, _ => true).Changes);
     }
 
     [Fact]
     public void Mark_from_another_instance_causes_a_reset()
     {
         var table = new StateTable(7);
-        table.ReplaceAll(StateItemKind.Block, Of(Block(1, 0)));
+        table.ReplaceAll(StateItemKind.Block, ByKey(Block(1, 0)));
         Assert.True(table.GetChangesSince(new(8, 0, 1), 10, _ => true).Reset);
         Assert.True(table.GetChangesSince(new(7, 0, 9), 10, _ => true).Reset);
         Assert.False(table.GetChangesSince(new(7, 0, 1), 10, _ => true).Reset);
@@ -86,32 +86,32 @@ public class StateTableTests
         Assert.True(Cursor.TryParse("12", out cursor));
         Assert.Equal(new Cursor(12, null), cursor);
         foreach (
-            var wrong in (string[])["", "-1", "x", "12-", "12-zz", "12-000000ab-", "+1", " 1", "99999999999999999999"]
+            var invalid in (string[])["", "-1", "x", "12-", "12-zz", "12-000000ab-", "+1", " 1", "99999999999999999999"]
         )
         {
-            Assert.False(Cursor.TryParse(wrong, out _), wrong);
+            Assert.False(Cursor.TryParse(invalid, out _), invalid);
         }
     }
 
-    private static StateDelta Ask(StateTable table, StateMark? mark, int limit, Dictionary<string, StateItem> held)
+    private static StateDelta Poll(StateTable table, StateMark? mark, int limit, Dictionary<string, StateItem> replica)
     {
-        var news = table.GetChangesSince(mark, limit, _ => true);
-        if (news.Reset)
-            held.Clear();
-        Assert.True(news.Changes.Length <= limit);
-        foreach (var change in news.Changes)
+        var delta = table.GetChangesSince(mark, limit, _ => true);
+        if (delta.Reset)
+            replica.Clear();
+        Assert.True(delta.Changes.Length <= limit);
+        foreach (var change in delta.Changes)
         {
             if (change.Value is null)
-                held.Remove(change.Key);
+                replica.Remove(change.Key);
             else
-                held[change.Key] = change.Value;
+                replica[change.Key] = change.Value;
         }
 
-        return news;
+        return delta;
     }
 
-    private static Dictionary<string, StateItem> Of(params StateItem[] shown) => shown.ToDictionary(s => s.Key);
+    private static Dictionary<string, StateItem> ByKey(params StateItem[] items) => items.ToDictionary(s => s.Key);
 
-    private static BlockStateItem Block(int n, int shape) =>
-        new(Network, "web", Prefix.Create(Ip.Parse("10.0.0.0").Offset((ulong)(n * 64)), 26), Host, "h1", shape, null);
+    private static BlockStateItem Block(int n, int variant) =>
+        new(Network, "web", Prefix.Create(Ip.Parse("10.0.0.0").Offset((ulong)(n * 64)), 26), Host, "h1", variant, null);
 }

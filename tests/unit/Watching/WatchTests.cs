@@ -23,13 +23,13 @@ public sealed class WatchTests : IAsyncLifetime
     {
         var follower = new Follower(new() { Events = WatchCommand.Beginning, Limit = 3 });
         await _node.Create("web", "10.1.0.0/24", L3);
-        for (var life = 0; life < 3; life++)
+        for (var run = 0; run < 3; run++)
         {
             var joins = Task.WhenAll(
-                Enumerable.Range(0, 5).Select(n => _node.Join("web", _host.Container($"c{life}-{n}")))
+                Enumerable.Range(0, 5).Select(n => _node.Join("web", _host.Container($"c{run}-{n}")))
             );
             while (!joins.IsCompleted)
-                await follower.Ask(_node, TimeSpan.FromMilliseconds(50));
+                await follower.Poll(_node, TimeSpan.FromMilliseconds(50));
             await joins;
             _node = await _host.Start();
         }
@@ -49,9 +49,9 @@ public sealed class WatchTests : IAsyncLifetime
     public async Task Long_poll_returns_only_new_events()
     {
         var follower = new Follower(new() { Events = WatchCommand.Now });
-        await follower.Ask(_node);
+        await follower.Poll(_node);
 
-        var waiting = follower.Until(_node, () => follower.Names.Contains("NetworkAttached"), "the network");
+        var waiting = follower.PollUntil(_node, () => follower.Names.Contains("NetworkAttached"), "the network");
         await _node.Create("web", "10.1.0.0/24", L3);
 
         await waiting;
@@ -65,7 +65,7 @@ public sealed class WatchTests : IAsyncLifetime
         await follower.CatchUp(_node);
         await Eventually.True(
             async () =>
-                await follower.Ask(_node, TimeSpan.FromMilliseconds(300)) is { Events: [], State: [], More: false },
+                await follower.Poll(_node, TimeSpan.FromMilliseconds(300)) is { Events: [], State: [], More: false },
             "a long poll returns an empty reply"
         );
     }
@@ -76,18 +76,18 @@ public sealed class WatchTests : IAsyncLifetime
         var other = new TestHost();
         await using (other)
         {
-            var stranger = new Follower(new() { Events = WatchCommand.Beginning });
-            await stranger.CatchUp(await other.Start());
+            var otherFollower = new Follower(new() { Events = WatchCommand.Beginning });
+            await otherFollower.CatchUp(await other.Start());
 
             var reply = Assert.IsType<WatchReply>(
-                await _node.Ask(new WatchCommand { Events = stranger.Command.Events })
+                await _node.Ask(new WatchCommand { Events = otherFollower.Command.Events })
             );
 
             Assert.True(reply.EventsReset);
             Assert.Empty(reply.Events);
-            var mine = new Follower(new() { Events = WatchCommand.Beginning });
-            await mine.CatchUp(_node);
-            Assert.Contains(mine.Events, e => e.Cursor == reply.EventsMark);
+            var localFollower = new Follower(new() { Events = WatchCommand.Beginning });
+            await localFollower.CatchUp(_node);
+            Assert.Contains(localFollower.Events, e => e.Cursor == reply.EventsMark);
         }
     }
 
@@ -97,15 +97,15 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.True(Assert.IsType<WatchReply>(await _node.Ask(new WatchCommand { Events = "999999" })).EventsReset);
         Assert.Equal(
             RefusalCodes.CursorInvalid,
-            (await _node.IsRefusedWithoutATrace(new WatchCommand { Events = "yesterday" })).Code
+            (await _node.AssertRefusedWithoutChanges(new WatchCommand { Events = "yesterday" })).Code
         );
         Assert.Equal(
             RefusalCodes.CursorInvalid,
-            (await _node.IsRefusedWithoutATrace(new WatchCommand { State = "1.2" })).Code
+            (await _node.AssertRefusedWithoutChanges(new WatchCommand { State = "1.2" })).Code
         );
         Assert.Equal(
             RefusalCodes.NetworkUnknown,
-            (await _node.IsRefusedWithoutATrace(new WatchCommand { Events = "0", Network = "none" })).Code
+            (await _node.AssertRefusedWithoutChanges(new WatchCommand { Events = "0", Network = "none" })).Code
         );
     }
 
@@ -116,7 +116,7 @@ public sealed class WatchTests : IAsyncLifetime
         await _node.Create("two", "10.2.0.0/24", L3);
         var first = await _node.Join("one", _host.Container("c1"));
         await _node.Join("two", _host.Container("c2"));
-        await _node.Granted<EndpointReply>(new LeaveEndpointCommand("c1"));
+        await _node.AssertSuccess<EndpointReply>(new LeaveEndpointCommand("c1"));
         _node = await _host.Start();
 
         var network = new Follower(
@@ -173,18 +173,18 @@ public sealed class WatchTests : IAsyncLifetime
         var follower = new Follower(new() { State = WatchCommand.Now, Limit = 1 });
         await follower.CatchUp(_node);
         Assert.Equal(1, follower.Resets);
-        Assert.Equal("10.1.0.2/24", Shown<EndpointStateItem>(follower).State.Addresses.Single().ToString());
+        Assert.Equal("10.1.0.2/24", SingleItem<EndpointStateItem>(follower).State.Addresses.Single().ToString());
 
         await _node.Join("web", _host.Container("c2"));
-        await follower.Until(
+        await follower.PollUntil(
             _node,
             () => follower.State.Values.OfType<NetworkStateItem>().SingleOrDefault()?.Endpoints == 2,
             "two endpoints"
         );
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c1"));
-        await _node.Granted<EndpointReply>(new RemoveEndpointCommand("c2"));
-        await _node.Granted<NetworkReply>(new RemoveNetworkCommand("web"));
-        await follower.Until(
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c1"));
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c2"));
+        await _node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand("web"));
+        await follower.PollUntil(
             _node,
             () => follower.State.Keys.All(k => k.Item1 is StateItemKind.Node or StateItemKind.Host),
             "the network and its endpoints to be removed"
@@ -198,21 +198,21 @@ public sealed class WatchTests : IAsyncLifetime
         await _node.Create("web", "10.1.0.0/24", L3);
         var follower = new Follower(new() { State = WatchCommand.Now });
         await follower.CatchUp(_node);
-        var before = Shown<NodeStateItem>(follower).Incarnation;
+        var before = SingleItem<NodeStateItem>(follower).Incarnation;
 
         _node = await _host.Start();
         await follower.CatchUp(_node);
 
         Assert.Equal(2, follower.Resets);
-        Assert.Equal(before + 1, Shown<NodeStateItem>(follower).Incarnation);
-        Assert.Equal("web", Shown<NetworkStateItem>(follower).Name);
+        Assert.Equal(before + 1, SingleItem<NodeStateItem>(follower).Incarnation);
+        Assert.Equal("web", SingleItem<NetworkStateItem>(follower).Name);
     }
 
     [Fact]
     public async Task Concurrent_followers_all_receive_the_same_events()
     {
         var first = new Follower(new() { Events = WatchCommand.Beginning });
-        await first.Until(_node, () => first.Names.Contains("HostRegistered"), "the host to register");
+        await first.PollUntil(_node, () => first.Names.Contains("HostRegistered"), "the host to register");
         var followers = Enumerable
             .Range(0, 200)
             .Select(_ => new Follower(new() { Events = WatchCommand.Now, State = WatchCommand.Now }))
@@ -220,7 +220,7 @@ public sealed class WatchTests : IAsyncLifetime
         foreach (var follower in followers)
             await follower.CatchUp(_node);
         var waiting = followers.ConvertAll(f =>
-            f.Until(
+            f.PollUntil(
                 _node,
                 () => f.Names.Contains("EndpointJoined") && f.State.Values.OfType<BlockStateItem>().Any(),
                 "the join"
@@ -236,7 +236,7 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.All(followers, f =>
             Assert.Equal(followers[0].Events.Select(e => e.Cursor), f.Events.Select(e => e.Cursor))
         );
-        Assert.All(followers, f => Assert.Equal("web", Shown<BlockStateItem>(f).NetworkName));
+        Assert.All(followers, f => Assert.Equal("web", SingleItem<BlockStateItem>(f).NetworkName));
     }
 
     [Fact]
@@ -256,6 +256,6 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.Contains("\"addresses\":[\"10.1.0.2/24\"]", created.Json, StringComparison.Ordinal);
     }
 
-    private static T Shown<T>(Follower follower)
+    private static T SingleItem<T>(Follower follower)
         where T : StateItem => Assert.Single(follower.State.Values.OfType<T>());
 }

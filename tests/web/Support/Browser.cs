@@ -9,24 +9,24 @@ namespace IpvlanActors.Tests.Web.Support;
 public sealed class Browser : IAsyncLifetime
 {
     private const string Program = "/usr/bin/chromium";
-    private const float PatienceMs = 20_000;
+    private const float TimeoutMs = 20_000;
 
     private IPlaywright _driver = null!;
     private IBrowser _browser = null!;
 
     /// <summary>The reason to skip browser tests, or null if Chromium is installed.</summary>
-    public static string? Missing =>
+    public static string? SkipReason =>
         File.Exists(Program)
             ? null
             : $"{Program} not found. Run 'apt-get install chromium', or run './tests/run web' as root.";
 
     /// <summary>The directory for screenshots.</summary>
-    public static string Pictures { get; } =
-        Directory.CreateDirectory(Path.Combine(Repository(), "out", "web")).FullName;
+    public static string ScreenshotDirectory { get; } =
+        Directory.CreateDirectory(Path.Combine(FindRepositoryRoot(), "out", "web")).FullName;
 
     public async Task InitializeAsync()
     {
-        if (Missing is not null)
+        if (SkipReason is not null)
             return;
         _driver = await Playwright.CreateAsync();
         // Chromium requires --no-sandbox when run as root.
@@ -40,22 +40,22 @@ public sealed class Browser : IAsyncLifetime
         _driver?.Dispose();
     }
 
-    /// <param name="isBare">
+    /// <param name="bypassCsp">
     /// True to bypass the content security policy, so that tools such as axe can inject scripts.
     /// </param>
-    public async Task<IPage> Open(Uri address, ColorScheme scheme = ColorScheme.Light, bool isBare = false)
+    public async Task<IPage> Open(Uri address, ColorScheme scheme = ColorScheme.Light, bool bypassCsp = false)
     {
         var context = await _browser.NewContextAsync(
             new()
             {
                 ColorScheme = scheme,
-                BypassCSP = isBare,
+                BypassCSP = bypassCsp,
                 ReducedMotion = ReducedMotion.Reduce,
                 ViewportSize = new() { Width = 1360, Height = 900 },
             }
         );
-        context.SetDefaultTimeout(PatienceMs);
-        Assertions.SetDefaultExpectTimeout(PatienceMs);
+        context.SetDefaultTimeout(TimeoutMs);
+        Assertions.SetDefaultExpectTimeout(TimeoutMs);
         var page = await context.NewPageAsync();
         page.PageError += (_, error) => Console.Out.WriteLine($"  page error: {error}");
         await page.GotoAsync(address.ToString());
@@ -63,7 +63,7 @@ public sealed class Browser : IAsyncLifetime
         return page;
     }
 
-    private static string Repository()
+    private static string FindRepositoryRoot()
     {
         var folder = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(folder, "IpvlanActors.sln")))
@@ -84,12 +84,12 @@ public sealed class BrowserCollection : ICollectionFixture<Browser>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class BrowserFactAttribute : FactAttribute
 {
-    public BrowserFactAttribute() => Skip = Browser.Missing;
+    public BrowserFactAttribute() => Skip = Browser.SkipReason;
 }
 
 /// <summary>The theory variant of <see cref="BrowserFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class BrowserTheoryAttribute : TheoryAttribute
 {
-    public BrowserTheoryAttribute() => Skip = Browser.Missing;
+    public BrowserTheoryAttribute() => Skip = Browser.SkipReason;
 }

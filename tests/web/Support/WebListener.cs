@@ -24,9 +24,9 @@ internal sealed class WebListener : IAsyncDisposable
         {
             Web = new(IPAddress.Loopback, _port),
         };
-        var facts = new DaemonContext(node, settings, 0, DateTimeOffset.UtcNow);
-        _telemetry = new(facts, enableScraping: true);
-        _web = await WebServer.Start(facts, _telemetry)
+        var context = new DaemonContext(node, settings, 0, DateTimeOffset.UtcNow);
+        _telemetry = new(context, enableScraping: true);
+        _web = await WebServer.Start(context, _telemetry)
             ?? throw new InvalidOperationException($"Port {_port} is already in use.");
     }
 

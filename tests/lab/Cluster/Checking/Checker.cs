@@ -11,18 +11,20 @@ public static class Checker
 {
     public static ImmutableArray<Violation> Check(Evidence evidence)
     {
-        var claims = Claims.Of(evidence.Hosts);
+        var claims = ClaimHistory.FromJournals(evidence.Hosts);
         return
         [
-            .. Addresses.Check(evidence),
+            .. AddressInvariants.Check(evidence),
             .. claims.Check(evidence.Hosts),
-            .. Routes.Check(evidence, claims),
-            .. evidence.Rounds.Where(r => r.Settled).SelectMany(r => Rest.Check(r, evidence.Hosts, claims)),
-            .. KernelRules.Check(evidence, claims),
-            .. Refusals.Check(evidence),
+            .. RouteInvariants.Check(evidence, claims),
+            .. evidence
+                .Observations.Where(r => r.Settled)
+                .SelectMany(r => SteadyStateInvariants.Check(r, evidence.Hosts, claims)),
+            .. KernelInvariants.Check(evidence, claims),
+            .. RequestInvariants.Check(evidence),
         ];
     }
 
-    internal static string Time(DateTimeOffset at) =>
+    internal static string FormatTime(DateTimeOffset at) =>
         at == DateTimeOffset.MaxValue ? "the end" : at.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
 }

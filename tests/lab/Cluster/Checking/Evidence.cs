@@ -11,7 +11,7 @@ namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 /// The record of a cluster run that <see cref="Checker"/> evaluates: journals, kernel snapshots, ping and monitor
 /// output, and command results. All times use the same clock.
 /// </summary>
-public sealed record Evidence(ImmutableArray<HostStory> Hosts, ImmutableArray<Round> Rounds)
+public sealed record Evidence(ImmutableArray<RecordedHost> Hosts, ImmutableArray<ClusterObservation> Observations)
 {
     public ImmutableArray<Restart> Restarts { get; init; } = [];
 
@@ -21,7 +21,7 @@ public sealed record Evidence(ImmutableArray<HostStory> Hosts, ImmutableArray<Ro
 
     public ImmutableArray<Acknowledgement> Acknowledged { get; init; } = [];
 
-    public ImmutableArray<Provocation> Provocations { get; init; } = [];
+    public ImmutableArray<InvalidInputResult> InvalidInputs { get; init; } = [];
 
     public ImmutableArray<Mismatch> Mismatches { get; init; } = [];
 
@@ -33,30 +33,30 @@ public sealed record Evidence(ImmutableArray<HostStory> Hosts, ImmutableArray<Ro
 /// <param name="Name">The machine name. Host IDs are not unique once a data directory has been cloned.</param>
 /// <param name="Addresses">Every underlay address the machine has had. These are its possible next hops.</param>
 /// <param name="Journal">All events in write order, including those on disks that were later replaced.</param>
-public sealed record HostStory(string Name, ImmutableArray<Ip> Addresses, ImmutableArray<Journaled> Journal)
+public sealed record RecordedHost(string Name, ImmutableArray<Ip> Addresses, ImmutableArray<ObservedEvent> Journal)
 {
     /// <summary>The events now on disk. Differs from <see cref="Journal"/> after a backup has been restored.</summary>
-    public ImmutableArray<Journaled> Current { get; init; } = Journal;
+    public ImmutableArray<ObservedEvent> Current { get; init; } = Journal;
 
     /// <summary>
     /// The times of power failures, which clear all kernel state, including containers and their links.
     /// </summary>
-    public ImmutableArray<DateTimeOffset> Wipes { get; init; } = [];
+    public ImmutableArray<DateTimeOffset> PowerFailures { get; init; } = [];
 
     /// <summary>Rebuilds the host's state from its current journal.</summary>
     public HostView View() => Current.Aggregate(HostView.Empty, (view, e) => view.Apply(e.PersistenceId, e.Event));
 }
 
 /// <param name="Inherited">True if the event came from a clone of another machine's data directory.</param>
-public sealed record Journaled(string PersistenceId, long SequenceNr, object Event, bool Inherited = false)
+public sealed record ObservedEvent(string PersistenceId, long SequenceNr, object Event, bool Inherited = false)
 {
     /// <summary>The skew of the clock that produced the event's timestamp.</summary>
-    public TimeSpan Ahead { get; init; }
+    public TimeSpan ClockSkew { get; init; }
 
     /// <summary>The time of the event on the lab's clock.</summary>
-    public DateTimeOffset At => Stamped - Ahead;
+    public DateTimeOffset At => Timestamp - ClockSkew;
 
-    private DateTimeOffset Stamped =>
+    private DateTimeOffset Timestamp =>
         Event switch
         {
             RegistryEvent e => e.Stamp.At,
@@ -70,7 +70,12 @@ public sealed record Journaled(string PersistenceId, long SequenceNr, object Eve
 
 /// <summary>A snapshot of every host's kernel state, taken while no command was running.</summary>
 /// <param name="Settled">True if all faults had been cleared and the cluster had been given time to converge.</param>
-public sealed record Round(DateTimeOffset From, DateTimeOffset Until, bool Settled, ImmutableArray<HostLook> Looks);
+public sealed record ClusterObservation(
+    DateTimeOffset From,
+    DateTimeOffset Until,
+    bool Settled,
+    ImmutableArray<HostKernelSnapshot> Hosts
+);
 
 /// <param name="Routes">Routes to other hosts' blocks, identified by our protocol number and the peer metric.</param>
 /// <param name="Containers">The addresses in this host's containers.</param>
@@ -78,31 +83,31 @@ public sealed record Round(DateTimeOffset From, DateTimeOffset Until, bool Settl
 /// <param name="ForeignBefore">
 /// The foreign state before the node started, plus any changes the test itself made.
 /// </param>
-public sealed record HostLook(
+public sealed record HostKernelSnapshot(
     string Host,
-    ImmutableArray<SeenRoute> Routes,
-    ImmutableArray<SeenAddress> Containers,
+    ImmutableArray<SampledRoute> Routes,
+    ImmutableArray<SampledAddress> Containers,
     ImmutableArray<string> Foreign,
     ImmutableArray<string> ForeignBefore
 );
 
-public sealed record SeenRoute(Prefix Destination, Ip Via, string Device)
+public sealed record SampledRoute(Prefix Destination, Ip Via, string Device)
 {
     public override string ToString() => $"{Destination} via {Via} dev {Device}";
 }
 
 /// <param name="Alias">The link alias, in the form <c>ipvland:network:endpoint</c>.</param>
-public sealed record SeenAddress(Ip Address, string Container, string Alias);
+public sealed record SampledAddress(Ip Address, string Container, string Alias);
 
 /// <summary>A daemon restart during which one of the host's containers pinged a container on another host.</summary>
-/// <param name="Unanswered">The sequence numbers of lost pings.</param>
+/// <param name="LostPings">The sequence numbers of lost pings.</param>
 /// <param name="Peers">The hosts that were up and reachable during the restart.</param>
 public sealed record Restart(
     string Host,
     DateTimeOffset From,
     DateTimeOffset Until,
     string Ping,
-    ImmutableArray<int> Unanswered,
+    ImmutableArray<int> LostPings,
     ImmutableArray<string> Peers
 );
 
@@ -114,9 +119,9 @@ public sealed record QuietTime(DateTimeOffset From, DateTimeOffset Until);
 
 /// <summary>A command that a node reported as successful.</summary>
 /// <param name="Id">The endpoint or network ID.</param>
-public sealed record Acknowledgement(string Host, DateTimeOffset At, Promise What, string Id);
+public sealed record Acknowledgement(string Host, DateTimeOffset At, AcknowledgedOperation Operation, string Id);
 
-public enum Promise
+public enum AcknowledgedOperation
 {
     NetworkCreated,
     EndpointJoined,
@@ -126,16 +131,16 @@ public enum Promise
 /// <summary>An invalid input that the node must reject without side effects.</summary>
 /// <param name="Events">The number of journal events before and after.</param>
 /// <param name="Kernel">The kernel state before and after.</param>
-/// <param name="Told">The error, metric or log entry that reported the input, or empty if there was none.</param>
-public sealed record Provocation(
+/// <param name="Report">The error, metric or log entry that reported the input, or empty if there was none.</param>
+public sealed record InvalidInputResult(
     string Host,
-    string What,
+    string Description,
     (long Before, long After) Events,
     (string Before, string After) Kernel,
-    string Told
+    string Report
 );
 
 /// <summary>The result of starting a host whose configuration is incompatible with the cluster.</summary>
-/// <param name="Works">True if the host participated despite the mismatch.</param>
-/// <param name="Told">The problem that the host reported.</param>
-public sealed record Mismatch(string Host, string What, bool Works, string Told);
+/// <param name="Participates">True if the host participated despite the mismatch.</param>
+/// <param name="Report">The problem that the host reported.</param>
+public sealed record Mismatch(string Host, string Description, bool Participates, string Report);

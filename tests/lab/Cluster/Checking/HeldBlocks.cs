@@ -6,7 +6,7 @@ namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 /// <summary>Finds the blocks that a host held at a given time, according to its own journal.</summary>
 internal static class HeldBlocks
 {
-    public static IEnumerable<Prefix> Of(HostStory host, DateTimeOffset at)
+    public static IEnumerable<Prefix> Find(RecordedHost host, DateTimeOffset at)
     {
         var view = host
             .Journal.TakeWhile(e => e.At <= at)

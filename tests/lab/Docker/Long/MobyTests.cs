@@ -9,44 +9,48 @@ namespace IpvlanActors.Tests.Lab.Docker.Long;
 /// throughout and are connected to each test's network.
 /// </summary>
 [Trait("run", "by name")]
-public class MobyTests(OneDocker fixture) : OnOneDocker(fixture), IAsyncLifetime
+public class MobyTests(DockerHostFixture fixture) : DockerHostTestBase(fixture), IAsyncLifetime
 {
     private const string Parent = "di-dummy0";
 
     async Task IAsyncLifetime.InitializeAsync()
     {
-        await Host.Space.Ip($"link add {Parent} type dummy", $"link set {Parent} up");
-        await Docker.Must("network create -d ipvland --subnet=10.99.0.0/24 base");
+        await Host.Namespace.Ip($"link add {Parent} type dummy", $"link set {Parent} up");
+        await Docker.RunChecked("network create -d ipvland --subnet=10.99.0.0/24 base");
         foreach (var container in new[] { "c1", "c2" })
-            await Docker.Must($"run -id --net=base --name={container} alpine /bin/sh");
+            await Docker.RunChecked($"run -id --net=base --name={container} alpine /bin/sh");
     }
 
     async Task IAsyncLifetime.DisposeAsync()
     {
-        await Docker.Clear(OneDocker.Driver);
-        await Eventually.Holds(IsEmpty, 20, Host);
-        await Host.Space.Ip($"link del {Parent}");
-        await Host.BecomesAsBefore();
+        await Docker.Clear(DockerHostFixture.Driver);
+        await Eventually.Holds(AssertEmpty, 20, Host);
+        await Host.Namespace.Ip($"link del {Parent}");
+        await Host.WaitForBaseline();
     }
 
     [DockerFact]
     public async Task TestDockerNetworkIpvlanPersistence()
     {
-        await Docker.Must($"network create -d ipvland -o parent={Parent}.70 dm-persist");
+        await Docker.RunChecked($"network create -d ipvland -o parent={Parent}.70 dm-persist");
         await Docker.Stop();
         await Docker.Start();
-        Assert.Contains("dm-persist", await Docker.Networks(OneDocker.Driver));
-        Assert.NotNull((await Host.Space.Look()).Find($"{Parent}.70"));
+        Assert.Contains("dm-persist", await Docker.ListNetworks(DockerHostFixture.Driver));
+        Assert.NotNull((await Host.Namespace.Snapshot()).Find($"{Parent}.70"));
     }
 
     [DockerFact]
     public async Task Subinterface()
     {
-        await Docker.Must($"network create -d ipvland -o parent={Parent}.60 dm-subinterface");
-        Assert.NotNull((await Host.Space.Look()).Find($"{Parent}.60"));
-        await Docker.Must("network rm dm-subinterface");
-        await Eventually.Holds(async () => Assert.Null((await Host.Space.Look()).Find($"{Parent}.60")), 5, Host);
-        Assert.NotNull((await Host.Space.Look()).Find(Parent));
+        await Docker.RunChecked($"network create -d ipvland -o parent={Parent}.60 dm-subinterface");
+        Assert.NotNull((await Host.Namespace.Snapshot()).Find($"{Parent}.60"));
+        await Docker.RunChecked("network rm dm-subinterface");
+        await Eventually.Holds(
+            async () => Assert.Null((await Host.Namespace.Snapshot()).Find($"{Parent}.60")),
+            5,
+            Host
+        );
+        Assert.NotNull((await Host.Namespace.Snapshot()).Find(Parent));
     }
 
     /// <summary>
@@ -55,53 +59,56 @@ public class MobyTests(OneDocker fixture) : OnOneDocker(fixture), IAsyncLifetime
     [DockerFact]
     public async Task OverlapParent()
     {
-        await Host.Space.Ip($"link add link {Parent} name {Parent}.30 type vlan id 30", $"link set {Parent}.30 up");
-        await Docker.Must($"network create -d ipvland -o parent={Parent}.30 dm-subinterface");
-        await Refuses($"network create -d ipvland -o parent={Parent}.30 dm-subinterface", "already exists");
-        await Refuses($"network create -d ipvland -o parent={Parent}.30 -o ipvlan_mode=l3 other", Parent + ".30");
-        await Docker.Must($"network create -d ipvland -o parent={Parent}.30 other");
-        await Docker.Must("network rm other dm-subinterface");
-        Assert.NotNull((await Host.Space.Look()).Find($"{Parent}.30")); // A pre-existing link is kept.
-        await Host.Space.Ip($"link del {Parent}.30");
+        await Host.Namespace.Ip($"link add link {Parent} name {Parent}.30 type vlan id 30", $"link set {Parent}.30 up");
+        await Docker.RunChecked($"network create -d ipvland -o parent={Parent}.30 dm-subinterface");
+        await AssertRejected($"network create -d ipvland -o parent={Parent}.30 dm-subinterface", "already exists");
+        await AssertRejected(
+            $"network create -d ipvland -o parent={Parent}.30 -o ipvlan_mode=l3 other",
+            Parent + ".30"
+        );
+        await Docker.RunChecked($"network create -d ipvland -o parent={Parent}.30 other");
+        await Docker.RunChecked("network rm other dm-subinterface");
+        Assert.NotNull((await Host.Namespace.Snapshot()).Find($"{Parent}.30")); // A pre-existing link is kept.
+        await Host.Namespace.Ip($"link del {Parent}.30");
     }
 
     [DockerFact]
     public async Task L2NilParent()
     {
-        await Docker.Must("network create -d ipvland dual-l2");
+        await Docker.RunChecked("network create -d ipvland dual-l2");
         await Connect("dual-l2");
-        await Docker.Must("exec c2 ping -c 1 -W 5 c1");
+        await Docker.RunChecked("exec c2 ping -c 1 -W 5 c1");
     }
 
     [DockerFact]
     public async Task L2InternalMode()
     {
-        await Docker.Must("network create -d ipvland --internal --subnet=172.28.150.0/24 internal-l2");
+        await Docker.RunChecked("network create -d ipvland --internal --subnet=172.28.150.0/24 internal-l2");
         await Connect("internal-l2");
         Assert.Contains(
             "Network is unreachable",
-            (await Docker.Type("exec c1 ping -c 1 8.8.8.8")).Err,
+            (await Docker.Run("exec c1 ping -c 1 8.8.8.8")).Err,
             StringComparison.OrdinalIgnoreCase
         );
-        Assert.True(await Docker.Pings("c2", "172.28.150.2"));
+        Assert.True(await Docker.CanPing("c2", "172.28.150.2"));
     }
 
     [DockerTheory]
     [InlineData("")]
     [InlineData("--internal")]
-    public async Task L3NilParent_and_L3InternalMode(string how)
+    public async Task L3NilParent_and_L3InternalMode(string flags)
     {
-        await Docker.Must(
-            $"network create -d ipvland {how} --subnet=172.28.230.0/24 --subnet=172.28.220.0/24 -o "
+        await Docker.RunChecked(
+            $"network create -d ipvland {flags} --subnet=172.28.230.0/24 --subnet=172.28.220.0/24 -o "
                 + "ipvlan_mode=l3 dual-l3"
         );
         await Connect("dual-l3", "--ip=172.28.220.10", "--ip=172.28.230.10");
         Assert.Contains(
             "Network is unreachable",
-            (await Docker.Type("exec c1 ping -c 1 8.8.8.8")).Err,
+            (await Docker.Run("exec c1 ping -c 1 8.8.8.8")).Err,
             StringComparison.OrdinalIgnoreCase
         );
-        Assert.True(await Docker.Pings("c2", "172.28.220.10"));
+        Assert.True(await Docker.CanPing("c2", "172.28.220.10"));
     }
 
     /// <summary>
@@ -113,7 +120,7 @@ public class MobyTests(OneDocker fixture) : OnOneDocker(fixture), IAsyncLifetime
     [InlineData("", null, null)]
     public async Task L2MultiSubnetWithParent_and_L2MultiSubnetNoParent(string parent, string? first, string? second)
     {
-        await Docker.Must(
+        await Docker.RunChecked(
             $"network create -d ipvland --ipv6 {parent} --subnet=172.28.200.0/24 --subnet=172.28.202.0/24 "
                 + "--gateway=172.28.202.254 --subnet=2001:db8:abc8::/64 --subnet=2001:db8:abc6::/64 "
                 + "--gateway=2001:db8:abc6::254 dualstackl2"
@@ -123,25 +130,25 @@ public class MobyTests(OneDocker fixture) : OnOneDocker(fixture), IAsyncLifetime
             "--ip=172.28.200.20 --ip6=2001:db8:abc8::20",
             "--ip=172.28.200.21 --ip6=2001:db8:abc8::21"
         );
-        Assert.True(await Docker.Pings("c2", "172.28.200.20"));
-        Assert.True(await Docker.Pings("c2", "2001:db8:abc8::20"));
-        Assert.Equal(first is null ? null : $"default via {first} dev eth1", await Default("c1"));
+        Assert.True(await Docker.CanPing("c2", "172.28.200.20"));
+        Assert.True(await Docker.CanPing("c2", "2001:db8:abc8::20"));
+        Assert.Equal(first is null ? null : $"default via {first} dev eth1", await GetDefaultRoute("c1"));
         await Disconnect("dualstackl2");
         await Connect(
             "dualstackl2",
             "--ip=172.28.202.20 --ip6=2001:db8:abc6::20",
             "--ip=172.28.202.21 --ip6=2001:db8:abc6::21"
         );
-        Assert.True(await Docker.Pings("c2", "172.28.202.20"));
-        Assert.True(await Docker.Pings("c2", "2001:db8:abc6::20"));
+        Assert.True(await Docker.CanPing("c2", "172.28.202.20"));
+        Assert.True(await Docker.CanPing("c2", "2001:db8:abc6::20"));
         // dockerd does not reuse interface numbers, so the new link is eth2.
-        Assert.Equal(second is null ? null : $"default via {second} dev eth2", await Default("c1"));
+        Assert.Equal(second is null ? null : $"default via {second} dev eth2", await GetDefaultRoute("c1"));
     }
 
     [DockerFact]
     public async Task L3MultiSubnet()
     {
-        await Docker.Must(
+        await Docker.RunChecked(
             "network create -d ipvland --ipv6 --subnet=172.28.10.0/24 --subnet=172.28.12.0/24 "
                 + "--gateway=172.28.12.254 --subnet=2001:db8:abc9::/64 --subnet=2001:db8:abc7::/64 "
                 + "--gateway=2001:db8:abc7::254 -o ipvlan_mode=l3 dualstackl3"
@@ -151,77 +158,81 @@ public class MobyTests(OneDocker fixture) : OnOneDocker(fixture), IAsyncLifetime
             "--ip=172.28.10.20 --ip6=2001:db8:abc9::20",
             "--ip=172.28.12.21 --ip6=2001:db8:abc7::21"
         );
-        Assert.True(await Docker.Pings("c2", "172.28.10.20"));
-        Assert.True(await Docker.Pings("c2", "2001:db8:abc9::20"));
-        Assert.Null(await Default("c1"));
+        Assert.True(await Docker.CanPing("c2", "172.28.10.20"));
+        Assert.True(await Docker.CanPing("c2", "2001:db8:abc9::20"));
+        Assert.Null(await GetDefaultRoute("c1"));
     }
 
     [DockerFact]
     public async Task L2Gateway()
     {
-        await Docker.Must(
+        await Docker.RunChecked(
             "network create -d ipvland --ipv6 --subnet=172.28.140.0/24 --gateway=172.28.140.254 "
                 + $"--subnet=2001:db8:abcb::/64 -o parent={Parent} dm-l2"
         );
         await Connect("dm-l2");
-        Assert.Equal("default via 172.28.140.254 dev eth1", await Default("c1"));
+        Assert.Equal("default via 172.28.140.254 dev eth1", await GetDefaultRoute("c1"));
     }
 
     [DockerFact]
     public async Task L3Addressing()
     {
-        await Docker.Must(
+        await Docker.RunChecked(
             "network create -d ipvland --ipv6 --subnet=172.28.160.0/24 --gateway=172.28.160.254 "
                 + $"--subnet=2001:db8:abcd::/64 --gateway=2001:db8:abcd::254 -o parent={Parent} -o ipvlan_mode=l3 dm-l3"
         );
         await Connect("dm-l3");
         Assert.Equal(
             ["default dev eth1 metric 1024", "default dev eth1 scope link"],
-            (await Docker.Look("c1")).RouteTexts.Where(r => r.StartsWith("default", StringComparison.Ordinal))
+            (await Docker.Snapshot("c1")).RouteTexts.Where(r => r.StartsWith("default", StringComparison.Ordinal))
         );
     }
 
     [DockerTheory]
     [InlineData("--ipv6 --subnet=10.42.42.0/24 --subnet=2001:db8:abcd::/64 --ip-range=2001:db8:abcd::100/120", true)]
     [InlineData("--subnet=10.42.42.0/24", false)]
-    public async Task TestIpvlanIPAM(string words, bool ipv6)
+    public async Task TestIpvlanIPAM(string arguments, bool ipv6)
     {
-        await Docker.Must($"network create -d ipvland --ipam-driver ipvland {words} -o ipvlan_mode=l3 testnet");
+        await Docker.RunChecked(
+            $"network create -d ipvland --ipam-driver ipvland {arguments} -o ipvlan_mode=l3 testnet"
+        );
         await Connect("testnet");
-        var eth1 = (await Docker.Look("c1")).Link("eth1");
-        Assert.Equal(ipv6 ? ["10.42.42.2/24", "2001:db8:abcd::100/64"] : ["10.42.42.2/24"], eth1.Global);
+        var eth1 = (await Docker.Snapshot("c1")).Link("eth1");
+        Assert.Equal(ipv6 ? ["10.42.42.2/24", "2001:db8:abcd::100/64"] : ["10.42.42.2/24"], eth1.GlobalAddresses);
     }
 
     [DockerTheory]
     [InlineData("")]
     [InlineData("-o parent=di-dummy0 -o ipvlan_mode=l3")]
     [InlineData("-o parent=di-dummy0 -o ipvlan_mode=l3s")]
-    public async Task TestPointToPoint(string words)
+    public async Task TestPointToPoint(string arguments)
     {
-        await Docker.Must($"network create -d ipvland --ipam-driver ipvland --subnet=192.168.135.0/31 {words} p2p");
+        await Docker.RunChecked(
+            $"network create -d ipvland --ipam-driver ipvland --subnet=192.168.135.0/31 {arguments} p2p"
+        );
         await Connect("p2p");
-        Assert.Equal("192.168.135.0/31", (await Docker.Look("c1")).Link("eth1").Global[0]);
-        Assert.True(await Docker.Pings("c2", "192.168.135.0"));
+        Assert.Equal("192.168.135.0/31", (await Docker.Snapshot("c1")).Link("eth1").GlobalAddresses[0]);
+        Assert.True(await Docker.CanPing("c2", "192.168.135.0"));
     }
 
     [DockerFact]
     public async Task TestNullIpam() =>
-        await Refuses("network create -d ipvland --ipam-driver null nothing", "pool is empty");
+        await AssertRejected("network create -d ipvland --ipam-driver null nothing", "pool is empty");
 
     private async Task Connect(string network, string first = "", string second = "")
     {
-        await Docker.Must($"network connect {first} {network} c1");
-        await Docker.Must($"network connect {second} {network} c2");
+        await Docker.RunChecked($"network connect {first} {network} c1");
+        await Docker.RunChecked($"network connect {second} {network} c2");
     }
 
     private async Task Disconnect(string network)
     {
-        await Docker.Must($"network disconnect {network} c1");
-        await Docker.Must($"network disconnect {network} c2");
+        await Docker.RunChecked($"network disconnect {network} c1");
+        await Docker.RunChecked($"network disconnect {network} c2");
     }
 
-    private async Task<string?> Default(string container) =>
-        (await Docker.Look(container)).RouteTexts.FirstOrDefault(r =>
+    private async Task<string?> GetDefaultRoute(string container) =>
+        (await Docker.Snapshot(container)).RouteTexts.FirstOrDefault(r =>
             r.StartsWith("default", StringComparison.Ordinal) && !r.Contains("metric", StringComparison.Ordinal)
         );
 }

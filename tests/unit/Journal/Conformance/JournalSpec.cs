@@ -11,13 +11,13 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     [Fact]
     public async Task Events_are_replayed_unchanged_and_in_order()
     {
-        await Written(Id, 1, 5);
-        await Written(Id, 6, 12);
+        await WriteEvents(Id, 1, 5);
+        await WriteEvents(Id, 6, 12);
 
-        var (events, highest) = await Replayed(Id);
+        var (events, highest) = await ReplayEvents(Id);
 
         Assert.Equal(Enumerable.Range(1, 12).Select(nr => (object)Event(nr)), Payloads(events));
-        Assert.Equal(Enumerable.Range(1, 12).Select(nr => (long)nr), Numbers(events));
+        Assert.Equal(Enumerable.Range(1, 12).Select(nr => (long)nr), SequenceNumbers(events));
         Assert.All(events, e => Assert.Equal(Id, e.PersistenceId));
         Assert.Equal(12, highest);
     }
@@ -26,9 +26,9 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     public async Task Events_carry_their_write_timestamp()
     {
         var before = DateTime.UtcNow.AddSeconds(-1);
-        await Written(Id, 1, 1);
+        await WriteEvents(Id, 1, 1);
 
-        var (events, _) = await Replayed(Id);
+        var (events, _) = await ReplayEvents(Id);
 
         Assert.InRange(new DateTime(events[0].Timestamp, DateTimeKind.Utc), before, DateTime.UtcNow.AddSeconds(1));
     }
@@ -36,9 +36,9 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     [Fact]
     public async Task Unknown_persistence_ID_has_no_events_and_sequence_number_zero()
     {
-        await Written(Id, 1, 3);
+        await WriteEvents(Id, 1, 3);
 
-        var (events, highest) = await Replayed(Id + "-of-nobody");
+        var (events, highest) = await ReplayEvents(Id + "-of-nobody");
 
         Assert.Empty(events);
         Assert.Equal(0, highest);
@@ -51,11 +51,11 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     public async Task Persistence_ID_can_be_any_text_and_is_case_sensitive(string text)
     {
         var id = $"{Id}-{text}";
-        await Written(id, 1, 2);
-        await Written(id.ToUpperInvariant(), 1, 4);
+        await WriteEvents(id, 1, 2);
+        await WriteEvents(id.ToUpperInvariant(), 1, 4);
 
-        Assert.Equal(2, (await Replayed(id)).Highest);
-        Assert.Equal(4, (await Replayed(id.ToUpperInvariant())).Events.Length);
+        Assert.Equal(2, (await ReplayEvents(id)).Highest);
+        Assert.Equal(4, (await ReplayEvents(id.ToUpperInvariant())).Events.Length);
     }
 
     [Theory]
@@ -75,30 +75,30 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
         long[] expected
     )
     {
-        await Written(Id, 1, 10);
+        await WriteEvents(Id, 1, 10);
 
-        var (events, highest) = await Replayed(Id, from, to, max);
+        var (events, highest) = await ReplayEvents(Id, from, to, max);
 
-        Assert.Equal(expected, Numbers(events));
+        Assert.Equal(expected, SequenceNumbers(events));
         Assert.Equal(10, highest);
     }
 
     [Fact]
     public async Task Replay_starting_after_the_last_event_is_empty()
     {
-        await Written(Id, 1, 10);
+        await WriteEvents(Id, 1, 10);
 
-        var (events, highest) = await Replayed(Id, from: 11);
+        var (events, highest) = await ReplayEvents(Id, from: 11);
 
         Assert.Empty(events);
-        Assert.Equal(HighestOfTenFromPastTheEnd, highest);
+        Assert.Equal(ExpectedHighestWhenReplayingPastEnd, highest);
     }
 
     [Fact]
     public async Task Actor_continues_after_a_rejected_event_and_recovers_without_it()
     {
         var probe = CreateTestProbe();
-        var actor = Plugin.System.ActorOf(Props.Create<NotingActor>(Id));
+        var actor = Plugin.System.ActorOf(Props.Create<PersistingTestActor>(Id));
         foreach (var @event in (object[])[Event(1), new Unwritable(), Event(3)])
             actor.Tell(@event, probe);
         await probe.ExpectMsgAsync<string>(m => Assert.Equal("stored 1", m));
@@ -106,7 +106,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
         await probe.ExpectMsgAsync<string>(m => Assert.Equal("stored 3", m));
         await actor.GracefulStop(TimeSpan.FromSeconds(10));
 
-        Plugin.System.ActorOf(Props.Create<NotingActor>(Id)).Tell("state?", probe);
+        Plugin.System.ActorOf(Props.Create<PersistingTestActor>(Id)).Tell("state?", probe);
 
         await probe.ExpectMsgAsync<string>(m => Assert.Equal("event 1, event 3", m));
     }
@@ -114,22 +114,22 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     [Fact]
     public async Task An_atomic_write_is_acknowledged_and_stored_event_by_event()
     {
-        await Acknowledged(CreateTestProbe(), Atomic(Id, (1, Event(1)), (2, Event(2)), (3, Event(3))));
+        await WriteAndExpectSuccess(CreateTestProbe(), Atomic(Id, (1, Event(1)), (2, Event(2)), (3, Event(3))));
 
-        Assert.Equal([Event(1), Event(2), Event(3)], Payloads((await Replayed(Id)).Events));
+        Assert.Equal([Event(1), Event(2), Event(3)], Payloads((await ReplayEvents(Id)).Events));
     }
 
     [Fact]
     public async Task Atomic_write_with_a_duplicate_sequence_number_stores_nothing()
     {
-        await Written(Id, 1, 2);
+        await WriteEvents(Id, 1, 2);
         var probe = CreateTestProbe();
         var write = Atomic(Id, (3, new Noted("twin 3")), (4, new Noted("twin 4")), (2, new Noted("twin 2")));
 
-        Ask(probe, write);
-        await Failure(probe, write);
+        SendWrites(probe, write);
+        await ExpectWriteFailure(probe, write);
 
-        var (events, highest) = await Replayed(Id);
+        var (events, highest) = await ReplayEvents(Id);
         Assert.Equal([Event(1), Event(2)], Payloads(events));
         Assert.Equal(2, highest);
     }
@@ -137,7 +137,7 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     [Fact]
     public async Task Duplicate_sequence_number_fails_without_affecting_concurrent_writers()
     {
-        await Written(Id, 1, 3);
+        await WriteEvents(Id, 1, 3);
         var writers = Enumerable
             .Range(0, 30)
             .Select(i =>
@@ -149,28 +149,28 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
             .ToArray();
 
         foreach (var (probe, write) in writers)
-            Ask(probe, write);
+            SendWrites(probe, write);
 
-        var cause = await Failure(writers[15].Probe, writers[15].Write);
+        var cause = await ExpectWriteFailure(writers[15].Probe, writers[15].Write);
         Assert.Contains("UNIQUE", cause.ToString(), StringComparison.OrdinalIgnoreCase);
         foreach (var (probe, write) in writers.Where((_, i) => i != 15))
-            await Acknowledgement(probe, write);
-        Assert.Equal([Event(1), Event(2), Event(3)], Payloads((await Replayed(Id)).Events));
-        Assert.Equal([Event(1)], Payloads((await Replayed($"{Id}-29")).Events));
+            await ExpectWriteSuccess(probe, write);
+        Assert.Equal([Event(1), Event(2), Event(3)], Payloads((await ReplayEvents(Id)).Events));
+        Assert.Equal([Event(1)], Payloads((await ReplayEvents($"{Id}-29")).Events));
     }
 
     [Fact]
     public async Task Deletion_keeps_later_events_and_other_persistence_IDs()
     {
-        await Written(Id, 1, 6);
-        await Written(Id + "-other", 1, 6);
+        await WriteEvents(Id, 1, 6);
+        await WriteEvents(Id + "-other", 1, 6);
 
-        await Deleted(Id, 4);
+        await DeleteEvents(Id, 4);
 
-        var (events, highest) = await Replayed(Id);
-        Assert.Equal([5, 6], Numbers(events));
+        var (events, highest) = await ReplayEvents(Id);
+        Assert.Equal([5, 6], SequenceNumbers(events));
         Assert.Equal(6, highest);
-        Assert.Equal(6, (await Replayed(Id + "-other")).Events.Length);
+        Assert.Equal(6, (await ReplayEvents(Id + "-other")).Events.Length);
     }
 
     [Theory]
@@ -179,12 +179,12 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     [InlineData(long.MaxValue)]
     public async Task Highest_sequence_number_is_kept_when_all_events_are_deleted(long to)
     {
-        await Written(Id, 1, 6);
+        await WriteEvents(Id, 1, 6);
 
-        await Deleted(Id, to);
-        await Deleted(Id, to);
+        await DeleteEvents(Id, to);
+        await DeleteEvents(Id, to);
 
-        var (events, highest) = await Replayed(Id);
+        var (events, highest) = await ReplayEvents(Id);
         Assert.Empty(events);
         Assert.Equal(6, highest);
     }
@@ -192,43 +192,43 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     [Fact]
     public async Task Sequence_numbers_continue_after_all_events_are_deleted()
     {
-        await Written(Id, 1, 3);
-        await Deleted(Id, 3);
-        await Written(Id, 4, 5);
-        await Deleted(Id, 4);
+        await WriteEvents(Id, 1, 3);
+        await DeleteEvents(Id, 3);
+        await WriteEvents(Id, 4, 5);
+        await DeleteEvents(Id, 4);
 
-        var (events, highest) = await Replayed(Id);
-        Assert.Equal([5], Numbers(events));
+        var (events, highest) = await ReplayEvents(Id);
+        Assert.Equal([5], SequenceNumbers(events));
         Assert.Equal(5, highest);
     }
 
     [Fact]
     public async Task Last_sequence_number_cannot_be_reused_after_deletion()
     {
-        await Written(Id, 1, 3);
-        await Deleted(Id, 3);
+        await WriteEvents(Id, 1, 3);
+        await DeleteEvents(Id, 3);
         var probe = CreateTestProbe();
         var late = Atomic(Id, (3, new Noted("twin")));
 
-        Ask(probe, late);
+        SendWrites(probe, late);
 
-        await Failure(probe, late);
-        Assert.Empty((await Replayed(Id)).Events);
+        await ExpectWriteFailure(probe, late);
+        Assert.Empty((await ReplayEvents(Id)).Events);
     }
 
     [Fact]
     public async Task Deleting_from_an_unknown_persistence_ID_succeeds()
     {
-        await Deleted(Id, 10);
+        await DeleteEvents(Id, 10);
 
-        Assert.Equal(0, (await Replayed(Id)).Highest);
+        Assert.Equal(0, (await ReplayEvents(Id)).Highest);
     }
 
     [Fact]
     public async Task Unserializable_event_rejects_only_its_own_atomic_write()
     {
         var probe = CreateTestProbe();
-        Ask(
+        SendWrites(
             probe,
             Atomic(Id, (1, Event(1))),
             Atomic(Id, (2, Event(2)), (3, new Unwritable())),
@@ -241,53 +241,53 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
         var rejected = await probe.ExpectMsgAsync<WriteMessageRejected>();
         Assert.Contains("simulated serialization failure", rejected.Cause.ToString(), StringComparison.Ordinal);
         Assert.Equal(4, (await probe.ExpectMsgAsync<WriteMessageSuccess>()).Persistent.SequenceNr);
-        var (events, _) = await Replayed(Id);
-        Assert.Equal([1, 4], Numbers(events));
+        var (events, _) = await ReplayEvents(Id);
+        Assert.Equal([1, 4], SequenceNumbers(events));
     }
 
     [Fact]
     public async Task Single_rejected_write_stores_nothing()
     {
         var probe = CreateTestProbe();
-        Ask(probe, Atomic(Id, (1, new Unwritable())));
+        SendWrites(probe, Atomic(Id, (1, new Unwritable())));
 
         await probe.ExpectMsgAsync<WriteMessagesSuccessful>();
         await probe.ExpectMsgAsync<WriteMessageRejected>();
-        Assert.Equal(0, (await Replayed(Id)).Highest);
+        Assert.Equal(0, (await ReplayEvents(Id)).Highest);
     }
 
     [Fact]
     public async Task Tagged_event_is_replayed_without_its_wrapper()
     {
-        await Acknowledged(CreateTestProbe(), Atomic(Id, (1, new Tagged(Event(1), ["red", "blue"]))));
+        await WriteAndExpectSuccess(CreateTestProbe(), Atomic(Id, (1, new Tagged(Event(1), ["red", "blue"]))));
 
-        Assert.Equal([Event(1)], Payloads((await Replayed(Id)).Events));
+        Assert.Equal([Event(1)], Payloads((await ReplayEvents(Id)).Events));
     }
 
     [Fact]
     public async Task Large_event_round_trips()
     {
         var large = new Noted(new string('x', 5_000_000) + "end");
-        await Acknowledged(CreateTestProbe(), Atomic(Id, (1, large)));
+        await WriteAndExpectSuccess(CreateTestProbe(), Atomic(Id, (1, large)));
 
-        Assert.Equal([large], Payloads((await Replayed(Id)).Events));
+        Assert.Equal([large], Payloads((await ReplayEvents(Id)).Events));
     }
 
     [Fact]
     public async Task Concurrent_writers_are_all_acknowledged_and_replay_their_own_events()
     {
         const int Writers = 40,
-            Each = 10;
+            EventsPerWriter = 10;
         var probes = Enumerable.Range(0, Writers).Select(_ => CreateTestProbe()).ToArray();
-        for (var nr = 1; nr <= Each; nr++)
+        for (var nr = 1; nr <= EventsPerWriter; nr++)
         {
             for (var w = 0; w < Writers; w++)
-                Ask(probes[w], Atomic($"{Id}-{w}", (nr, new Noted($"{w}: {nr}"))));
+                SendWrites(probes[w], Atomic($"{Id}-{w}", (nr, new Noted($"{w}: {nr}"))));
         }
 
         foreach (var probe in probes)
         {
-            for (var nr = 1; nr <= Each; nr++)
+            for (var nr = 1; nr <= EventsPerWriter; nr++)
             {
                 await probe.ExpectMsgAsync<WriteMessagesSuccessful>();
                 Assert.Equal(nr, (await probe.ExpectMsgAsync<WriteMessageSuccess>()).Persistent.SequenceNr);
@@ -297,8 +297,8 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
         for (var w = 0; w < Writers; w++)
         {
             Assert.Equal(
-                Enumerable.Range(1, Each).Select(nr => (object)new Noted($"{w}: {nr}")),
-                Payloads((await Replayed($"{Id}-{w}")).Events)
+                Enumerable.Range(1, EventsPerWriter).Select(nr => (object)new Noted($"{w}: {nr}")),
+                Payloads((await ReplayEvents($"{Id}-{w}")).Events)
             );
         }
     }
@@ -308,10 +308,10 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     {
         var writer = CreateTestProbe();
         var reader = CreateTestProbe();
-        Ask(writer, [.. Enumerable.Range(1, 200).Select(nr => Atomic(Id, (nr, Event(nr))))]);
+        SendWrites(writer, [.. Enumerable.Range(1, 200).Select(nr => Atomic(Id, (nr, Event(nr))))]);
         Journal.Tell(new ReplayMessages(1, long.MaxValue, long.MaxValue, Id, reader), reader);
 
-        var (events, highest) = await Replay(reader);
+        var (events, highest) = await ReceiveReplay(reader);
 
         Assert.Equal(200, highest);
         Assert.Equal(200, events.Length);
@@ -320,14 +320,17 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     [Fact]
     public async Task Acknowledged_writes_survive_an_actor_system_restart()
     {
-        await Written(Id, 1, 20);
-        await Written(Id + "-deleted", 1, 4);
-        await Deleted(Id + "-deleted", 4);
+        await WriteEvents(Id, 1, 20);
+        await WriteEvents(Id + "-deleted", 1, 4);
+        await DeleteEvents(Id + "-deleted", 4);
 
         await Plugin.Restart();
 
-        Assert.Equal(Enumerable.Range(1, 20).Select(nr => (object)Event(nr)), Payloads((await Replayed(Id)).Events));
-        Assert.Equal(4, (await Replayed(Id + "-deleted")).Highest);
+        Assert.Equal(
+            Enumerable.Range(1, 20).Select(nr => (object)Event(nr)),
+            Payloads((await ReplayEvents(Id)).Events)
+        );
+        Assert.Equal(4, (await ReplayEvents(Id + "-deleted")).Highest);
     }
 
     /// <summary>
@@ -335,13 +338,17 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     /// up-to-date snapshot. Plugins may differ, because the start is a hint and an actor never goes below its
     /// snapshot's sequence number.
     /// </summary>
-    protected virtual long HighestOfTenFromPastTheEnd => 10;
+    protected virtual long ExpectedHighestWhenReplayingPastEnd => 10;
 }
 
-public sealed class OurJournalSpec(OurPlugin plugin) : JournalSpec(plugin), IClassFixture<OurPlugin>;
+public sealed class SqliteJournalSpec(SqlitePluginFixture plugin)
+    : JournalSpec(plugin),
+        IClassFixture<SqlitePluginFixture>;
 
-public sealed class TheirJournalSpec(TheirPlugin plugin) : JournalSpec(plugin), IClassFixture<TheirPlugin>
+public sealed class AkkaSqlJournalSpec(AkkaSqlPluginFixture plugin)
+    : JournalSpec(plugin),
+        IClassFixture<AkkaSqlPluginFixture>
 {
     /// <summary>This plugin uses the hint and ignores earlier events.</summary>
-    protected override long HighestOfTenFromPastTheEnd => 0;
+    protected override long ExpectedHighestWhenReplayingPastEnd => 0;
 }

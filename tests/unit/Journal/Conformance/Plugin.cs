@@ -13,7 +13,7 @@ namespace IpvlanActors.Tests.Unit.Journal.Conformance;
 /// </summary>
 public abstract class Plugin : IAsyncLifetime
 {
-    private static readonly Config Common = ConfigurationFactory
+    private static readonly Config CommonConfig = ConfigurationFactory
         .ParseString(
             """
             akka.loglevel = ERROR
@@ -56,11 +56,11 @@ public abstract class Plugin : IAsyncLifetime
     public async Task DisposeAsync()
     {
         await System.Terminate();
-        await Closed();
+        await WaitUntilClosed();
         Directory.Delete(Folder, recursive: true);
     }
 
-    protected virtual Task Closed() => Task.CompletedTask;
+    protected virtual Task WaitUntilClosed() => Task.CompletedTask;
 
     private TestKit Start()
     {
@@ -69,7 +69,7 @@ public abstract class Plugin : IAsyncLifetime
         var kit = new TestKit(
             ActorSystem.Create(
                 "conformance",
-                Setup.And(BootstrapSetup.Create().WithConfig(Common.WithFallback(Config)))
+                Setup.And(BootstrapSetup.Create().WithConfig(CommonConfig.WithFallback(Config)))
             )
         );
         SynchronizationContext.SetSynchronizationContext(context);
@@ -77,20 +77,20 @@ public abstract class Plugin : IAsyncLifetime
     }
 }
 
-public sealed class OurPlugin : Plugin
+public sealed class SqlitePluginFixture : Plugin
 {
-    private string Path_ => Path.Combine(Folder, "journal.db");
+    private string DatabasePath => Path.Combine(Folder, "journal.db");
 
-    protected override Config Config => SqlitePersistence.ConfigFor(Path_);
+    protected override Config Config => SqlitePersistence.ConfigFor(DatabasePath);
 
-    protected override Task Closed() => SqliteDatabase.WhenClosed(Path_);
+    protected override Task WaitUntilClosed() => SqliteDatabase.WhenClosed(DatabasePath);
 }
 
 /// <summary>
 /// The official Akka.Persistence.Sql plugin on SQLite. Running the suite against it shows that the tests check the
 /// Akka.Persistence contract rather than details of this project's plugin.
 /// </summary>
-public sealed class TheirPlugin : Plugin
+public sealed class AkkaSqlPluginFixture : Plugin
 {
     /// <summary>
     /// Without provider-name the tables get no unique key. Parallelism is 1 because concurrent connections block each

@@ -35,22 +35,22 @@ public abstract class PluginSpec(Plugin plugin)
     /// <summary>
     /// Sends one request with a separate atomic write per event, and asserts that all are acknowledged.
     /// </summary>
-    protected Task Written(string id, long from, long to) =>
-        Acknowledged(
+    protected Task WriteEvents(string id, long from, long to) =>
+        WriteAndExpectSuccess(
             CreateTestProbe(),
             [.. Enumerable.Range((int)from, (int)(to - from + 1)).Select(nr => Atomic(id, (nr, Event(nr))))]
         );
 
-    protected async Task Acknowledged(TestProbe probe, params AtomicWrite[] writes)
+    protected async Task WriteAndExpectSuccess(TestProbe probe, params AtomicWrite[] writes)
     {
-        Ask(probe, writes);
-        await Acknowledgement(probe, writes);
+        SendWrites(probe, writes);
+        await ExpectWriteSuccess(probe, writes);
     }
 
-    protected void Ask(TestProbe probe, params AtomicWrite[] writes) =>
+    protected void SendWrites(TestProbe probe, params AtomicWrite[] writes) =>
         Journal.Tell(new WriteMessages(writes, probe, actorInstanceId: 7), probe);
 
-    protected static async Task Acknowledgement(TestProbe probe, params AtomicWrite[] writes)
+    protected static async Task ExpectWriteSuccess(TestProbe probe, params AtomicWrite[] writes)
     {
         await probe.ExpectMsgAsync<WriteMessagesSuccessful>();
         for (var i = 0; i < writes.Sum(w => w.Size); i++)
@@ -58,7 +58,7 @@ public abstract class PluginSpec(Plugin plugin)
     }
 
     /// <summary>Asserts that every write in the request fails with a storage error, and returns the cause.</summary>
-    protected static async Task<Exception> Failure(TestProbe probe, params AtomicWrite[] writes)
+    protected static async Task<Exception> ExpectWriteFailure(TestProbe probe, params AtomicWrite[] writes)
     {
         var failed = await probe.ExpectMsgAsync<WriteMessagesFailed>();
         for (var i = 0; i < writes.Sum(w => w.Size); i++)
@@ -66,7 +66,7 @@ public abstract class PluginSpec(Plugin plugin)
         return failed.Cause;
     }
 
-    protected async Task<(ImmutableArray<IPersistentRepresentation> Events, long Highest)> Replayed(
+    protected async Task<(ImmutableArray<IPersistentRepresentation> Events, long Highest)> ReplayEvents(
         string id,
         long from = 1,
         long to = long.MaxValue,
@@ -75,10 +75,10 @@ public abstract class PluginSpec(Plugin plugin)
     {
         var probe = CreateTestProbe();
         Journal.Tell(new ReplayMessages(from, to, max, id, probe), probe);
-        return await Replay(probe);
+        return await ReceiveReplay(probe);
     }
 
-    protected static async Task<(ImmutableArray<IPersistentRepresentation> Events, long Highest)> Replay(
+    protected static async Task<(ImmutableArray<IPersistentRepresentation> Events, long Highest)> ReceiveReplay(
         TestProbe probe
     )
     {
@@ -100,21 +100,21 @@ public abstract class PluginSpec(Plugin plugin)
         }
     }
 
-    protected async Task Deleted(string id, long to)
+    protected async Task DeleteEvents(string id, long to)
     {
         var probe = CreateTestProbe();
         Journal.Tell(new DeleteMessagesTo(id, to, probe), probe);
         Assert.Equal(to, (await probe.ExpectMsgAsync<DeleteMessagesSuccess>()).ToSequenceNr);
     }
 
-    protected async Task Saved(string id, long nr, DateTime at, object state)
+    protected async Task SaveState(string id, long nr, DateTime at, object state)
     {
         var probe = CreateTestProbe();
         Store.Tell(new SaveSnapshot(new(id, nr, at), state), probe);
         Assert.Equal(nr, (await probe.ExpectMsgAsync<SaveSnapshotSuccess>()).Metadata.SequenceNr);
     }
 
-    protected async Task<SelectedSnapshot?> Loaded(
+    protected async Task<SelectedSnapshot?> LoadState(
         string id,
         SnapshotSelectionCriteria criteria,
         long to = long.MaxValue
@@ -125,7 +125,7 @@ public abstract class PluginSpec(Plugin plugin)
         return (await probe.ExpectMsgAsync<LoadSnapshotResult>()).Snapshot;
     }
 
-    protected static long[] Numbers(ImmutableArray<IPersistentRepresentation> events) =>
+    protected static long[] SequenceNumbers(ImmutableArray<IPersistentRepresentation> events) =>
         [.. events.Select(e => e.SequenceNr)];
 
     protected static object[] Payloads(ImmutableArray<IPersistentRepresentation> events) =>

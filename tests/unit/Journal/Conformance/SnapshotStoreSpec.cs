@@ -11,17 +11,17 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     [Fact]
     public async Task An_unknown_id_has_no_snapshot()
     {
-        await SavedFive(Id);
+        await SaveFiveSnapshots(Id);
 
-        Assert.Null(await Loaded(Id + "-of-nobody", SnapshotSelectionCriteria.Latest));
+        Assert.Null(await LoadState(Id + "-of-nobody", SnapshotSelectionCriteria.Latest));
     }
 
     [Fact]
     public async Task Latest_snapshot_has_the_highest_sequence_number()
     {
-        await SavedFive(Id);
+        await SaveFiveSnapshots(Id);
 
-        var found = await Loaded(Id, SnapshotSelectionCriteria.Latest);
+        var found = await LoadState(Id, SnapshotSelectionCriteria.Latest);
 
         Assert.Equal(State(50), found?.Snapshot);
         Assert.Equal(50, found?.Metadata.SequenceNr);
@@ -36,10 +36,10 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     [InlineData(9, null)]
     public async Task Load_respects_the_maximum_sequence_number(long max, int? expected)
     {
-        await SavedFive(Id);
+        await SaveFiveSnapshots(Id);
 
-        Assert.Equal(expected, Number(await Loaded(Id, new(max))));
-        Assert.Equal(expected, Number(await Loaded(Id, SnapshotSelectionCriteria.Latest, to: max)));
+        Assert.Equal(expected, SequenceNumber(await LoadState(Id, new(max))));
+        Assert.Equal(expected, SequenceNumber(await LoadState(Id, SnapshotSelectionCriteria.Latest, to: max)));
     }
 
     [Theory]
@@ -49,85 +49,85 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     [InlineData(9, null)]
     public async Task Load_respects_the_maximum_timestamp(int minutes, int? expected)
     {
-        await SavedFive(Id);
+        await SaveFiveSnapshots(Id);
 
-        Assert.Equal(expected, Number(await Loaded(Id, new(long.MaxValue, Noon.AddMinutes(minutes)))));
+        Assert.Equal(expected, SequenceNumber(await LoadState(Id, new(long.MaxValue, Noon.AddMinutes(minutes)))));
     }
 
     [Fact]
     public async Task Load_applies_both_the_sequence_number_and_timestamp_limits()
     {
-        await SavedFive(Id);
+        await SaveFiveSnapshots(Id);
 
-        Assert.Equal(20, Number(await Loaded(Id, new(29, Noon.AddMinutes(45)))));
-        Assert.Equal(20, Number(await Loaded(Id, new(45, Noon.AddMinutes(29)))));
+        Assert.Equal(20, SequenceNumber(await LoadState(Id, new(29, Noon.AddMinutes(45)))));
+        Assert.Equal(20, SequenceNumber(await LoadState(Id, new(45, Noon.AddMinutes(29)))));
     }
 
     [Fact]
     public async Task Snapshot_with_the_same_sequence_number_replaces_the_older_one()
     {
-        await Saved(Id, 10, Noon, State(1));
-        await Saved(Id, 10, Noon.AddHours(1), State(2));
+        await SaveState(Id, 10, Noon, State(1));
+        await SaveState(Id, 10, Noon.AddHours(1), State(2));
 
-        var found = await Loaded(Id, SnapshotSelectionCriteria.Latest);
+        var found = await LoadState(Id, SnapshotSelectionCriteria.Latest);
 
         Assert.Equal(State(2), found?.Snapshot);
         Assert.Equal(Noon.AddHours(1), found?.Metadata.Timestamp);
-        await DeletedOne(Id, new(Id, 10, DateTime.MinValue));
-        Assert.Null(await Loaded(Id, SnapshotSelectionCriteria.Latest));
+        await DeleteOne(Id, new(Id, 10, DateTime.MinValue));
+        Assert.Null(await LoadState(Id, SnapshotSelectionCriteria.Latest));
     }
 
     [Fact]
     public async Task Single_snapshot_is_deleted_by_sequence_number()
     {
-        await SavedFive(Id);
-        await SavedFive(Id + "-other");
+        await SaveFiveSnapshots(Id);
+        await SaveFiveSnapshots(Id + "-other");
 
-        await DeletedOne(Id, new(Id, 50, DateTime.MinValue));
-        await DeletedOne(Id, new(Id, 30, Noon.AddMinutes(30)));
-        await DeletedOne(Id, new(Id, 99, DateTime.MinValue));
+        await DeleteOne(Id, new(Id, 50, DateTime.MinValue));
+        await DeleteOne(Id, new(Id, 30, Noon.AddMinutes(30)));
+        await DeleteOne(Id, new(Id, 99, DateTime.MinValue));
 
-        Assert.Equal([10, 20, 40], await Kept(Id));
-        Assert.Equal([10, 20, 30, 40, 50], await Kept(Id + "-other"));
+        Assert.Equal([10, 20, 40], await ListSnapshots(Id));
+        Assert.Equal([10, 20, 30, 40, 50], await ListSnapshots(Id + "-other"));
     }
 
     [Fact]
     public async Task Snapshots_are_deleted_up_to_a_sequence_number_or_timestamp()
     {
-        await SavedFive(Id);
-        await SavedFive(Id + "-other");
+        await SaveFiveSnapshots(Id);
+        await SaveFiveSnapshots(Id + "-other");
 
-        await DeletedMany(Id, new(20));
-        Assert.Equal([30, 40, 50], await Kept(Id));
+        await DeleteMatching(Id, new(20));
+        Assert.Equal([30, 40, 50], await ListSnapshots(Id));
 
-        await DeletedMany(Id, new(long.MaxValue, Noon.AddMinutes(35)));
-        Assert.Equal([40, 50], await Kept(Id));
+        await DeleteMatching(Id, new(long.MaxValue, Noon.AddMinutes(35)));
+        Assert.Equal([40, 50], await ListSnapshots(Id));
 
-        await DeletedMany(Id, SnapshotSelectionCriteria.Latest);
-        Assert.Empty(await Kept(Id));
-        Assert.Equal(5, (await Kept(Id + "-other")).Count);
+        await DeleteMatching(Id, SnapshotSelectionCriteria.Latest);
+        Assert.Empty(await ListSnapshots(Id));
+        Assert.Equal(5, (await ListSnapshots(Id + "-other")).Count);
     }
 
     [Fact]
     public async Task A_snapshot_that_cannot_be_serialized_fails_and_the_older_ones_stay()
     {
-        await SavedFive(Id);
+        await SaveFiveSnapshots(Id);
         var probe = CreateTestProbe();
         Store.Tell(new SaveSnapshot(new(Id, 60, Noon), new Unwritable()), probe);
 
         var failure = await probe.ExpectMsgAsync<SaveSnapshotFailure>();
 
         Assert.Contains("simulated serialization failure", failure.Cause.ToString(), StringComparison.Ordinal);
-        Assert.Equal(50, Number(await Loaded(Id, SnapshotSelectionCriteria.Latest)));
+        Assert.Equal(50, SequenceNumber(await LoadState(Id, SnapshotSelectionCriteria.Latest)));
     }
 
     [Fact]
     public async Task Large_snapshot_round_trips()
     {
         var large = new Noted(new string('x', 5_000_000) + "end");
-        await Saved(Id, 1, Noon, large);
+        await SaveState(Id, 1, Noon, large);
 
-        Assert.Equal(large, (await Loaded(Id, SnapshotSelectionCriteria.Latest))?.Snapshot);
+        Assert.Equal(large, (await LoadState(Id, SnapshotSelectionCriteria.Latest))?.Snapshot);
     }
 
     [Fact]
@@ -140,38 +140,38 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
             await probe.ExpectMsgAsync<SaveSnapshotSuccess>();
 
         for (var i = 0; i < 50; i++)
-            Assert.Equal(State(i), (await Loaded($"{Id}-{i}", SnapshotSelectionCriteria.Latest))?.Snapshot);
+            Assert.Equal(State(i), (await LoadState($"{Id}-{i}", SnapshotSelectionCriteria.Latest))?.Snapshot);
     }
 
     [Fact]
     public async Task Snapshots_survive_an_actor_system_restart()
     {
-        await SavedFive(Id);
+        await SaveFiveSnapshots(Id);
 
         await Plugin.Restart();
 
-        Assert.Equal(State(50), (await Loaded(Id, SnapshotSelectionCriteria.Latest))?.Snapshot);
+        Assert.Equal(State(50), (await LoadState(Id, SnapshotSelectionCriteria.Latest))?.Snapshot);
     }
 
     private static Noted State(long nr) => new($"state {nr}");
 
-    private static int? Number(SelectedSnapshot? found) => (int?)found?.Metadata.SequenceNr;
+    private static int? SequenceNumber(SelectedSnapshot? found) => (int?)found?.Metadata.SequenceNr;
 
-    private async Task SavedFive(string id)
+    private async Task SaveFiveSnapshots(string id)
     {
         for (var nr = 10; nr <= 50; nr += 10)
-            await Saved(id, nr, Noon.AddMinutes(nr), State(nr));
+            await SaveState(id, nr, Noon.AddMinutes(nr), State(nr));
     }
 
-    private async Task<List<int>> Kept(string id)
+    private async Task<List<int>> ListSnapshots(string id)
     {
         var found = new List<int>();
-        for (var max = long.MaxValue; Number(await Loaded(id, new(max))) is { } number; max = number - 1)
+        for (var max = long.MaxValue; SequenceNumber(await LoadState(id, new(max))) is { } number; max = number - 1)
             found.Insert(0, number);
         return found;
     }
 
-    private async Task DeletedOne(string id, SnapshotMetadata metadata)
+    private async Task DeleteOne(string id, SnapshotMetadata metadata)
     {
         Assert.Equal(id, metadata.PersistenceId);
         var probe = CreateTestProbe();
@@ -179,7 +179,7 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
         await probe.ExpectMsgAsync<DeleteSnapshotSuccess>();
     }
 
-    private async Task DeletedMany(string id, SnapshotSelectionCriteria criteria)
+    private async Task DeleteMatching(string id, SnapshotSelectionCriteria criteria)
     {
         var probe = CreateTestProbe();
         Store.Tell(new DeleteSnapshots(id, criteria), probe);
@@ -187,6 +187,10 @@ public abstract class SnapshotStoreSpec(Plugin plugin) : PluginSpec(plugin)
     }
 }
 
-public sealed class OurSnapshotStoreSpec(OurPlugin plugin) : SnapshotStoreSpec(plugin), IClassFixture<OurPlugin>;
+public sealed class SqliteSnapshotStoreSpec(SqlitePluginFixture plugin)
+    : SnapshotStoreSpec(plugin),
+        IClassFixture<SqlitePluginFixture>;
 
-public sealed class TheirSnapshotStoreSpec(TheirPlugin plugin) : SnapshotStoreSpec(plugin), IClassFixture<TheirPlugin>;
+public sealed class AkkaSqlSnapshotStoreSpec(AkkaSqlPluginFixture plugin)
+    : SnapshotStoreSpec(plugin),
+        IClassFixture<AkkaSqlPluginFixture>;

@@ -9,57 +9,59 @@ namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 [Collection(PostgresCollection.Name)]
 public sealed class ConformanceTests(TestPostgres postgres)
 {
-    public static TheoryData<string> OfJournals => Rules(typeof(JournalSpec));
+    public static TheoryData<string> JournalCases => ListCases(typeof(JournalSpec));
 
-    public static TheoryData<string> OfSnapshotStores => Rules(typeof(SnapshotStoreSpec));
+    public static TheoryData<string> SnapshotStoreCases => ListCases(typeof(SnapshotStoreSpec));
 
     [PostgresTheory]
-    [MemberData(nameof(OfJournals))]
-    public Task Journal_passes_the_conformance_test(string rule) => Check(new Journals(postgres.Plugin), rule);
+    [MemberData(nameof(JournalCases))]
+    public Task Journal_passes_the_conformance_test(string testCase) =>
+        RunCase(new PostgresJournalSpec(postgres.Plugin), testCase);
 
     /// <summary>The registry writes within a term.</summary>
     [PostgresTheory]
-    [MemberData(nameof(OfJournals))]
-    public async Task Journal_passes_the_conformance_test_within_a_term(string rule)
+    [MemberData(nameof(JournalCases))]
+    public async Task Journal_passes_the_conformance_test_within_a_term(string testCase)
     {
-        var plugin = new PostgresPlugin(postgres.Database(), "h1");
+        var plugin = new PostgresPlugin(postgres.CreateDatabase(), "h1");
         await plugin.InitializeAsync();
-        var journals = new Journals(plugin);
+        var journals = new PostgresJournalSpec(plugin);
         await journals.BeginTerm();
-        await Check(journals, rule);
+        await RunCase(journals, testCase);
         await plugin.DisposeAsync();
     }
 
     [PostgresTheory]
-    [MemberData(nameof(OfSnapshotStores))]
-    public Task Snapshot_store_passes_the_conformance_test(string rule) => Check(new Snapshots(postgres.Plugin), rule);
+    [MemberData(nameof(SnapshotStoreCases))]
+    public Task Snapshot_store_passes_the_conformance_test(string testCase) =>
+        RunCase(new PostgresSnapshotStoreSpec(postgres.Plugin), testCase);
 
     /// <summary>Lists each conformance test as its method name and case index.</summary>
-    private static TheoryData<string> Rules(Type spec) =>
+    private static TheoryData<string> ListCases(Type spec) =>
         [
             .. spec.GetMethods()
                 .Where(m => m.GetCustomAttribute<FactAttribute>() is not null)
-                .SelectMany(m => Cases(m).Select((_, at) => $"{m.Name} {at}")),
+                .SelectMany(m => Cases(m).Select((_, index) => $"{m.Name} {index}")),
         ];
 
-    private static IEnumerable<object[]> Cases(MethodInfo rule) =>
-        rule.GetCustomAttributes<DataAttribute>().SelectMany(d => d.GetData(rule)).DefaultIfEmpty([]);
+    private static IEnumerable<object[]> Cases(MethodInfo testCase) =>
+        testCase.GetCustomAttributes<DataAttribute>().SelectMany(d => d.GetData(testCase)).DefaultIfEmpty([]);
 
-    private static async Task Check(PluginSpec spec, string rule)
+    private static async Task RunCase(PluginSpec spec, string testCase)
     {
-        var words = rule.Split(' ');
-        var method = spec.GetType().GetMethod(words[0])!;
+        var parts = testCase.Split(' ');
+        var method = spec.GetType().GetMethod(parts[0])!;
         await (Task)
             method.Invoke(
                 spec,
-                Cases(method).ElementAt(int.Parse(words[1], System.Globalization.CultureInfo.InvariantCulture))
+                Cases(method).ElementAt(int.Parse(parts[1], System.Globalization.CultureInfo.InvariantCulture))
             )!;
     }
 
-    private sealed class Journals(Plugin plugin) : JournalSpec(plugin)
+    private sealed class PostgresJournalSpec(Plugin plugin) : JournalSpec(plugin)
     {
-        public Task BeginTerm() => Replayed(PostgresPlugin.Leader);
+        public Task BeginTerm() => ReplayEvents(PostgresPlugin.Leader);
     }
 
-    private sealed class Snapshots(Plugin plugin) : SnapshotStoreSpec(plugin);
+    private sealed class PostgresSnapshotStoreSpec(Plugin plugin) : SnapshotStoreSpec(plugin);
 }

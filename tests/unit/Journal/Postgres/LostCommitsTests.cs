@@ -16,9 +16,9 @@ public sealed class LostCommitsTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (TestPostgres.Missing is not null)
+        if (TestPostgres.SkipReason is not null)
             return;
-        await _server.Make();
+        await _server.Initialize();
         _database = await _server.Create("ipvland");
         var ports = FreePort.Take(2);
         for (var n = 0; n < ports.Length; n++)
@@ -40,57 +40,57 @@ public sealed class LostCommitsTests : IAsyncLifetime
     [InlineData("another network")]
     public async Task Block_lost_in_a_failover_stays_with_its_host_and_the_container_keeps_its_link(string next)
     {
-        var (one, two) = (_hosts[0], _hosts[1]);
-        await Creates(one, "web", "10.1.0.0/16");
-        await one.Join("web", "a");
+        var (host1, host2) = (_hosts[0], _hosts[1]);
+        await CreateNetwork(host1, "web", "10.1.0.0/16");
+        await host1.Join("web", "a");
         await _server.Replicate();
         await Eventually.True(
-            async () => await two.TryJoin("web", "b") is EndpointReply,
+            async () => await host2.TryJoin("web", "b") is EndpointReply,
             "the second host has a block"
         );
-        var block = two.View.Networks.Values.Single().Blocks.Keys.First();
-        await Eventually.True(() => Owner(one, block) is not null, "h1's catalogue lists h2's block");
+        var block = host2.View.Networks.Values.Single().Blocks.Keys.First();
+        await Eventually.True(() => FindOwner(host1, block) is not null, "h1's catalogue lists h2's block");
 
         await _server.FailOver();
         if (next == "the same network")
         {
             await Eventually.True(
-                async () => await one.TryJoin("web", "c", "10.1.77.7") is EndpointReply,
+                async () => await host1.TryJoin("web", "c", "10.1.77.7") is EndpointReply,
                 "a block is granted again"
             );
         }
         else
         {
-            await Creates(one, "db", "10.2.0.0/16");
+            await CreateNetwork(host1, "db", "10.2.0.0/16");
         }
 
         Assert.Equal(
             1L,
-            TestPostgres.Ask(_database, "SELECT count(*) FROM journal WHERE manifest = 'RegistryDoubted'")
+            TestPostgres.ExecuteScalar(_database, "SELECT count(*) FROM journal WHERE manifest = 'RegistryDoubted'")
         );
-        await one.Stop();
-        await one.Start(); // reloads the registry from the database
-        await Creates(one, "later", "10.3.0.0/16");
+        await host1.Stop();
+        await host1.Start(); // reloads the registry from the database
+        await CreateNetwork(host1, "later", "10.3.0.0/16");
         await Eventually.True(
-            () => two.ReadModels.Catalogue.Current.Networks.Values.Any(n => n.Spec.Name == "later"),
+            () => host2.ReadModels.Catalogue.Current.Networks.Values.Any(n => n.Spec.Name == "later"),
             "h2 receives the new network from the registry"
         );
-        Assert.Equal(Owner(two, block), two.View.Host.Id);
-        Assert.Empty(two.View.Networks.Values.Single(n => n.Spec!.Name == "web").Lost);
-        var address = two.View.Endpoints.Values.Single().Addresses[0].Address;
-        Assert.IsType<Refused>(await one.TryJoin("web", "d", address.ToString()));
+        Assert.Equal(FindOwner(host2, block), host2.View.Host.Id);
+        Assert.Empty(host2.View.Networks.Values.Single(n => n.Spec!.Name == "web").Lost);
+        var address = host2.View.Endpoints.Values.Single().Addresses[0].Address;
+        Assert.IsType<Refused>(await host1.TryJoin("web", "d", address.ToString()));
     }
 
-    private static Domain.Addressing.HostId? Owner(ClusterHost host, Domain.Addressing.Prefix block) =>
+    private static Domain.Addressing.HostId? FindOwner(ClusterHost host, Domain.Addressing.Prefix block) =>
         host
             .ReadModels.Catalogue.Current.Networks.Values.Select(n => n.FindOwner(block))
             .FirstOrDefault(o => o is not null)
             ?.Host;
 
-    private static Task Creates(ClusterHost host, string name, string subnet) =>
+    private static Task CreateNetwork(ClusterHost host, string name, string subnet) =>
         Eventually.True(
             async () =>
-                await host.Ask(TestNode.Creation(name, subnet, ("parent", "eth0"), ("ipvlan_mode", "l3")))
+                await host.Ask(TestNode.BuildCreate(name, subnet, ("parent", "eth0"), ("ipvlan_mode", "l3")))
                 is NetworkReply,
             $"network {name} is created"
         );

@@ -5,19 +5,20 @@ namespace IpvlanActors.Tests;
 /// <summary>
 /// A PostgreSQL server for this test run, with its files and socket in a temporary directory and durability disabled.
 /// </summary>
-/// <param name="space">The network namespace to run in, or null for the current one.</param>
+/// <param name="netns">The network namespace to run in, or null for the current one.</param>
 /// <param name="address">The address to listen on, or empty for the Unix socket only.</param>
-public sealed class PostgresServer(string? space = null, string address = "") : IAsyncDisposable
+public sealed class PostgresServer(string? netns = null, string address = "") : IAsyncDisposable
 {
-    private const string Installed = "/usr/lib/postgresql";
+    private const string InstallRoot = "/usr/lib/postgresql";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-pg-").FullName;
-    private bool _made;
+    private bool _initialized;
 
     /// <summary>The reason PostgreSQL is unavailable, or null if it is available.</summary>
-    public static string? Missing { get; } =
-        Programs() is null ? $"PostgreSQL not found in {Installed}. Install it with 'apt-get install postgresql'."
-        : IsRoot && !Knows("postgres") ? "PostgreSQL cannot run as root, and user 'postgres' does not exist."
+    public static string? SkipReason { get; } =
+        FindBinDirectory() is null
+            ? $"PostgreSQL not found in {InstallRoot}. Install it with 'apt-get install postgresql'."
+        : IsRoot && !UserExists("postgres") ? "PostgreSQL cannot run as root, and user 'postgres' does not exist."
         : null;
 
     private static bool IsRoot => Environment.UserName == "root";
@@ -27,13 +28,13 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
     /// <summary>The data directory of a simulated lagging replica.</summary>
     private string Replica => Path.Combine(_folder, "replica");
 
-    public async Task Make()
+    public async Task Initialize()
     {
         File.SetUnixFileMode(_folder, (UnixFileMode)0b111_111_111);
         await Run("initdb", "-D", Data, "-A", "trust", "-U", "postgres", "--no-sync", "-E", "UTF8", "--locale=C");
         if (address.Length > 0)
             await File.AppendAllTextAsync(Path.Combine(Data, "pg_hba.conf"), "host all all samenet trust\n");
-        _made = true;
+        _initialized = true;
         await Start();
     }
 
@@ -84,14 +85,14 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
     }
 
     /// <returns>A standby with this server's current data. It is read-only until promoted.</returns>
-    public async Task<PostgresServer> Standby()
+    public async Task<PostgresServer> CreateStandby()
     {
         var standby = new PostgresServer();
         File.SetUnixFileMode(standby._folder, (UnixFileMode)0b111_111_111);
         await Replicate();
         await Run("mv", Replica, standby.Data);
         await Run("touch", Path.Combine(standby.Data, "standby.signal"));
-        standby._made = true;
+        standby._initialized = true;
         await standby.Start();
         return standby;
     }
@@ -110,23 +111,23 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
 
     public async ValueTask DisposeAsync()
     {
-        if (_made)
+        if (_initialized)
             await Stop();
         await Run("rm", "-rf", Data, Replica); // owned by postgres if the tests run as root
         Directory.Delete(_folder, recursive: true);
     }
 
-    private static string? Programs() =>
-        !Directory.Exists(Installed)
+    private static string? FindBinDirectory() =>
+        !Directory.Exists(InstallRoot)
             ? null
             : Directory
-                .EnumerateDirectories(Installed)
+                .EnumerateDirectories(InstallRoot)
                 .Select(d => Path.Combine(d, "bin"))
                 .Where(d => File.Exists(Path.Combine(d, "initdb")))
                 .OrderDescending(StringComparer.Ordinal)
                 .FirstOrDefault();
 
-    private static bool Knows(string user) =>
+    private static bool UserExists(string user) =>
         File.ReadLines("/etc/passwd").Any(l => l.StartsWith(user + ':', StringComparison.Ordinal));
 
     /// <summary>
@@ -135,14 +136,14 @@ public sealed class PostgresServer(string? space = null, string address = "") : 
     /// </summary>
     private async Task Run(string program, params string[] arguments)
     {
-        var path = Path.Combine(Programs()!, program);
+        var path = Path.Combine(FindBinDirectory()!, program);
         string[] command = [File.Exists(path) ? path : program, .. arguments];
-        string[] where = space is null ? [] : ["nsenter", $"--net={space}", "--"];
+        string[] nsenter = netns is null ? [] : ["nsenter", $"--net={netns}", "--"];
         string[] user = IsRoot ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "--"] : [];
         using var process = Process.Start(
             new ProcessStartInfo(
                 "sh",
-                ["-c", "exec \"$@\" > /dev/null 2>&1 < /dev/null", "sh", .. where, .. user, .. command]
+                ["-c", "exec \"$@\" > /dev/null 2>&1 < /dev/null", "sh", .. nsenter, .. user, .. command]
             )
             {
                 WorkingDirectory = "/",

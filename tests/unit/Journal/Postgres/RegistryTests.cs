@@ -19,7 +19,7 @@ namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
 {
     /// <summary>Shortens the default timeouts, which is safe on an otherwise idle loopback interface.</summary>
-    private static readonly Config Sooner = ConfigurationFactory.ParseString(
+    private static readonly Config ShortTimeouts = ConfigurationFactory.ParseString(
         """
         akka.cluster {
           down-removal-margin = 1 s
@@ -29,14 +29,14 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
         """
     );
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(30);
     private readonly List<BareCluster> _hosts = [];
     private string _connection = "";
 
     public Task InitializeAsync()
     {
-        if (TestPostgres.Missing is null)
-            _connection = postgres.Database();
+        if (TestPostgres.SkipReason is null)
+            _connection = postgres.CreateDatabase();
         return Task.CompletedTask;
     }
 
@@ -54,16 +54,18 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
             _hosts.Add(Start(port, ports[0]));
         await Eventually.True(() => _hosts.TrueForAll(h => h.IsUpWith(3)), "all three hosts are up", seconds: 60);
         var network = Id('a');
-        Assert.IsType<NetworkGranted>(await _hosts[1].Answer(h => Creation(h.Host, network, "web", "10.1.0.0/24")));
-        var first = Assert.IsType<BlockGranted>(await _hosts[1].Answer(h => Claim(h.Host, network)));
+        Assert.IsType<NetworkGranted>(
+            await _hosts[1].AskWithRetry(h => CreateRequest(h.Host, network, "web", "10.1.0.0/24"))
+        );
+        var first = Assert.IsType<BlockGranted>(await _hosts[1].AskWithRetry(h => Claim(h.Host, network)));
 
         await _hosts[0].Kill();
 
-        var second = Assert.IsType<BlockGranted>(await _hosts[2].Answer(h => Claim(h.Host, network)));
+        var second = Assert.IsType<BlockGranted>(await _hosts[2].AskWithRetry(h => Claim(h.Host, network)));
         Assert.NotEqual(first.Block, second.Block);
         Assert.True(second.Epoch > first.Epoch, $"{second} must have a higher epoch than {first}");
         var refused = Assert.IsType<RegistryRefused>(
-            await _hosts[2].Answer(h => Creation(h.Host, Id('b'), "web", "10.2.0.0/24"))
+            await _hosts[2].AskWithRetry(h => CreateRequest(h.Host, Id('b'), "web", "10.2.0.0/24"))
         );
         Assert.Equal(RefusalCodes.NetworkExists, refused.Reason.Code);
     }
@@ -73,19 +75,23 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
     {
         var ports = FreePort.Take(2);
         // Two clusters accidentally share one database.
-        var (one, twin) = (Start(ports[0], ports[0]), Start(ports[1], ports[1]));
-        _hosts.AddRange([one, twin]);
-        Assert.IsType<NetworkGranted>(await one.Answer(h => Creation(h.Host, Id('a'), "web", "10.1.0.0/24")));
-        Assert.IsType<NetworkGranted>(await twin.Answer(h => Creation(h.Host, Id('b'), "web2", "10.2.0.0/24")));
+        var (original, duplicate) = (Start(ports[0], ports[0]), Start(ports[1], ports[1]));
+        _hosts.AddRange([original, duplicate]);
+        Assert.IsType<NetworkGranted>(
+            await original.AskWithRetry(h => CreateRequest(h.Host, Id('a'), "web", "10.1.0.0/24"))
+        );
+        Assert.IsType<NetworkGranted>(
+            await duplicate.AskWithRetry(h => CreateRequest(h.Host, Id('b'), "web2", "10.2.0.0/24"))
+        );
 
         // The second registry does not see this write.
         var granted = Assert.IsType<NetworkGranted>(
-            await one.Answer(h => Creation(h.Host, Id('c'), "web3", "10.3.0.0/24"))
+            await original.AskWithRetry(h => CreateRequest(h.Host, Id('c'), "web3", "10.3.0.0/24"))
         );
-        var answer = await twin.Answer(h => Creation(h.Host, Id('d'), "web3", "10.3.0.0/24"));
+        var reply = await duplicate.AskWithRetry(h => CreateRequest(h.Host, Id('d'), "web3", "10.3.0.0/24"));
 
-        Assert.Equal(RefusalCodes.NetworkExists, Assert.IsType<RegistryRefused>(answer).Reason.Code);
-        Assert.Equal(granted, await one.Answer(h => Creation(h.Host, Id('c'), "web3", "10.3.0.0/24")));
+        Assert.Equal(RefusalCodes.NetworkExists, Assert.IsType<RegistryRefused>(reply).Reason.Code);
+        Assert.Equal(granted, await original.AskWithRetry(h => CreateRequest(h.Host, Id('c'), "web3", "10.3.0.0/24")));
     }
 
     [PostgresFact]
@@ -94,11 +100,13 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
         var ports = FreePort.Take(1);
         var host = Start(ports[0], ports[0]);
         _hosts.Add(host);
-        Assert.IsType<NetworkGranted>(await host.Answer(h => Creation(h.Host, Id('a'), "web", "10.1.0.0/24")));
+        Assert.IsType<NetworkGranted>(
+            await host.AskWithRetry(h => CreateRequest(h.Host, Id('a'), "web", "10.1.0.0/24"))
+        );
 
         await postgres.Stop();
         var refused = Assert.IsType<RegistryRefused>(
-            await host.Ask(Creation(host.Host, Id('b'), "web2", "10.2.0.0/24"))
+            await host.Ask(CreateRequest(host.Host, Id('b'), "web2", "10.2.0.0/24"))
         );
         Assert.Contains(
             refused.Reason.Code,
@@ -106,11 +114,15 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
         );
         await postgres.Start();
 
-        Assert.IsType<NetworkGranted>(await host.Answer(h => Creation(h.Host, Id('b'), "web2", "10.2.0.0/24")));
+        Assert.IsType<NetworkGranted>(
+            await host.AskWithRetry(h => CreateRequest(h.Host, Id('b'), "web2", "10.2.0.0/24"))
+        );
         Assert.Equal(
             RefusalCodes.NetworkExists,
             Assert
-                .IsType<RegistryRefused>(await host.Answer(h => Creation(h.Host, Id('c'), "web", "10.4.0.0/24")))
+                .IsType<RegistryRefused>(
+                    await host.AskWithRetry(h => CreateRequest(h.Host, Id('c'), "web", "10.4.0.0/24"))
+                )
                 .Reason.Code
         );
         Assert.Equal(1, host.Starts);
@@ -119,13 +131,16 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
     [PostgresFact]
     public async Task Database_identity_is_unique_and_independent_of_connection_options()
     {
-        var here = await PostgresPersistence.Identify(_connection, Patience);
+        var identity = await PostgresPersistence.Identify(_connection, QueryTimeout);
 
-        Assert.Equal(here, await PostgresPersistence.Identify(_connection + ";Application Name=other", Patience));
-        Assert.Equal(here, await PostgresPersistence.Identify(postgres.AsGuest(_connection), Patience));
-        Assert.NotEqual(here, await PostgresPersistence.Identify(postgres.Database(), Patience));
+        Assert.Equal(
+            identity,
+            await PostgresPersistence.Identify(_connection + ";Application Name=other", QueryTimeout)
+        );
+        Assert.Equal(identity, await PostgresPersistence.Identify(postgres.AsGuest(_connection), QueryTimeout));
+        Assert.NotEqual(identity, await PostgresPersistence.Identify(postgres.CreateDatabase(), QueryTimeout));
         await Assert.ThrowsAnyAsync<Npgsql.NpgsqlException>(() =>
-            PostgresPersistence.Identify("Host=/nowhere;Database=x;Username=x", Patience)
+            PostgresPersistence.Identify("Host=/nowhere;Database=x;Username=x", QueryTimeout)
         );
     }
 
@@ -133,18 +148,18 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
         new(
             port,
             seed,
-            Sooner
+            ShortTimeouts
                 .WithFallback(HoconFiles.ClusterSql)
                 .WithFallback(
                     new RegistryJournal(MemberRoles.PostgresRegistry, _connection).GetPersistenceConfig("", $"h{port}")
                 ),
             [MemberRoles.Registry, MemberRoles.ProtocolRole(MemberRoles.PostgresRegistry)],
-            store: patience => PostgresPersistence.Identify(_connection, patience)
+            store: timeout => PostgresPersistence.Identify(_connection, timeout)
         );
 
     private static NetworkId Id(char digit) => NetworkId.Parse(new string(digit, 32));
 
-    private static CreateNetworkRequest Creation(HostId host, NetworkId id, string name, string subnet) =>
+    private static CreateNetworkRequest CreateRequest(HostId host, NetworkId id, string name, string subnet) =>
         new(
             new(DateTimeOffset.UnixEpoch, host),
             id,

@@ -11,23 +11,23 @@ public sealed class SharedPromotionTests(TestPostgres postgres)
     [PostgresFact]
     public async Task Registry_moves_to_the_promoted_host_and_the_others_remain_candidates()
     {
-        var (database, ports) = (postgres.Database(), FreePort.Take(3));
+        var (database, ports) = (postgres.CreateDatabase(), FreePort.Take(3));
         await using ClusterHost one = Host(0),
             two = Host(1),
             three = Host(2);
         ClusterHost[] all = [one, two, three];
         await Task.WhenAll(all.Select(h => h.Start()));
-        await PromotionTests.AreHealthy(one, all);
+        await PromotionTests.WaitUntilHealthy(one, all);
         await Eventually.True(() => all.All(h => h.View.Host.Cluster?.Members.Length == 3), "all hosts registered");
 
         foreach (var host in new[] { three, one })
         {
             Assert.Empty((await PromotionTests.Promote(host)).WaitingFor);
-            await PromotionTests.AreHealthy(host, all);
+            await PromotionTests.WaitUntilHealthy(host, all);
             Assert.All(host.ReadModels.Cluster.Current.Members, m => Assert.True(m.CanRunRegistry));
         }
 
-        Assert.IsType<NetworkReply>(await two.Ask(TestNode.Creation("web", "10.1.0.0/16", ("parent", "eth0"))));
+        Assert.IsType<NetworkReply>(await two.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"))));
 
         ClusterHost Host(int n) =>
             new($"h{n + 1}", $"10.0.0.{n + 1}", ports[n], ports) { Database = database, IsCandidate = true };

@@ -12,38 +12,41 @@ public sealed class TablesTests(TestPostgres postgres)
     {
         for (var round = 0; round < 5; round++)
         {
-            var database = postgres.Database();
+            var database = postgres.CreateDatabase();
             var hosts = Enumerable.Range(0, 6).Select(_ => new Host(new PostgresPlugin(database))).ToArray();
-            await Task.WhenAll(hosts.Select(h => h.Starts()));
-            await Task.WhenAll(hosts.Select(h => h.Writes()));
-            await Task.WhenAll(hosts.Select(h => h.Stops()));
+            await Task.WhenAll(hosts.Select(h => h.Start()));
+            await Task.WhenAll(hosts.Select(h => h.Write()));
+            await Task.WhenAll(hosts.Select(h => h.Stop()));
         }
     }
 
     [PostgresFact]
     public async Task User_without_create_permission_can_use_existing_tables()
     {
-        var database = postgres.Database();
+        var database = postgres.CreateDatabase();
         var (owner, guest) = (
             new Host(new PostgresPlugin(database)),
             new Host(new PostgresPlugin(postgres.AsGuest(database)))
         );
-        await owner.Starts();
-        await owner.Writes();
-        await owner.Stops();
-        TestPostgres.Ask(database, "GRANT SELECT, INSERT, UPDATE, DELETE ON journal, tags, snapshot TO guest");
+        await owner.Start();
+        await owner.Write();
+        await owner.Stop();
+        TestPostgres.ExecuteScalar(
+            database,
+            "GRANT SELECT, INSERT, UPDATE, DELETE ON journal, tags, snapshot TO guest"
+        );
 
-        await guest.Starts();
-        await guest.Writes();
-        await guest.Stops();
+        await guest.Start();
+        await guest.Write();
+        await guest.Stop();
     }
 
     private sealed class Host(Plugin plugin) : PluginSpec(plugin)
     {
-        public Task Starts() => Plugin.InitializeAsync();
+        public Task Start() => Plugin.InitializeAsync();
 
-        public Task Writes() => Written(Id, 1, 1);
+        public Task Write() => WriteEvents(Id, 1, 1);
 
-        public Task Stops() => Plugin.DisposeAsync();
+        public Task Stop() => Plugin.DisposeAsync();
     }
 }

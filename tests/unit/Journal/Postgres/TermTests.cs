@@ -14,9 +14,9 @@ public sealed class TermTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (TestPostgres.Missing is not null)
+        if (TestPostgres.SkipReason is not null)
             return;
-        await _server.Make();
+        await _server.Initialize();
         _database = await _server.Create("journal");
     }
 
@@ -30,36 +30,36 @@ public sealed class TermTests : IAsyncLifetime
     [PostgresFact]
     public async Task Superseded_writer_is_rejected_for_every_ID_with_the_name_of_its_successor()
     {
-        var one = await Start("h1");
-        await one.BeginsTerm();
-        await one.Writes("a", 1);
-        var two = await Start("h2");
-        await two.BeginsTerm();
+        var host1 = await Start("h1");
+        await host1.BeginTerm();
+        await host1.Write("a", 1);
+        var host2 = await Start("h2");
+        await host2.BeginTerm();
 
-        Assert.Contains("host h2 took over", await one.IsRefused("a", 2), StringComparison.Ordinal);
-        Assert.Contains("host h2 took over", await one.IsRefused("untouched", 1), StringComparison.Ordinal);
-        await two.Writes("a", 2);
+        Assert.Contains("host h2 took over", await host1.AssertWriteFails("a", 2), StringComparison.Ordinal);
+        Assert.Contains("host h2 took over", await host1.AssertWriteFails("untouched", 1), StringComparison.Ordinal);
+        await host2.Write("a", 2);
 
-        await one.BeginsTerm();
-        await one.Writes("a", 3);
-        Assert.Contains("host h1 took over", await two.IsRefused("a", 4), StringComparison.Ordinal);
-        Assert.Equal(3L, TestPostgres.Ask(_database, "SELECT count(*) FROM journal"));
-        Assert.Equal(3L, TestPostgres.Ask(_database, "SELECT term FROM journal_term"));
+        await host1.BeginTerm();
+        await host1.Write("a", 3);
+        Assert.Contains("host h1 took over", await host2.AssertWriteFails("a", 4), StringComparison.Ordinal);
+        Assert.Equal(3L, TestPostgres.ExecuteScalar(_database, "SELECT count(*) FROM journal"));
+        Assert.Equal(3L, TestPostgres.ExecuteScalar(_database, "SELECT term FROM journal_term"));
     }
 
     /// <summary>Hosts running earlier versions do not support terms.</summary>
     [PostgresFact]
     public async Task Writers_with_and_without_a_term_alternate_without_duplicate_sequence_numbers()
     {
-        var (before, now) = (await Start(null), await Start("h2"));
-        await before.Writes("a", 1);
-        await now.BeginsTerm();
-        await now.Writes("a", 2);
-        await before.IsRefused("a", 2);
-        await before.Writes("a", 3);
-        Assert.Contains("unique", await now.IsRefused("a", 3), StringComparison.Ordinal);
-        await now.Writes("a", 4);
-        Assert.Equal(4L, TestPostgres.Ask(_database, "SELECT count(*) FROM journal"));
+        var (legacy, current) = (await Start(null), await Start("h2"));
+        await legacy.Write("a", 1);
+        await current.BeginTerm();
+        await current.Write("a", 2);
+        await legacy.AssertWriteFails("a", 2);
+        await legacy.Write("a", 3);
+        Assert.Contains("unique", await current.AssertWriteFails("a", 3), StringComparison.Ordinal);
+        await current.Write("a", 4);
+        Assert.Equal(4L, TestPostgres.ExecuteScalar(_database, "SELECT count(*) FROM journal"));
     }
 
     [PostgresTheory]
@@ -68,40 +68,40 @@ public sealed class TermTests : IAsyncLifetime
     [InlineData("new", 1)]
     public async Task After_a_failover_that_lost_commits_nothing_is_appended_before_the_next_term(string id, int nr)
     {
-        var one = await Start("h1");
-        await one.BeginsTerm();
-        await one.Writes("lost", 1);
-        await one.Writes("other", 1);
+        var host1 = await Start("h1");
+        await host1.BeginTerm();
+        await host1.Write("lost", 1);
+        await host1.Write("other", 1);
         await _server.Replicate();
-        await one.Writes("lost", 2);
+        await host1.Write("lost", 2);
         await _server.FailOver();
 
-        Assert.Contains("has lost commits", await one.IsRefused(id, nr), StringComparison.Ordinal);
-        Assert.NotEmpty(_plugins[0].Lost);
-        Assert.Equal(2L, TestPostgres.Ask(_database, "SELECT count(*) FROM journal"));
-        await one.BeginsTerm();
-        await one.Writes("lost", 2);
+        Assert.Contains("has lost commits", await host1.AssertWriteFails(id, nr), StringComparison.Ordinal);
+        Assert.NotEmpty(_plugins[0].LostCommits);
+        Assert.Equal(2L, TestPostgres.ExecuteScalar(_database, "SELECT count(*) FROM journal"));
+        await host1.BeginTerm();
+        await host1.Write("lost", 2);
     }
 
     [PostgresFact]
     public async Task Lost_commits_are_detected_at_the_next_term_without_an_intervening_write()
     {
-        var one = await Start("h1");
-        await one.BeginsTerm();
+        var host1 = await Start("h1");
+        await host1.BeginTerm();
         await _server.Replicate();
-        await one.Writes("a", 1);
+        await host1.Write("a", 1);
         await _server.FailOver();
-        await one.BeginsTerm();
-        Assert.NotEmpty(_plugins[0].Lost);
+        await host1.BeginTerm();
+        Assert.NotEmpty(_plugins[0].LostCommits);
     }
 
     [PostgresFact]
     public async Task Sequence_gap_is_rejected_even_without_a_term()
     {
-        var one = await Start(null);
-        await one.Writes("a", 1);
-        Assert.Contains("event 2 of a is missing", await one.IsRefused("a", 3), StringComparison.Ordinal);
-        await one.Writes("a", 2);
+        var host1 = await Start(null);
+        await host1.Write("a", 1);
+        Assert.Contains("event 2 of a is missing", await host1.AssertWriteFails("a", 3), StringComparison.Ordinal);
+        await host1.Write("a", 2);
     }
 
     /// <summary>A write interrupted at any point is retried and stored exactly once.</summary>
@@ -109,16 +109,16 @@ public sealed class TermTests : IAsyncLifetime
     public async Task Server_restart_during_concurrent_writes_neither_loses_nor_duplicates_events()
     {
         const int Writers = 8,
-            Each = 60;
-        var one = await Start("h1");
-        await one.BeginsTerm();
+            EventsPerWriter = 60;
+        var host1 = await Start("h1");
+        await host1.BeginTerm();
         var writing = Enumerable
             .Range(0, Writers)
             .Select(async w =>
             {
-                for (var nr = 1; nr <= Each; nr++)
+                for (var nr = 1; nr <= EventsPerWriter; nr++)
                 {
-                    await one.Writes($"w{w}", nr);
+                    await host1.Write($"w{w}", nr);
                     await Task.Delay(20);
                 }
             })
@@ -131,17 +131,20 @@ public sealed class TermTests : IAsyncLifetime
         }
 
         await Task.WhenAll(writing);
-        Assert.Equal((long)(Writers * Each), TestPostgres.Ask(_database, "SELECT count(*) FROM journal"));
-        Assert.Empty(_plugins[0].Lost);
-        Assert.Null(_plugins[0].Told.Last().UnavailableSince);
+        Assert.Equal(
+            (long)(Writers * EventsPerWriter),
+            TestPostgres.ExecuteScalar(_database, "SELECT count(*) FROM journal")
+        );
+        Assert.Empty(_plugins[0].LostCommits);
+        Assert.Null(_plugins[0].StatusChanges.Last().UnavailableSince);
     }
 
     [PostgresFact]
     public async Task User_without_create_permission_writes_without_terms_and_is_shown_the_SQL_to_run()
     {
         var owner = await Start(null);
-        await owner.Writes("a", 1);
-        TestPostgres.Ask(
+        await owner.Write("a", 1);
+        TestPostgres.ExecuteScalar(
             _database,
             "CREATE ROLE guest LOGIN; GRANT SELECT, INSERT, UPDATE, DELETE ON journal, tags, snapshot TO guest"
         );
@@ -149,40 +152,40 @@ public sealed class TermTests : IAsyncLifetime
             "h2",
             _database.Replace("Username=postgres", "Username=guest", StringComparison.Ordinal)
         );
-        await guest.BeginsTerm();
-        await guest.Writes("a", 2);
+        await guest.BeginTerm();
+        await guest.Write("a", 2);
 
-        var advice = _plugins[1].Told.Last().Advice;
+        var advice = _plugins[1].StatusChanges.Last().Advice;
         Assert.Contains("CREATE TABLE", advice, StringComparison.Ordinal);
-        TestPostgres.Ask(_database, advice[advice.IndexOf("CREATE TABLE", StringComparison.Ordinal)..]);
-        await guest.BeginsTerm();
-        await guest.Writes("a", 3);
-        Assert.Equal("h2", TestPostgres.Ask(_database, "SELECT host FROM journal_term"));
+        TestPostgres.ExecuteScalar(_database, advice[advice.IndexOf("CREATE TABLE", StringComparison.Ordinal)..]);
+        await guest.BeginTerm();
+        await guest.Write("a", 3);
+        Assert.Equal("h2", TestPostgres.ExecuteScalar(_database, "SELECT host FROM journal_term"));
     }
 
     /// <summary>The standby is listed first and responds first.</summary>
     [PostgresFact]
     public async Task Writes_go_to_the_primary_before_and_after_failover_unless_overridden()
     {
-        await (await Start(null)).Writes("a", 1);
-        await using var standby = await _server.Standby();
+        await (await Start(null)).Write("a", 1);
+        await using var standby = await _server.CreateStandby();
         var both = _database.Replace(
             "Host=",
             $"Host={standby.Connection("")["Host=".Length..].Split(';')[0]},",
             StringComparison.Ordinal
         );
-        var one = await Start(null, both);
-        await one.Writes("a", 2);
+        var host1 = await Start(null, both);
+        await host1.Write("a", 2);
         Assert.Contains(
             "read-only",
-            await (await Start(null, both + ";Target Session Attributes=any")).IsRefused("a", 3),
+            await (await Start(null, both + ";Target Session Attributes=any")).AssertWriteFails("a", 3),
             StringComparison.Ordinal
         );
 
         await _server.Stop();
         await standby.Promote();
-        await one.Writes("b", 1);
-        Assert.Equal(2L, TestPostgres.Ask(standby.Connection("journal"), "SELECT count(*) FROM journal"));
+        await host1.Write("b", 1);
+        Assert.Equal(2L, TestPostgres.ExecuteScalar(standby.Connection("journal"), "SELECT count(*) FROM journal"));
         await _server.Start();
     }
 
@@ -211,16 +214,16 @@ public sealed class TermTests : IAsyncLifetime
 
     private sealed class Host(Plugin plugin) : PluginSpec(plugin)
     {
-        public Task BeginsTerm() => Replayed(PostgresPlugin.Leader);
+        public Task BeginTerm() => ReplayEvents(PostgresPlugin.Leader);
 
-        public Task Writes(string id, int nr) => Written(id, nr, nr);
+        public Task Write(string id, int nr) => WriteEvents(id, nr, nr);
 
         /// <returns>The cause of the failure.</returns>
-        public async Task<string> IsRefused(string id, int nr)
+        public async Task<string> AssertWriteFails(string id, int nr)
         {
             var (probe, write) = (CreateTestProbe(), Atomic(id, (nr, Event(nr))));
-            Ask(probe, write);
-            return (await Failure(probe, write)).ToString();
+            SendWrites(probe, write);
+            return (await ExpectWriteFailure(probe, write)).ToString();
         }
     }
 }

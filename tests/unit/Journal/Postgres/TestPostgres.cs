@@ -14,22 +14,22 @@ public sealed class TestPostgres : IAsyncLifetime
     private int _databases;
 
     /// <summary>The reason PostgreSQL is unavailable, or null if it is available.</summary>
-    public static string? Missing => PostgresServer.Missing;
+    public static string? SkipReason => PostgresServer.SkipReason;
 
     /// <summary>The plugin used by the conformance suite.</summary>
-    internal PostgresPlugin Plugin => field ??= new(Database());
+    internal PostgresPlugin Plugin => field ??= new(CreateDatabase());
 
     public async Task InitializeAsync()
     {
-        if (Missing is not null)
+        if (SkipReason is not null)
             return;
-        await _server.Make();
+        await _server.Initialize();
         await Plugin.InitializeAsync();
     }
 
     public async Task DisposeAsync()
     {
-        if (Missing is null)
+        if (SkipReason is null)
         {
             await Plugin.DisposeAsync();
             NpgsqlConnection.ClearAllPools();
@@ -43,7 +43,7 @@ public sealed class TestPostgres : IAsyncLifetime
     public Task Stop() => _server.Stop();
 
     /// <returns>The connection string of a new, empty database.</returns>
-    public string Database()
+    public string CreateDatabase()
     {
         var name = $"test{Interlocked.Increment(ref _databases)}";
         Execute($"CREATE DATABASE {name}");
@@ -58,7 +58,7 @@ public sealed class TestPostgres : IAsyncLifetime
     }
 
     /// <returns>The first column of the first row.</returns>
-    public static object? Ask(string database, string sql)
+    public static object? ExecuteScalar(string database, string sql)
     {
         using var connection = new NpgsqlConnection(database + ";Pooling=false");
         connection.Open();
@@ -68,7 +68,7 @@ public sealed class TestPostgres : IAsyncLifetime
         return command.ExecuteScalar();
     }
 
-    private void Execute(string sql) => Ask(_server.Connection("postgres"), sql);
+    private void Execute(string sql) => ExecuteScalar(_server.Connection("postgres"), sql);
 }
 
 [CollectionDefinition(Name)]
@@ -83,14 +83,14 @@ public sealed class PostgresCollection : ICollectionFixture<TestPostgres>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PostgresFactAttribute : FactAttribute
 {
-    public PostgresFactAttribute() => Skip = TestPostgres.Missing;
+    public PostgresFactAttribute() => Skip = TestPostgres.SkipReason;
 }
 
 /// <summary>The theory counterpart of <see cref="PostgresFactAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class PostgresTheoryAttribute : TheoryAttribute
 {
-    public PostgresTheoryAttribute() => Skip = TestPostgres.Missing;
+    public PostgresTheoryAttribute() => Skip = TestPostgres.SkipReason;
 }
 
 /// <param name="host">The writer's name, or null to write without terms. A term begins when <see cref="Leader"/>
@@ -100,9 +100,9 @@ internal sealed class PostgresPlugin(string connection, string? host = null) : P
     public const string Leader = "leader";
 
     /// <summary>Every reported change of database status, in order.</summary>
-    public ConcurrentQueue<DatabaseStatus> Told { get; } = [];
+    public ConcurrentQueue<DatabaseStatus> StatusChanges { get; } = [];
 
-    public ConcurrentQueue<string> Lost { get; } = [];
+    public ConcurrentQueue<string> LostCommits { get; } = [];
 
     protected override Akka.Configuration.Config Config =>
         host is null
@@ -110,5 +110,5 @@ internal sealed class PostgresPlugin(string connection, string? host = null) : P
             : PostgresPersistence.ConfigFor(connection, Leader, host);
 
     protected override ActorSystemSetup Setup =>
-        ActorSystemSetup.Create(new PostgresMonitor(Told.Enqueue, Lost.Enqueue));
+        ActorSystemSetup.Create(new PostgresMonitor(StatusChanges.Enqueue, LostCommits.Enqueue));
 }

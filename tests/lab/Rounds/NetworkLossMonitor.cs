@@ -1,0 +1,34 @@
+using IpvlanActors.Tests.Lab.Support;
+
+namespace IpvlanActors.Tests.Lab.Rounds;
+
+/// <summary>Detects networks that disappear, even temporarily, from a host that has kept its data.</summary>
+internal static class NetworkLossMonitor
+{
+    /// <param name="networks">Networks that no user removes while the watch runs.</param>
+    /// <param name="until">Ends the watch when it completes.</param>
+    /// <returns>The first violation, or null.</returns>
+    public static async Task<string?> Run(LabMachine survivor, IReadOnlyList<string> networks, Task until)
+    {
+        while (!until.IsCompleted)
+        {
+            if (await TryListNetworks(survivor) is { } listed && networks.Except(listed).FirstOrDefault() is { } lost)
+                return $"network {lost} disappeared from {survivor.Name} at {DateTimeOffset.UtcNow:HH:mm:ss}";
+            await Task.Delay(250);
+        }
+
+        return null;
+    }
+
+    private static async Task<IEnumerable<string>?> TryListNetworks(LabMachine machine)
+    {
+        try
+        {
+            return machine.Daemon.Running ? (await machine.Ctl.Networks()).Select(n => n.Name) : null;
+        }
+        catch (LabException)
+        {
+            return null; // Inspection reports a daemon that stays down.
+        }
+    }
+}

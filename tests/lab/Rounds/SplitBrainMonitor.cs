@@ -1,0 +1,111 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Globalization;
+using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Tests.Lab.Support;
+
+namespace IpvlanActors.Tests.Lab.Rounds;
+
+/// <summary>
+/// Polls all hosts to detect a split brain: a host is up in a cluster that lacks another host that is also up. This
+/// happens briefly during every join, so only lasting splits are reported.
+/// </summary>
+internal sealed class SplitBrainMonitor(IReadOnlyList<LabMachine> machines) : IAsyncDisposable
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Gossip takes a second or two on a busy machine.</summary>
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(4);
+
+    private readonly CancellationTokenSource _end = new();
+    private readonly List<string> _seen = [];
+    private Stopwatch? _splitDuration;
+    private string _description = "";
+    private Task _work = Task.CompletedTask;
+
+    public void Start() => _work = RunLoop();
+
+    /// <summary>Returns the splits observed since the last call.</summary>
+    public IReadOnlyList<string> TakeSplits()
+    {
+        lock (_seen)
+        {
+            EndSplit();
+            var seen = _seen.ToArray();
+            _seen.Clear();
+            return seen;
+        }
+    }
+
+    /// <summary>Returns each host's cluster status, which is null if the host does not respond.</summary>
+    public static Task<(LabMachine Machine, ClusterStatus? Status)[]> GetStatuses(IEnumerable<LabMachine> machines) =>
+        Task.WhenAll(machines.Select(async m => (m, await GetStatus(m))));
+
+    /// <summary>Returns the addresses of the members that are up and reachable.</summary>
+    public static ImmutableSortedSet<string> Members(ClusterStatus status) =>
+        [.. status.Members.Where(m => m is { Status: "Up", Reachable: true }).Select(m => ParseAddress(m.Address))];
+
+    public static string ParseAddress(string member) => member.Split('@')[^1].Split(':')[0];
+
+    public async ValueTask DisposeAsync()
+    {
+        await _end.CancelAsync();
+        await Task.WhenAll(_work);
+        _end.Dispose();
+    }
+
+    private static async Task<ClusterStatus?> GetStatus(LabMachine machine)
+    {
+        if (machine is not { IsOn: true, Daemon.Running: true })
+            return null;
+        try
+        {
+            return await machine.Ctl.Cluster();
+        }
+        catch (LabException)
+        {
+            return null;
+        }
+    }
+
+    private async Task RunLoop()
+    {
+        while (!_end.IsCancellationRequested)
+        {
+            Evaluate(await GetStatuses(machines));
+            await Task.Delay(PollInterval);
+        }
+    }
+
+    private void Evaluate((LabMachine Machine, ClusterStatus? Status)[] all)
+    {
+        var up = all.Where(a => FindMember(a.Status, a.Machine) is { Status: "Up" }).ToList();
+        var splits =
+            from one in up
+            from other in up
+            where FindMember(one.Status, other.Machine) is null
+            let members = string.Join(" ", Members(one.Status!))
+            select $"{one.Machine.Name} is up in a cluster of {members}, without {other.Machine.Name}";
+        lock (_seen)
+        {
+            if (splits.FirstOrDefault() is { } description)
+                (_splitDuration, _description) = (_splitDuration ?? Stopwatch.StartNew(), description);
+            else
+                EndSplit();
+        }
+    }
+
+    private static MemberDetail? FindMember(ClusterStatus? cluster, LabMachine machine) =>
+        cluster?.Members.FirstOrDefault(m => ParseAddress(m.Address) == machine.Address);
+
+    private void EndSplit()
+    {
+        if (_splitDuration is { } lasted && lasted.Elapsed > GracePeriod)
+        {
+            var seconds = lasted.Elapsed.TotalSeconds.ToString("0", CultureInfo.InvariantCulture);
+            _seen.Add($"split brain lasted {seconds} s: {_description}");
+        }
+
+        _splitDuration = null;
+    }
+}

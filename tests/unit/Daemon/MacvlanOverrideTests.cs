@@ -1,0 +1,28 @@
+using Akka.TestKit.Xunit2;
+using IpvlanActors.Daemon.Machine;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Daemon;
+
+public class MacvlanOverrideTests()
+    : TestKit(
+        "akka.loglevel = WARNING, akka.stdout-loglevel = OFF, akka.loggers = [\"Akka.TestKit.TestEventListener, "
+            + "Akka.TestKit\"]"
+    )
+{
+    [Fact]
+    public void Macvlan_override_logs_a_warning_that_names_the_variable()
+    {
+        Environment.SetEnvironmentVariable("IPVLAND_BREAK", "macvlan");
+        try
+        {
+            EventFilter
+                .Warning(contains: "IPVLAND_BREAK=macvlan is set")
+                .ExpectOne(() => MacvlanOverride.Warn(Sys.Log));
+        }
+        finally
+        {
+            Environment.SetEnvironmentVariable("IPVLAND_BREAK", null);
+        }
+    }
+}

@@ -1,0 +1,63 @@
+using Akka.Event;
+using IpvlanActors.Daemon.Logging;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Daemon;
+
+/// <summary>Verifies that an unreachable host does not flood the log.</summary>
+public class RepeatedLogFilterTests
+{
+    private const string Writer =
+        "akka.ssl.tcp://ipvland@10.0.0.2:4053/system/endpointManager/reliableEndpointWriter-x-17/endpointWriter";
+    private const string Refused =
+        "Tried to associate with unreachable remote address [x]. Reason: [Connection refused]";
+
+    private readonly MinuteClock _clock = new();
+    private readonly RepeatedLogFilter _filter;
+
+    public RepeatedLogFilterTests() => _filter = new(_clock);
+
+    [Fact]
+    public void Repeated_remoting_message_is_logged_once_per_ten_minutes()
+    {
+        Assert.False(IsSuppressed("remoting (akka://ipvland)", Refused, minute: 0));
+        Assert.True(IsSuppressed("remoting (akka://ipvland)", Refused, minute: 0));
+        Assert.True(IsSuppressed("remoting (akka://ipvland)", Refused, minute: 9));
+        Assert.False(IsSuppressed("remoting (akka://ipvland)", Refused + "!", minute: 9));
+        Assert.False(IsSuppressed("remoting (akka://ipvland)", Refused, minute: 10));
+        Assert.False(IsSuppressed(Writer, "AssociationError", minute: 10));
+        Assert.True(IsSuppressed(Writer, "AssociationError", minute: 11));
+    }
+
+    [Fact]
+    public void Messages_from_other_sources_are_never_suppressed()
+    {
+        Assert.False(IsSuppressed("akka://host/user/node", Refused, minute: 0));
+        Assert.False(IsSuppressed("akka://host/user/node", Refused, minute: 0));
+        Assert.False(IsSuppressed("remoting-terminator", "Remoting shut down.", minute: 0));
+        Assert.False(IsSuppressed("remoting-terminator", "Remoting shut down.", minute: 0));
+    }
+
+    [Fact]
+    public void Remoting_log_line_omits_the_connection_actor_path_and_stack_trace()
+    {
+        var line = LogLine.AsText(CreateWarning(Writer, "failed. Reason is: [Disassociated\n   at Akka.Remote.X()]"));
+        Assert.EndsWith(" warn  remoting: failed. Reason is: [Disassociated", line, StringComparison.Ordinal);
+    }
+
+    private bool IsSuppressed(string source, string text, int minute)
+    {
+        _clock.Now = minute;
+        return _filter.ShouldSuppress(CreateWarning(source, text));
+    }
+
+    private static Warning CreateWarning(string source, string text) =>
+        new(null, source, typeof(RepeatedLogFilterTests), text);
+
+    private sealed class MinuteClock : TimeProvider
+    {
+        public int Now { get; set; }
+
+        public override long GetTimestamp() => Now * TimestampFrequency * 60;
+    }
+}

@@ -1,0 +1,37 @@
+using IpvlanActors.Daemon.Docker;
+using IpvlanActors.Tests.Unit.Ctl;
+using IpvlanActors.Tests.Unit.Runtime;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Docker;
+
+public class DockerReconcilerTests
+{
+    [Fact]
+    public async Task Reconciler_continues_after_a_failed_poll()
+    {
+        await using var host = new TestHost();
+        var node = await host.Start();
+        await using var dockerd = await FakeNode.Start();
+        dockerd.On("GET /networks", "[null]"); // never sent by dockerd, so it causes an unexpected error
+        var (api, log) = (new DockerApi(dockerd.Socket), node.System.Log);
+        await using var reconciler = new DockerReconciler(
+            node.Ask,
+            node.Context.ReadModels,
+            api,
+            "ipvland",
+            new(null),
+            new(node.Context.ReadModels, api, "ipvland", log),
+            log
+        );
+        await Eventually.True(() => dockerd.Requests.Count > 1, "dockerd is polled again");
+    }
+
+    /// <summary>Otherwise every host without Docker would report an error at startup.</summary>
+    [Fact]
+    public async Task Version_is_null_when_dockerd_is_absent()
+    {
+        using var api = new DockerApi("/nonexistent/docker.sock");
+        Assert.Null(await api.GetVersion());
+    }
+}

@@ -1,0 +1,192 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+using Xunit;
+using static IpvlanActors.Tests.Unit.Support.Domains;
+
+namespace IpvlanActors.Tests.Unit.Networks;
+
+/// <summary>Tests block cooldown, forced reclamation and address loans in the registry.</summary>
+public class BlockLifecycleTests
+{
+    private static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(60);
+    private NetworkState _state = NetworkDecider.Initial;
+
+    public BlockLifecycleTests() =>
+        Execute(new CreateNetwork(At(), Network('1'), Spec("10.1.0.0/24", "parent=eth0 block_size=25")));
+
+    [Fact]
+    public void Released_block_cools_down_before_another_host_can_claim_it()
+    {
+        Execute(Claim(HostA));
+        Execute(Claim(HostB));
+        Execute(new ReleaseBlocks(At(10), [new(P("10.1.0.0/25"), 1)]));
+        Refused(
+            RefusalCodes.AddressesExhausted,
+            Decide(Claim(HostB, 69, lastSeenEpoch: 2)),
+            "in cooldown until 2026-11-23 12:01:10Z"
+        );
+        Assert.Equal(
+            [new BlockClaimed(At(70, HostB), P("10.1.0.0/25"), HostB, 3)],
+            Accepted(Decide(Claim(HostB, 70, lastSeenEpoch: 2)))
+        );
+        Assert.Single(Accepted(Decide(Claim(HostA, 11)))); // the previous owner is exempt
+        // The cooldown also does not apply to a claim for a specific address.
+        Assert.Single(Accepted(Decide(Claim(HostB, 11, "10.1.0.9", lastSeenEpoch: 2))));
+    }
+
+    [Fact]
+    public void Cooldown_of_a_forcibly_reclaimed_block_applies_to_every_host()
+    {
+        Execute(Claim(HostA));
+        Execute(Claim(HostB));
+        Assert.Equal(
+            [new BlockFenced(At(10, HostB), P("10.1.0.0/25"), HostA, 3)],
+            Execute(new TakeBlocks(At(10, HostB), HostA))
+        );
+        Assert.Empty(Execute(new TakeBlocks(At(10, HostB), HostA)));
+        Refused(
+            RefusalCodes.NotReady,
+            Decide(Claim(HostB, 69, "10.1.0.9", lastSeenEpoch: 2)),
+            "revoked from host",
+            "12:01:10Z"
+        );
+        Refused(RefusalCodes.AddressesExhausted, Decide(Claim(HostA, 69)), "12:01:10Z");
+        Refused(
+            RefusalCodes.AddressesExhausted,
+            Decide(Claim(HostA, 39) with { Cooldown = TimeSpan.Zero }),
+            "12:00:40Z"
+        );
+        Assert.Empty(Execute(new ReleaseBlocks(At(11), [new(P("10.1.0.0/25"), 1)])));
+        Assert.Equal(4, Assert.IsType<BlockClaimed>(Execute(Claim(HostB, 70, lastSeenEpoch: 2)).Single()).Epoch);
+    }
+
+    [Fact]
+    public void Leaving_host_releases_its_blocks_without_fencing()
+    {
+        Execute(Claim(HostA));
+        Assert.Equal([new BlockReleased(At(10), P("10.1.0.0/25"), 1)], Execute(new TakeBlocks(At(10), HostA)));
+    }
+
+    [Fact]
+    public void Registry_refuses_a_claim_from_a_host_that_has_seen_a_newer_epoch() =>
+        Refused(
+            RefusalCodes.Fenced,
+            Decide(Claim(HostA) with { LastSeenEpoch = 4 }),
+            "is at epoch 0",
+            "a claim from epoch 4",
+            "outdated copy"
+        );
+
+    [Fact]
+    public void An_address_is_held_for_its_borrower_then_lent_then_returned()
+    {
+        Execute(Claim(HostA));
+        var claim = Claim(HostB, requested: "10.1.0.9");
+        Assert.Equal(HostA, _state.FindLender(claim));
+        Assert.Equal(
+            [new LoanOffered(At(host: HostB), I("10.1.0.9"), HostA, HostB, 2)],
+            Execute(new OfferAddress(claim.Stamp, claim))
+        );
+        Refused(RefusalCodes.NotReady, Decide(claim), "a request to borrow 10.1.0.9");
+        Refused(
+            RefusalCodes.AddressElsewhere,
+            Decide(Claim(Host('c'), requested: "10.1.0.9")),
+            $"lent to host {HostB}"
+        );
+        Assert.Equal(new BlockOwner(HostB, 2, IsOffered: true), _state.Owners[P("10.1.0.9/32")]);
+
+        Assert.Equal(
+            [new AddressLent(At(), I("10.1.0.9"), HostA, HostB, 2)],
+            Execute(new LendAddress(At(), I("10.1.0.9"), 2))
+        );
+        Assert.Empty(Execute(new LendAddress(At(), I("10.1.0.9"), 2)));
+        Assert.Equal(new(P("10.1.0.9/32"), 2), _state.FindGrant(claim));
+        Assert.Equal([new AddressLent(claim.Stamp, I("10.1.0.9"), HostA, HostB, 3)], Execute(claim)); // lost reply
+
+        Assert.Empty(Execute(new ReleaseBlocks(At(host: HostB), [new(P("10.1.0.9/32"), 2)])));
+        Assert.Equal(
+            [new AddressReturned(At(host: HostB), I("10.1.0.9"), 3)],
+            Execute(new ReleaseBlocks(At(host: HostB), [new(P("10.1.0.9/32"), 3)]))
+        );
+        Assert.Equal(3, _state.LastEpoch);
+    }
+
+    [Fact]
+    public void Closing_a_pending_offer_returns_the_address()
+    {
+        Execute(Claim(HostA));
+        var claim = Claim(HostB, requested: "10.1.0.9");
+        Execute(new OfferAddress(claim.Stamp, claim));
+        Assert.Equal([new AddressReturned(At(), I("10.1.0.9"), 2)], Execute(new CloseOffers(At())));
+        Refused(RefusalCodes.NotReady, Decide(new LendAddress(At(), I("10.1.0.9"), 2)), "was cancelled");
+    }
+
+    [Fact]
+    public void Block_cannot_be_claimed_while_one_of_its_addresses_is_lent()
+    {
+        Execute(Claim(HostA));
+        Execute(Claim(HostB));
+        Lend(Claim(HostB, requested: "10.1.0.9", lastSeenEpoch: 2));
+        Execute(new TakeBlocks(At(10, HostB), HostA));
+        Refused(RefusalCodes.AddressesExhausted, Decide(Claim(HostB, 500, lastSeenEpoch: 2)));
+        Refused(
+            RefusalCodes.AddressElsewhere,
+            Decide(Claim(HostB, 500, "10.1.0.10", lastSeenEpoch: 2)),
+            "cannot be allocated while host",
+            "uses 10.1.0.9"
+        );
+        Execute(new ReleaseBlocks(At(500, HostB), [new(P("10.1.0.9/32"), 3)]));
+        Assert.Single(Execute(Claim(HostB, 500, lastSeenEpoch: 2)));
+    }
+
+    [Fact]
+    public void Block_with_a_lent_address_is_not_granted_to_its_owner_again()
+    {
+        Execute(Claim(HostA));
+        Lend(Claim(HostB, requested: "10.1.0.9"));
+        Refused(RefusalCodes.NotReady, Decide(Claim(HostA, requested: "10.1.0.10")), "10.1.0.0/25", "Retry");
+        Assert.Equal([new BlockClaimed(At(), P("10.1.0.128/25"), HostA, 3)], Execute(Claim(HostA)));
+    }
+
+    [Fact]
+    public void Loans_to_a_forgotten_host_end()
+    {
+        Execute(Claim(HostA));
+        Lend(Claim(HostB, requested: "10.1.0.9"));
+        Assert.Equal([new AddressReturned(At(10), I("10.1.0.9"), 2)], Execute(new TakeBlocks(At(10), HostB)));
+    }
+
+    [Fact]
+    public void A_block_of_one_address_is_not_lent()
+    {
+        _state = NetworkDecider.Initial;
+        Execute(new CreateNetwork(At(), Network('1'), Spec("10.1.0.0/28", "parent=eth0")));
+        Execute(new ClaimBlock(At(), P("10.1.0.0/28"), I("10.1.0.9"), Cooldown));
+        var claim = new ClaimBlock(At(host: HostB), P("10.1.0.0/28"), I("10.1.0.9"), Cooldown);
+        Assert.Null(_state.FindLender(claim));
+        Refused(RefusalCodes.AddressElsewhere, Decide(claim), "block 10.1.0.9/32", $"host {HostA}");
+    }
+
+    private void Lend(ClaimBlock claim)
+    {
+        Execute(new OfferAddress(claim.Stamp, claim));
+        Execute(new LendAddress(claim.Stamp, claim.RequestedAddress!.Value, _state.LastEpoch));
+    }
+
+    private static ClaimBlock Claim(
+        HostId host,
+        double seconds = 0,
+        string? requested = null,
+        long lastSeenEpoch = 0
+    ) => new(At(seconds, host), P("10.1.0.0/24"), requested is null ? null : I(requested), Cooldown, lastSeenEpoch);
+
+    private Decision<NetworkEvent> Decide(NetworkCommand command) => NetworkDecider.Decide(command, _state);
+
+    private NetworkEvent[] Execute(NetworkCommand command)
+    {
+        var events = Accepted(Decide(command));
+        _state = events.Aggregate(_state, NetworkDecider.Evolve);
+        return events;
+    }
+}

@@ -1,0 +1,230 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.RegularExpressions;
+using IpvlanActors.Client;
+using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Security;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Commands;
+using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Tests.Unit.Http;
+using IpvlanActors.Tests.Unit.Runtime;
+using Microsoft.AspNetCore.Routing;
+using Xunit;
+using Ask = IpvlanActors.Client.Wire.Request.AskOneofCase;
+
+namespace IpvlanActors.Tests.Unit.Security;
+
+/// <summary>
+/// Tries every command, HTTP route and actor client request with every role. A command or route that has no row in
+/// <see cref="Table"/> must be denied to everyone but administrators.
+/// </summary>
+public sealed class RoleAuthorizationTests : IAsyncLifetime
+{
+    private const CallerRole Reader = CallerRole.Reader;
+    private const CallerRole Client = CallerRole.Client;
+    private const CallerRole Admin = CallerRole.Admin;
+
+    /// <summary>Not a valid name, so requests that pass authorization create nothing.</summary>
+    private const string Name = "-";
+
+    private static readonly Row[] Table =
+    [
+        new(Reader, "GET /v1/access/revoked"),
+        new(Reader, "GET /v1/removed-networks"),
+        new(Reader, "GET /v1/bgp"),
+        new(Reader, "GET /v1/cluster", null, Ask.Cluster),
+        new(Reader, "GET /v1/endpoints"),
+        new(Reader, "GET /v1/endpoints/{name}", null, Ask.Endpoint),
+        new(Reader, "GET /v1/events", new WatchCommand(), Ask.Follow),
+        new(Reader, "GET /v1/journal"),
+        new(Reader, "GET /v1/journal/{id}"),
+        new(Reader, "GET /v1/journal/{id}/state"),
+        new(Reader, "GET /v1/networks", null, Ask.List),
+        new(Reader, "GET /v1/networks/{name}", null, Ask.Network),
+        new(Reader, "GET /v1/openapi.json"),
+        new(Reader, "GET /v1/routes"),
+        new(Reader, "GET /v1/status"),
+        new(Reader, "GET /v1/version"),
+        new(Reader, null, new CheckNetworkCommand(Name, null)),
+        new(Reader, null, new CheckEndpointCommand(Name, Name)),
+        new(Client, "POST /v1/networks/{name}/check"),
+        new(Client, "POST /v1/endpoints/{name}/check"),
+        new(Client, "POST /v1/networks", TestNode.BuildCreate(Name, "10.1.0.0/24"), Ask.CreateNetwork),
+        new(Client, "DELETE /v1/networks/{name}", new RemoveNetworkCommand(Name), Ask.RemoveNetwork),
+        new(Client, "POST /v1/endpoints", TestNode.BuildJoin(Name, Name), Ask.JoinEndpoint),
+        new(Client, "POST /v1/endpoints/{name}/leave", new LeaveEndpointCommand(Name), Ask.LeaveEndpoint),
+        new(Client, "DELETE /v1/endpoints/{name}", new RemoveEndpointCommand(Name), Ask.RemoveEndpoint),
+        new(Admin, "POST /v1/removed-networks/{name}/recover", new RecoverNetworkCommand(Name)),
+        new(Admin, "PUT /v1/access/revoked/{holder}", new ChangeAccessCommand(Name, IsRevoked: true)),
+        new(Admin, "DELETE /v1/access/revoked/{holder}", new ChangeAccessCommand(Name, IsRevoked: false)),
+        new(Admin, "POST /v1/cluster/forget/{host}", new ForgetHostCommand(Name)),
+        new(Admin, "POST /v1/cluster/form", new FormClusterCommand()),
+        new(Admin, "POST /v1/cluster/leave", new LeaveClusterCommand()),
+        new(Admin, "POST /v1/cluster/merge", new MergeClusterCommand()),
+        new(Admin, "POST /v1/cluster/promote", new PromoteHostCommand()),
+        new(Admin, "POST /v1/reload"),
+    ];
+
+    private static readonly (CertificateRole Role, string[] Networks, CallerRole Granted)[] Certificates =
+    [
+        (CertificateRole.Reader, [], Reader),
+        (CertificateRole.Client, [], Client),
+        (CertificateRole.Client, ["*"], Client),
+        (CertificateRole.Admin, ["*"], Client),
+        (CertificateRole.Admin, [], Admin),
+        (CertificateRole.Host, [], Admin),
+        (CertificateRole.None, [], Admin),
+    ];
+
+    private static readonly (Token Token, CallerRole Granted)[] Tokens =
+    [
+        (new("read", TokenRole.Read), Reader),
+        (new("client", TokenRole.Client), Client),
+        (new("restricted", TokenRole.Admin) { Networks = ["*"] }, Client),
+        (new("admin", TokenRole.Admin), Admin),
+    ];
+
+    private readonly SecuredHost _host = new();
+
+    public async Task InitializeAsync()
+    {
+        await _host.Start();
+        await _host.WaitUntilRegistered();
+    }
+
+    public Task DisposeAsync() => _host.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task Dispatcher_allows_each_command_to_exactly_the_roles_in_the_table()
+    {
+        var unlisted = typeof(INodeCommand)
+            .Assembly.GetTypes()
+            .Where(t => !t.IsAbstract && t.IsAssignableTo(typeof(INodeCommand)))
+            .Where(t => Table.All(r => r.Command?.GetType() != t))
+            .Append(typeof(FutureCommand))
+            .Select(t => new Row(Admin, null, (INodeCommand)RuntimeHelpers.GetUninitializedObject(t)));
+        var authorizer = new CommandAuthorizer(_host.Host.ReadModels);
+        foreach (var row in Table.Where(r => r.Command is not null).Concat(unlisted))
+        {
+            foreach (var role in Enum.GetValues<CallerRole>())
+            {
+                var (caller, command) = (new Principal("caller") { Role = role }, row.Command!);
+                var refusal = authorizer.Check(command, caller);
+                Assert.True((refusal is null) == (role >= row.Required), $"{role}: {command.GetType().Name}");
+                if (refusal is not null)
+                    Assert.Equal(new Refused(refusal), await _host.Host.Node.Ask(caller, command, new(0, 0, 30)));
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Http_allows_each_route_to_exactly_the_roles_in_the_table()
+    {
+        Assert.Empty(Enum.GetValues<TokenRole>().Except(Tokens.Select(t => t.Token.Role)));
+        Assert.Empty(Enum.GetValues<CertificateRole>().Except(Certificates.Select(c => c.Role)));
+        foreach (var (token, granted) in Tokens)
+        {
+            using var http = _host.Http(token);
+            await CheckRoutes(http, $"{token.Name} token", granted);
+        }
+
+        foreach (var (role, networks, granted) in Certificates)
+        {
+            using var http = _host.Http(Certificate(role, networks));
+            await CheckRoutes(http, $"{role} certificate", granted);
+        }
+
+        _host.Context.Settings = _host.Context.Settings with { Tls = new("ca", "pem", "key") { RequiresRole = true } };
+        using var roleless = _host.Http(Certificate(CertificateRole.None, []));
+        await CheckRoutes(roleless, "certificate without the required role", Client);
+    }
+
+    [Fact]
+    public async Task Actor_client_allows_each_request_to_exactly_the_roles_in_the_table()
+    {
+        Assert.Empty(Enum.GetValues<Ask>().Except(Table.Select(r => r.Request)));
+        await Task.WhenAll(Certificates.Select(c => CheckRequests(c.Role, c.Networks, c.Granted)));
+
+        async Task CheckRequests(CertificateRole role, string[] networks, CallerRole granted)
+        {
+            await using var client = _host.Client(Certificate(role, networks));
+            foreach (var row in Table.Where(r => r.Request != Ask.None))
+            {
+                var error = await Record.ExceptionAsync(() => Send(client, row.Request));
+                var code = error is null ? "" : Assert.IsType<IpvlanRefusedException>(error).Code;
+                Assert.True((code == RefusalCodes.Forbidden) == (granted < row.Required), $"{role}: {row.Request}");
+            }
+        }
+    }
+
+    private async Task CheckRoutes(HttpClient http, string caller, CallerRole granted)
+    {
+        var routes = (
+            from route in ApiDocument.Routes(_host.App)
+            from method in route.Metadata.GetRequiredMetadata<IHttpMethodMetadata>().HttpMethods
+            select $"{method} {route.RoutePattern.RawText}"
+        ).ToList();
+        Assert.Empty(Table.Select(r => r.Route).OfType<string>().Except(routes));
+        foreach (var route in routes)
+        {
+            var row = Table.SingleOrDefault(r => r.Route == route);
+            if (row is null && granted == Admin)
+                continue; // Its effect on the host is unknown.
+            if (route == "GET /v1/doctor")
+                continue; // It would probe the real kernel and network of the test machine.
+            var parts = Regex.Replace(route, "{.*?}", Name).Split(' ');
+            using var request = new HttpRequestMessage(new(parts[0]), parts[1] + "?follow=false");
+            if (request.Method == HttpMethod.Post)
+                request.Content = new StringContent(Body(route), Encoding.UTF8, "application/json");
+            using var response = await http.SendAsync(request);
+            Assert.NotEqual(HttpStatusCode.Unauthorized, response.StatusCode);
+            Assert.True(
+                (response.StatusCode == HttpStatusCode.Forbidden) == (granted < (row?.Required ?? Admin)),
+                $"{caller}: {route} returned {response.StatusCode}, which does not match the table"
+            );
+        }
+    }
+
+    private static string Body(string route) =>
+        route switch
+        {
+            "POST /v1/networks" => $$"""{"name":"{{Name}}"}""",
+            "POST /v1/endpoints" => $$"""{"network":"{{Name}}","netns":"{{Name}}"}""",
+            _ => "{}",
+        };
+
+    private static Task Send(IpvlanClient client, Ask request) =>
+        request switch
+        {
+            Ask.Cluster => client.Cluster(),
+            Ask.List => client.Networks(),
+            Ask.Network => client.Network(Name),
+            Ask.Endpoint => client.On("h1").Endpoint(Name),
+            Ask.Follow => ReadFirstUpdate(client),
+            Ask.CreateNetwork => client.CreateNetwork(new(Name)),
+            Ask.RemoveNetwork => client.RemoveNetwork(Name),
+            Ask.JoinEndpoint => client.On("h1").JoinEndpoint(new(Name, Name)),
+            Ask.LeaveEndpoint => client.On("h1").LeaveEndpoint(Name),
+            Ask.RemoveEndpoint => client.On("h1").RemoveEndpoint(Name),
+            _ => throw new ArgumentOutOfRangeException(nameof(request)),
+        };
+
+    private static async Task ReadFirstUpdate(IpvlanClient client)
+    {
+        await using var updates = client.Follow().GetAsyncEnumerator();
+        Assert.True(await updates.MoveNextAsync());
+    }
+
+    private static X509Certificate2 Certificate(CertificateRole role, string[] networks) =>
+        role == CertificateRole.None
+            ? SecuredHost.Authority.Host("caller").Certificate
+            : SecuredHost.Authority.IssueForRole(role, "caller", networks).Certificate;
+
+    private sealed record Row(CallerRole Required, string? Route, INodeCommand? Command = null, Ask Request = Ask.None);
+
+    private sealed record FutureCommand : INodeCommand;
+}
