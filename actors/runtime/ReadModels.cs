@@ -117,6 +117,12 @@ public sealed record ReadModels(HostViewStore View)
     /// </summary>
     public Latest<Task<Done>> Confirmation { get; } = new(Task.FromResult(Done.Instance));
 
+    /// <summary>
+    /// Set when the host actor system stops. The registry runs in the cluster actor system, and may open or write the
+    /// journal until this task completes.
+    /// </summary>
+    public Latest<Task> RegistryShutdown { get; } = new(Task.CompletedTask);
+
     /// <summary>The clock offset from the registry host, measured at the last registration.</summary>
     public Latest<RegistryClock> Clock { get; } = new(RegistryClock.Unknown);
 

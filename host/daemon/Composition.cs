@@ -180,6 +180,9 @@ public static class Composition
 /// <param name="Commands">The actor that handles all commands.</param>
 public sealed record Node(ActorSystem System, NodeContext Context, IActorRef Commands, long Incarnation)
 {
+    /// <summary>Leaves time for the journal's checkpoint within TimeoutStopSec of the systemd unit.</summary>
+    private static readonly TimeSpan RegistryStopTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>Sends a command on behalf of the current caller.</summary>
     /// <param name="cancellationToken">
     /// Cancelled when the caller disconnects. A queued command is then not started.
@@ -204,5 +207,11 @@ public sealed record Node(ActorSystem System, NodeContext Context, IActorRef Com
         );
 
     /// <summary>Stops the node, leaving the kernel state in place for its next start.</summary>
-    public Task Stop() => System.Terminate();
+    public async Task Stop()
+    {
+        await System.Terminate();
+        await Context
+            .ReadModels.RegistryShutdown.Current.WaitAsync(RegistryStopTimeout)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 }

@@ -157,15 +157,22 @@ internal sealed class ClusterConnection(
         log.Warning("{Trouble}", status.Problem);
     }
 
-    public void Shutdown()
+    /// <summary>Terminates the cluster actor system, including one that is still starting.</summary>
+    /// <returns>A task that completes when this host's registry can no longer open its journal.</returns>
+    public async Task Shutdown()
     {
-        Cluster?.System.Terminate();
-        _opening?.ContinueWith(
-            static opening => opening.Result.System.Terminate(),
-            CancellationToken.None,
-            TaskContinuationOptions.OnlyOnRanToCompletion,
-            TaskScheduler.Default
-        );
+        var cluster = Cluster;
+        if (_opening is { } opening)
+        {
+            await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            cluster = opening.IsCompletedSuccessfully ? await opening : null;
+        }
+
+        if (cluster?.System is not { } system)
+            return;
+        _ = system.Terminate();
+        if (system.Settings.Config.GetStringList("akka.cluster.roles").Contains(MemberRoles.Registry))
+            await system.WhenTerminated;
     }
 
     private void ScheduleReconnect(string problem)

@@ -56,7 +56,7 @@ public sealed class ClusterSupervisor(
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.FromSeconds(1));
     }
 
-    protected override void PostStop() => _connection.Shutdown();
+    protected override void PostStop() => node.ReadModels.RegistryShutdown.Current = _connection.Shutdown();
 
     protected override void OnReceive(object message)
     {

@@ -4,6 +4,7 @@ using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
@@ -47,6 +48,13 @@ public sealed class HealthTests : IAsyncLifetime
             Assert.Equal("it is a copy.\n", text);
             Assert.Equal(HttpStatusCode.OK, (await Get(http, "/livez")).Code);
         });
+
+    [Fact]
+    public async Task Stopping_right_after_the_start_waits_for_the_cluster_actor_system()
+    {
+        await _host.Stop();
+        Assert.True(KillSwitch.Systems[_host.Port].WhenTerminated.IsCompleted);
+    }
 
     [Fact]
     public async Task Liveness_fails_after_the_actor_system_terminates() =>

@@ -179,7 +179,11 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     public async Task Stop()
     {
         if (_system is not null)
+        {
             await _system.Terminate().WaitAsync(WaitTimeout);
+            await ReadModels.RegistryShutdown.Current.WaitAsync(WaitTimeout);
+        }
+
         _system = null;
         await SqliteDatabase.WhenClosed(Journal).WaitAsync(WaitTimeout);
     }

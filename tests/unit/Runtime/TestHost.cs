@@ -55,6 +55,7 @@ internal sealed class TestHost : IAsyncDisposable
         if (_node is null)
             return;
         await _node.Stop();
+        await _node.Context.ReadModels.RegistryShutdown.Current.WaitAsync(TimeSpan.FromSeconds(20));
         _node = null;
         await SqliteDatabase.WhenClosed(Journal).WaitAsync(TimeSpan.FromSeconds(20));
     }
