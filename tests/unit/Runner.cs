@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
@@ -10,64 +11,89 @@ using Xunit.Sdk;
 namespace IpvlanActors.Tests;
 
 /// <summary>
-/// Runs this assembly's xunit tests in one process: <c>dotnet X.dll [part of a test name]...</c>. The standard test
-/// hosts take three times as long to start on the slow lab kernel. Prints each failure and skip reason, then a one-line
-/// summary per failure, and finally <c>N passed, N failed, N skipped</c>. Exits with 0 if at least one test passed and
-/// none failed. If the first arguments are <c>--shared DIR</c>, several runners (one per lab kernel) share the work:
-/// each test class runs in the first runner to claim it, and running no tests is not an error.
+/// Runs this assembly's xunit tests in one process, because the standard test hosts take three times as long to start
+/// on the lab kernel. Usage: <c>dotnet X.dll [--full] [--parallel N] [--shared DIR] [part of a test name]...</c>.
+/// Prints failures and skip reasons, then <c>N passed, N failed, N skipped</c>. Exits with 0 if at least one test
+/// passed and none failed. The options and the <c>run</c> trait are described in tests/README.md.
 /// </summary>
 internal static class Runner
 {
+    private static readonly Assembly TestAssembly = Assembly.GetExecutingAssembly();
+
     public static int Main(string[] args)
     {
-        var assembly = Assembly.GetExecutingAssembly();
-        using var framework = new XunitTestFramework(new ResultSink());
+        if (Arguments.Parse(args) is not { } arguments)
+        {
+            Console.Error.WriteLine("Invalid option. Usage: [--full] [--parallel N] [--shared DIR] [NAME...]");
+            return 2;
+        }
+
+        using var framework = new XunitTestFramework(new NullMessageSink());
         using var found = new DiscoverySink();
-        using var discoverer = framework.GetDiscoverer(Reflector.Wrap(assembly));
+        using var discoverer = framework.GetDiscoverer(Reflector.Wrap(TestAssembly));
         discoverer.Find(includeSourceInformation: false, found, new Options());
         found.Done.WaitOne();
 
-        var (shared, names) = args is ["--shared", var folder, .. var rest] ? (folder, rest) : (null, args);
-        var selected = found.Cases.Where(c =>
-            names.Length == 0
-                ? !IsExplicitOnly(c)
-                : names.Any(a => c.DisplayName.Contains(a, StringComparison.OrdinalIgnoreCase))
-        );
-        using var results = new ResultSink();
-        using var executor = framework.GetExecutor(assembly.GetName());
-        foreach (var part in shared is null ? [selected] : ClaimTestClasses(selected, shared))
-        {
-            executor.RunTests(part, results, new Options());
-            results.Done.WaitOne();
-            results.Done.Reset();
-        }
+        var selected = found.Cases.Where(arguments.Selects).ToLookup(MustRunAlone);
+        var results = new TestResults();
+        using var executor = framework.GetExecutor(TestAssembly.GetName());
+        Run(executor, selected[false], arguments, results);
+        Run(executor, selected[true], arguments with { Parallelism = 1 }, results);
 
         foreach (var failure in results.Failures)
             Console.Out.WriteLine($"failed: {failure}");
         Console.Out.WriteLine($"{results.Passed} passed, {results.Failed} failed, {results.Skipped} skipped");
-        return results.Failed > 0 || (results.Passed == 0 && shared is null) ? 1 : 0;
+        return results.Failed > 0 || (results.Passed == 0 && arguments.SharedDirectory is null) ? 1 : 0;
     }
 
     /// <summary>
-    /// Identifies slow tests, marked <c>[Trait("run", "by name")]</c>, which run only when selected by name.
+    /// Runs one batch per collection, or per class when several serial runners share the work. Batches marked
+    /// <c>first</c> start first and the rest follow by descending size, so that all workers finish at about the same
+    /// time. xunit's own scheduler does not guarantee a start order.
     /// </summary>
-    private static bool IsExplicitOnly(ITestCase test) => HasRunTrait(test, "by name");
+    private static void Run(
+        ITestFrameworkExecutor executor,
+        IEnumerable<ITestCase> tests,
+        Arguments arguments,
+        TestResults results
+    )
+    {
+        var batchByClass = arguments is { SharedDirectory: not null, Parallelism: 1 };
+        var batches = new ConcurrentQueue<IGrouping<string, ITestCase>>(
+            tests
+                .GroupBy(t => batchByClass ? t.TestMethod.TestClass.Class.Name : CollectionOf(t).DisplayName)
+                .OrderByDescending(g => g.Any(t => HasRunTrait(t, "first")))
+                .ThenByDescending(g => g.Count())
+                .ThenBy(g => g.Key, StringComparer.Ordinal)
+        );
+        var workers = Enumerable.Range(0, arguments.Parallelism).Select(_ => new Thread(RunBatches)).ToList();
+        workers.ForEach(w => w.Start());
+        workers.ForEach(w => w.Join());
+
+        void RunBatches()
+        {
+            while (batches.TryDequeue(out var batch))
+            {
+                if (arguments.SharedDirectory is { } shared && !TryClaim(shared, batch.Key))
+                    continue;
+                using var sink = new BatchSink(results);
+                executor.RunTests(batch, sink, new Options());
+                sink.Done.WaitOne();
+            }
+        }
+    }
+
+    private static ITestCollection CollectionOf(ITestCase test) => test.TestMethod.TestClass.TestCollection;
+
+    private static bool MustRunAlone(ITestCase test) =>
+        CollectionOf(test).CollectionDefinition?.ToRuntimeType().GetCustomAttribute<CollectionDefinitionAttribute>()
+            is { DisableParallelization: true };
 
     private static bool HasRunTrait(ITestCase test, string value) =>
         test.Traits.TryGetValue("run", out var values) && values.Contains(value);
 
-    /// <summary>
-    /// Lazily claims the test classes that no other runner has claimed. Slow classes, marked <c>[Trait("run",
-    /// "first")]</c>, come first and the rest follow by descending size, so that the runners finish at about the same
-    /// time.
-    /// </summary>
-    private static IEnumerable<IEnumerable<ITestCase>> ClaimTestClasses(IEnumerable<ITestCase> cases, string folder) =>
-        cases
-            .GroupBy(c => c.TestMethod.TestClass.Class.Name)
-            .OrderByDescending(g => g.Any(c => HasRunTrait(c, "first")))
-            .ThenByDescending(g => g.Count())
-            .ThenBy(g => g.Key, StringComparer.Ordinal)
-            .Where(g => MakeDirectory(Path.Combine(folder, g.Key), 0x1C0) == 0);
+    private static bool TryClaim(string directory, string batch) =>
+        MakeDirectory(Path.Combine(directory, batch), 0x1C0) == 0;
 
     /// <summary>
     /// Calls mkdir(2), which succeeds for exactly one caller, even across kernels that share a file system.
@@ -81,6 +107,45 @@ internal static class Runner
     )]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int MakeDirectory(string path, uint mode);
+
+    private sealed record Arguments(string[] Names, int Parallelism, bool Full = false, string? SharedDirectory = null)
+    {
+        /// <summary>Parses the command line, or returns null if an option is invalid.</summary>
+        public static Arguments? Parse(string[] args) =>
+            args switch
+            {
+                [] => new Arguments([], DefaultParallelism()),
+                ["--full", .. var rest] when Parse(rest) is { } parsed => parsed with { Full = true },
+                ["--parallel", var text, .. var rest]
+                    when int.TryParse(text, out var count) && count > 0 && Parse(rest) is { } parsed => parsed with
+                {
+                    Parallelism = count,
+                },
+                ["--shared", var path, .. var rest] when Parse(rest) is { } parsed => parsed with
+                {
+                    SharedDirectory = Path.GetFullPath(path),
+                },
+                ["--parallel" or "--shared", ..] => null,
+                [var name, .. var rest] when Parse(rest) is { } parsed => parsed with
+                {
+                    Names = [name, .. parsed.Names],
+                },
+                _ => null,
+            };
+
+        public bool Selects(ITestCase test) =>
+            Names.Length > 0
+                ? Names.Any(name => test.DisplayName.Contains(name, StringComparison.OrdinalIgnoreCase))
+                : !HasRunTrait(test, "by name") && (Full || !HasRunTrait(test, "full"));
+
+        private static int DefaultParallelism() =>
+            TestAssembly.GetCustomAttribute<CollectionBehaviorAttribute>() switch
+            {
+                { DisableTestParallelization: true } => 1,
+                { MaxParallelThreads: > 0 and var count } => count,
+                _ => Environment.ProcessorCount,
+            };
+    }
 
     private sealed class Options
         : LongLivedMarshalByRefObject,
@@ -113,7 +178,22 @@ internal static class Runner
         public void Dispose() => Done.Dispose();
     }
 
-    private sealed class ResultSink : LongLivedMarshalByRefObject, IMessageSink, IDisposable
+    private sealed class BatchSink(TestResults results) : LongLivedMarshalByRefObject, IMessageSink, IDisposable
+    {
+        public ManualResetEvent Done { get; } = new(false);
+
+        public bool OnMessage(IMessageSinkMessage message)
+        {
+            results.Add(message);
+            if (message is ITestAssemblyFinished)
+                Done.Set();
+            return true;
+        }
+
+        public void Dispose() => Done.Dispose();
+    }
+
+    private sealed class TestResults
     {
         private readonly Lock _lock = new();
 
@@ -128,16 +208,11 @@ internal static class Runner
         /// </summary>
         public List<string> Failures { get; } = [];
 
-        public ManualResetEvent Done { get; } = new(false);
-
-        public bool OnMessage(IMessageSinkMessage message)
+        public void Add(IMessageSinkMessage message)
         {
             lock (_lock)
                 RecordResult(message);
-            return true;
         }
-
-        public void Dispose() => Done.Dispose();
 
         private void RecordResult(IMessageSinkMessage message)
         {
@@ -167,8 +242,10 @@ internal static class Runner
                             + failed.Output
                     );
                     break;
-                case ITestAssemblyFinished:
-                    Done.Set();
+                case ITestCollectionFinished { ExecutionTime: >= 20 } finished:
+                    Console.Out.WriteLine(
+                        $"  {finished.TestCollection.DisplayName}: {finished.ExecutionTime:0} s in total"
+                    );
                     break;
             }
         }
