@@ -1,0 +1,136 @@
+# A cluster with TLS for the upgrade scenarios. Hosts and containers are network namespaces in a lab kernel, and h1 runs
+# the registry. The current ipvlanctl is used with both daemon versions. tests/upgrade/run sets the environment.
+# shellcheck shell=bash
+set -Eeuo pipefail
+shopt -s inherit_errexit
+trap 'echo "Command failed at ${BASH_SOURCE[0]}:$LINENO (${FUNCNAME[*]}): $BASH_COMMAND" >&2' ERR
+
+# shellcheck source=tests/upgrade/pings.sh
+. tests/upgrade/pings.sh
+
+read -ra HOSTS <<< "$HOST_NAMES"
+DATA=/var/lib/upgrade
+declare -A DAEMON=() VERSION=() # by host
+declare -A ADDRESS=()           # by container, whose name starts with that of its host
+
+step() { echo "[$SECONDS s] $*"; }
+inside() { nsenter --net="/run/netns/$1" "${@:2}"; }
+ctl() { "$NEW/ipvlanctl" --socket "/run/$1.sock" "${@:2}"; }
+expect() { [ "$2" = "$3" ] || { echo "$1: expected '$2', got '$3'" >&2; return 1; }; }
+
+# eventually COMMAND...: retries for three minutes, and prints the last output on failure.
+eventually() {
+  local deadline=$((SECONDS + 180)) output
+  until output=$("$@" 2>&1); do
+    [ $SECONDS -lt $deadline ] || { printf 'Timed out: %s\n%s\n' "$*" "$output" >&2; return 1; }
+    sleep 1
+  done
+}
+
+# query HOST CONDITION ARGUMENT...: tests the JSON output of 'ipvlanctl ARGUMENT...' with jq.
+query() {
+  local json
+  json=$(ctl "$1" "${@:3}" --format json) || [ -n "$json" ] || return
+  jq -e "$2" <<< "$json" > /dev/null || { echo "$1: expected $2 in $(jq -c . <<< "$json")" >&2; return 1; }
+}
+
+create_hosts() {
+  local host registry=true
+  mkdir -p $DATA
+  ip link add switch up type bridge
+  for host in "${HOSTS[@]}"; do
+    ip netns add "$host"
+    ip link add "port-$host" up master switch type veth peer name eth0 netns "$host"
+    printf '%s\n' "link set lo up" "link set eth0 up" "address add 10.0.0.${host#h}/24 dev eth0" | ip -n "$host" -batch -
+    cat > "$DATA/$host.conf" << EOF
+ipvland {
+  host.name = $host
+  docker.enabled = off
+  cluster { bind = "10.0.0.${host#h}", seeds = ["10.0.0.1:4053", "10.0.0.2:4053"], registry = $registry }
+  security.tls { ca = "$LOGS/certs/ca.pem", certificate = "$LOGS/certs/$host.pem", key = "$LOGS/certs/$host.key" }
+}
+EOF
+    chmod 600 "$DATA/$host.conf"
+    registry=false
+  done
+}
+
+# start HOST OLD|NEW: starts the daemon without waiting for it.
+start() {
+  local version=$2_VERSION
+  step "Start ${!version} on $1" | tee -a "$LOGS/$1.log"
+  nsenter --net="/run/netns/$1" "${!2}/ipvland" --config "$DATA/$1.conf" --data "$DATA/$1" --socket "/run/$1.sock" \
+    >> "$LOGS/$1.log" 2>&1 &
+  DAEMON[$1]=$! VERSION[$1]=${!version}
+}
+
+stop() {
+  kill "${DAEMON[$1]}"
+  wait "${DAEMON[$1]}"
+}
+
+# Waits until every host is ready, reports the expected version and sees all members.
+wait_for_cluster() {
+  local host
+  for host in "${HOSTS[@]}"; do
+    eventually test -S "/run/$host.sock"
+    eventually query "$host" "[.members[] | select(.status == \"Up\" and .reachable)] | length == ${#HOSTS[@]}" \
+      cluster status
+    eventually query "$host" '.state == "ready"' status
+    query "$host" ".ipvland.version == \"${VERSION[$host]}\"" version
+  done
+}
+
+# change HOST ARGUMENT...: runs an ipvlanctl command that needs other hosts. A restarted host that is already ready can
+# still rejoin the cluster up to three times (see UnresponsivePeerPolicy), so only the resulting refusals are retried.
+change() {
+  local output retries=0
+  until output=$(ctl "$@" 2>&1); do
+    echo "$output" >&2
+    [[ $output =~ \[(registry|host)-unreachable\] ]] && ((retries++ < 3)) || return 1
+    wait_for_cluster
+  done
+}
+
+create_network() { change "$1" network create --subnet "$3" -o parent=eth0 -o ipvlan_mode=l3 "$2"; } # HOST NAME SUBNET
+
+address_of() { ip -n "$1" -o -4 address show scope global | awk -F '[ /]+' '{ print $4 }'; }
+
+# run_container HOST-NAME NETWORK [OPTION...]
+run_container() {
+  ip netns add "$1"
+  eventually ctl "${1%%-*}" network inspect "$2"
+  change "${1%%-*}" endpoint join "$2" --netns "/run/netns/$1" --name "$1" "${@:3}"
+  ADDRESS[$1]=$(address_of "$1")
+}
+
+# Checks that every container has its original, unique address both in the kernel and in its daemon, and is reachable
+# from every host's first container.
+check_containers() {
+  local host name expected
+  expect "Duplicate addresses" "" "$(printf '%s\n' "${ADDRESS[@]}" | sort | uniq -d)"
+  for host in "${HOSTS[@]}"; do
+    expected=""
+    for name in "${!ADDRESS[@]}"; do
+      eventually inside "$host-first" ping -c 1 -W 1 "${ADDRESS[$name]}"
+      [[ $name = $host-* ]] || continue
+      expect "Address of $name" "${ADDRESS[$name]}" "$(address_of "$name")"
+      expected+="${expected:+,}\"${ADDRESS[$name]}\""
+    done
+    query "$host" "map(select(.state == \"joined\").addresses[] | split(\"/\")[0]) | sort == ([$expected] | sort)" \
+      endpoint ls
+  done
+}
+
+# Pings every other container from h1's first one until the scenario ends.
+start_pings() {
+  local name
+  for name in "${!ADDRESS[@]}"; do
+    [ "$name" != h1-first ] || continue
+    : > "$LOGS/$name.pings" # must exist before check_pings lists the files
+    inside h1-first ping -n -i 0.05 "${ADDRESS[$name]}" > "$LOGS/$name.pings" 2>&1 &
+  done
+  check_pings
+}
+
+check_pings() { expect_no_lost_ping "$LOGS"/*.pings; }

@@ -1,0 +1,115 @@
+# The scenarios of tests/upgrade/run. The first failing command ends a scenario.
+# shellcheck shell=bash
+
+# shellcheck source=tests/upgrade/cluster.sh
+. tests/upgrade/cluster.sh
+
+NETWORKS=0
+
+start_previous_release() {
+  local host
+  create_hosts
+  for host in "${HOSTS[@]}"; do start "$host" OLD; done
+  wait_for_cluster
+  create_network h1 shared 10.100.0.0/16
+  for host in "${HOSTS[@]}"; do run_container "$host-first" shared; done
+  borrow h2 h1
+  check_containers
+  start_pings
+}
+
+# borrow HOST OWNER: runs a container with a fixed address from the block of another host.
+borrow() {
+  local first=${ADDRESS[$2-first]} name=$1-borrower$NETWORKS address
+  address=${first%.*}.$((${first##*.} + 10 + NETWORKS))
+  run_container "$name" shared --ip "$address"
+  expect "Address of $name" "$address" "${ADDRESS[$name]}"
+}
+
+# Each host creates a network. Another host joins it, which takes a new block, and borrows an address from the creator.
+use_cluster() {
+  local host other=${HOSTS[-1]}
+  step "Create networks, join them and check the routes"
+  for host in "${HOSTS[@]}"; do
+    NETWORKS=$((NETWORKS + 1))
+    create_network "$host" "net$NETWORKS" "10.$NETWORKS.0.0/16"
+    run_container "$other-net$NETWORKS" "net$NETWORKS"
+    borrow "$other" "$host"
+    other=$host
+  done
+  check_containers
+  check_pings
+}
+
+replace() { # HOST OLD|NEW
+  stop "$1"
+  start "$1" "$2"
+  wait_for_cluster
+}
+
+upgrade_in_order() {
+  local host
+  start_previous_release
+  for host; do
+    replace "$host" NEW
+    use_cluster
+  done
+}
+
+registry_first() { upgrade_in_order "${HOSTS[@]}"; }
+registry_last() { upgrade_in_order "${HOSTS[@]:1}" h1; }
+
+# Checks the section "Roll back" in host/manual/releases.md.
+rollback() {
+  local host
+  start_previous_release
+  for host in "${HOSTS[@]}"; do ctl "$host" journal backup "$DATA/$host.db"; done
+  roll_back_after_ordinary_use
+  fail_to_roll_back_after_promotion
+  roll_back_to_backups
+}
+
+roll_back_after_ordinary_use() {
+  local host
+  for host in "${HOSTS[@]}"; do replace "$host" NEW; done
+  use_cluster
+  for host in "${HOSTS[@]:1}" h1; do
+    stop "$host"
+    "$OLD/ipvland" journal verify --data "$DATA/$host"
+    start "$host" OLD
+    wait_for_cluster
+  done
+  use_cluster
+}
+
+fail_to_roll_back_after_promotion() {
+  local host verified=0 started=0
+  for host in "${HOSTS[@]}"; do replace "$host" NEW; done
+  change h2 cluster promote
+  for host in "${HOSTS[@]}"; do stop "$host"; done
+  "$OLD/ipvland" journal verify --data "$DATA/h2" || verified=$?
+  start h2 OLD
+  eventually grep "cannot start: .*'RegistryPromoted' cannot be read" "$LOGS/h2.log"
+  wait "${DAEMON[h2]}" || started=$?
+  expect "Exit codes of 'journal verify' and the daemon" "1 1" "$verified $started"
+}
+
+# Containers in networks that the backups lack keep their links but lose their routes. All others are adopted.
+roll_back_to_backups() {
+  local host name
+  for host in "${HOSTS[@]}"; do "$NEW/ipvland" journal restore "$DATA/$host.db" --data "$DATA/$host"; done
+  for host in "${HOSTS[@]}"; do start "$host" OLD; done
+  for name in "${!ADDRESS[@]}"; do
+    [[ $name = *-net* ]] || continue
+    eventually query "${name%%-*}" ".state == \"degraded\" and any(.problems[]; contains(\"$name\"))" status
+    eventually has_no_route h1 "${ADDRESS[$name]}"
+    expect "Address of $name" "${ADDRESS[$name]}" "$(address_of "$name")"
+    ip -n "$name" link delete eth0
+    unset "ADDRESS[$name]"
+  done
+  wait_for_cluster
+  query h1 'map(.name) == ["shared"]' network ls
+  use_cluster
+}
+
+has_no_route() { [ "$(ip -n "$1" -json route show match "$2")" = "[]" ]; } # HOST ADDRESS
