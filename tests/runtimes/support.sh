@@ -34,19 +34,45 @@ fails() { if "$@"; then return 1; fi; }
 # shellcheck disable=SC2016,SC2034
 PING_ALL='for address; do ping -c 1 -W 5 "$address" || { echo "no reply from $address"; exit 1; }; done'
 
-# upgrade_ipvland: as an installation of new programs does it: other files, then a restart.
-upgrade_ipvland() {
-  cp /usr/local/lib/ipvland/ipvland /usr/local/lib/ipvland/ipvland.new
-  mv /usr/local/lib/ipvland/ipvland.new /usr/local/lib/ipvland/ipvland
-  systemctl restart ipvland
+# has_endpoints COUNT: also fails if ipvlanctl does.
+has_endpoints() { [ "$(ipvlanctl endpoint ls --format json | jq length)" = "$1" ]; }
+
+# install_release previous|current: replaces the programs and plugins.
+install_release() {
+  local target
+  cp --remove-destination "/releases/$1"/{ipvland,ipvlanctl,libe_sqlite3.so} /usr/local/lib/ipvland/
+  for target in /opt/cni/bin /usr/local/lib/netavark; do
+    cp --remove-destination "/releases/$1/ipvland-cni" $target/ipvland
+  done
 }
 
-# all_answered FILE: what ping wrote has no gap. One that is on its way when ping is told to end is none.
-all_answered() {
-  sed -n 's/.*seq=\([0-9]*\).*/\1/p' "$1" | awk '
-    NR > 1 && $1 != last + 1 { print "no reply to ping " last + 1 " and " $1 - last - 2 " more"; lost = 1 }
-    { last = $1 }
-    END { if (NR < 10) print "only " NR " ping replies, expected at least 10"; exit lost || NR < 10 }'
+running_version() { ipvlanctl version --format json | jq -er .ipvland.version; }
+endpoints() { ipvlanctl endpoint ls --format json | jq -ce 'map([.id, .state, .addresses]) | sort'; }
+
+# upgrade_ipvland FILE: upgrades from the previous release while a ping writes to FILE.
+upgrade_ipvland() {
+  local version before
+  . ./pings.sh
+  version=$(running_version)
+  before=$(endpoints)
+  expect_no_lost_ping "$1"
+  install_release current
+  systemctl restart ipvland
+  [ "$(running_version)" = "$(ipvland --version)" ]
+  [ "$(running_version)" != "$version" ]
+  [ "$(endpoints)" = "$before" ]
+  expect_no_lost_ping "$1"
+}
+
+# The upgrade row has a system of its own, which starts on the previous release.
+play_upgrade() {
+  must install_release "$0" previous
+  must prepare
+  must start_services
+  must create
+  row upgrade
+  must fixed # the runtime can still create networks and containers
+  end_at_once
 }
 
 start_services() {
@@ -73,7 +99,7 @@ reason() {
 
 # must NAME: a step without which the rows make no sense.
 must() {
-  ! declare -F "$1" > /dev/null || step "$1" || { echo "$1 failed: $(reason "$1")"; cat "$1.log"; }
+  ! declare -F "$1" > /dev/null || step "$@" || { echo "step failed|$1: $(reason "$1")"; cat "$1.log"; }
 }
 
 row() {
@@ -84,6 +110,7 @@ row() {
     echo "row|$1|-|$0 does not implement this test"
   elif step "$1"; then
     echo "row|$1|yes|$(((${EPOCHREALTIME/./} - ${started/./}) / 1000)) ms"
+    grep '^part skipped|' "$1.log"
   else
     echo "row|$1|no|$(reason "$1")"
     cat "$1.log"
@@ -97,6 +124,8 @@ play() {
   elif [ -n "${1:-}" ]; then
     set -ex
     ! declare -F "$1" > /dev/null && [ "$1" = prepare ] || "$@"
+  elif [ -d /releases ]; then
+    play_upgrade
   elif [ -e rebooted ]; then
     must start_services
     row reboot
@@ -105,7 +134,7 @@ play() {
     echo "title|$TITLE"
     must prepare
     must start_services
-    while IFS='|' read -r name _; do [[ "$name" = reboot || "$name" = hosts ]] || row "$name"; done < rows
+    while IFS='|' read -r name _; do [[ "$name" =~ ^(upgrade|reboot|hosts)$ ]] || row "$name"; done < rows
     must before_reboot
   fi
 }
