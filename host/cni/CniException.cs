@@ -30,15 +30,28 @@ internal sealed class CniException(int code, string message, string details = ""
 /// <summary>Error codes. Those below 100 are defined by the CNI specification; the rest are ours.</summary>
 internal static class CniCode
 {
+    /// <summary>The CNI version is unsupported or too old for the command.</summary>
     public const int IncompatibleVersion = 1;
+
+    /// <summary>The configuration contains an unsupported key or value.</summary>
     public const int Unsupported = 2;
 
     /// <summary>The container does not exist, so the runtime has nothing to clean up.</summary>
     public const int ContainerUnknown = 3;
+
+    /// <summary>A CNI environment variable is missing or invalid.</summary>
     public const int Environment = 4;
+
+    /// <summary>An I/O operation failed.</summary>
     public const int Io = 5;
+
+    /// <summary>The input could not be decoded.</summary>
     public const int DecodingFailure = 6;
+
+    /// <summary>The network configuration is invalid.</summary>
     public const int InvalidConfiguration = 7;
+
+    /// <summary>The node is unreachable or temporarily unavailable. Retry later.</summary>
     public const int TryAgain = 11;
 
     /// <summary>No container can be added.</summary>
@@ -56,5 +69,6 @@ internal static class CniCode
     /// <summary>The kernel rejected the operation.</summary>
     public const int Kernel = 102;
 
+    /// <summary>Any other error.</summary>
     public const int Other = 103;
 }

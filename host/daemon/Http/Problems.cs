@@ -35,7 +35,7 @@ internal static class Problems
     public static IResult From(string code, string text, int? status = null) =>
         From(new Refused(new Refusal(code, text)), status);
 
-    private static int GetStatusCode(string code) =>
+    public static int GetStatusCode(string code) =>
         code switch
         {
             RefusalCodes.NetworkUnknown

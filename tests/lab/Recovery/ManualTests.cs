@@ -105,7 +105,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         var (h1, h2, h3, h4) = (_machines[0], _machines[1], _machines[2], _machines[3]);
 
         // Set up a multi-host cluster.
-        var several = ReadCodeBlocks(Cluster, "Several hosts");
+        var several = ReadCodeBlocks(Cluster, "Create a cluster");
         await RunBlock(several[0], all);
         foreach (var host in all)
             await Configure(host, h1);
@@ -134,7 +134,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         await RunBlock(ReadCodeBlocks(Recovery, "Backup and restore")[1], all);
         await RunScript(h4, "systemctl stop ipvland; rm -r /var/lib/ipvland/*");
         await WaitForMembers(all);
-        await RunBlock(ReadCodeBlocks(Recovery, "A machine is replaced")[0], all);
+        await RunBlock(ReadCodeBlocks(Recovery, "Replace a machine")[0], all);
         await RunBlock(ReadCodeBlocks(Cluster, "Add a host")[0], all);
         await WaitForMembers(_machines);
         await RunWithRetry(h4, "ipvlanctl cluster leave");
@@ -144,7 +144,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         await AssertNotLogged("route rejected");
 
         // Migrate the registry to PostgreSQL and back.
-        var moves = ReadCodeBlocks(Cluster, "Changing the profile");
+        var moves = ReadCodeBlocks(Cluster, "Change the registry database");
         await RunBlock(moves[0], all);
         _postgres = new(_rack!.DatabaseNamespace, Rack.DatabaseAddress);
         await _postgres.Initialize();
@@ -162,16 +162,16 @@ public sealed partial class ManualTests : IAsyncLifetime
 
         // Recover from the loss of the registry host.
         await RunScript(h1, "systemctl stop ipvland");
-        await RunBlock(ReadCodeBlocks(Recovery, "The registry's host is lost for good")[0], all);
+        await RunBlock(ReadCodeBlocks(Recovery, "Replace a lost registry host")[0], all);
         await CreateNetwork(h3, "afterwards");
         await RunScript(h1, "systemctl start ipvland");
         await WaitForMembers(all);
         await RunBlock(ReadCodeBlocks(Cluster, "Move the registry")[0], all);
         await CreateNetwork(h1, "moved");
 
-        var pings = (
-            await RunScript(h3, "kill -INT $(cat /run/ipvland/ping); sleep 1; tail -n 3 /run/ipvland/pings")
-        ).Out;
+        await RunScript(h3, "kill -INT $(cat /run/ipvland/ping)");
+        await RunWithRetry(h3, "grep -q 'packet loss' /run/ipvland/pings");
+        var pings = (await RunScript(h3, "tail -n 3 /run/ipvland/pings")).Out;
         Assert.Contains(" 0% packet loss", pings, StringComparison.Ordinal);
         await AssertNotLogged("malicious");
         await AssertNotLogged("[Thread "); // Akka's stdout logger can print this when a connection closes.
@@ -233,7 +233,8 @@ public sealed partial class ManualTests : IAsyncLifetime
     {
         foreach (var machine in _machines)
         {
-            var log = (await machine.Run("cat", "/run/ipvland/log")).Out;
+            var log = (await machine.Run("cat", "/run/ipvland/log")).EnsureSuccess().Out;
+            Assert.Contains("ready in ", log, StringComparison.Ordinal);
             Assert.DoesNotContain(text, log, StringComparison.Ordinal);
         }
     }

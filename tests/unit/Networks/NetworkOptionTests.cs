@@ -11,7 +11,6 @@ namespace IpvlanActors.Tests.Unit.Networks;
 public class NetworkOptionTests
 {
     private const string Host = "h1";
-    private const string TableHeader = "| option | what it does | default |\n|---|---|---|\n";
 
     public static TheoryData<string> Compared => [.. NetworkOptions.All.Where(o => o.MustMatch).Select(o => o.Key)];
 
@@ -71,19 +70,15 @@ public class NetworkOptionTests
         );
 
     [Fact]
-    public void Documented_option_table_is_up_to_date()
-    {
-        const string File = "host/README.md";
-        var readme = System.IO.File.ReadAllText(Path.Combine(Repository.Root, File));
-        var start = readme.IndexOf(TableHeader, StringComparison.Ordinal);
-        Assert.True(start > 0, $"{File} has no table with this header:\n{TableHeader}");
-        var end = readme.IndexOf("\n\n", start, StringComparison.Ordinal) + 1;
-        var rows = string.Concat(NetworkOptions.All.Select(Row));
-        Repository.AssertGeneratedFile(File, $"{readme[..start]}{TableHeader}{rows}{readme[end..]}");
-    }
+    public void Documented_option_table_is_up_to_date() =>
+        Repository.AssertGeneratedTable(
+            "host/manual/networks.md",
+            "| Option | Description | Default |",
+            NetworkOptions.All.Select(Row)
+        );
 
     private static string Row(NetworkOption option) =>
-        $"| `{option.Usage.Replace("|", "`, `", StringComparison.Ordinal)}` | {option.Help} | {option.DefaultText} |\n";
+        $"| `{option.Usage.Replace("|", "`, `", StringComparison.Ordinal)}` | {option.Help} | {option.DefaultText} |";
 
     /// <summary>Returns valid sample values for the option.</summary>
     private static string[] Samples(NetworkOption option) =>

@@ -113,7 +113,7 @@ public class CommandLimitsTests
         var file = Path.Combine(Repository.Root, "host/manual/api.md");
         var section = File.ReadAllText(file)
             .Split("\n## ")
-            .Single(s => s.StartsWith("Limits of a request\n", StringComparison.Ordinal));
+            .Single(s => s.StartsWith("Request limits\n", StringComparison.Ordinal));
         Assert.All(typeof(InputLimits).GetFields().Select(f => (int)f.GetRawConstantValue()!), limit =>
             Assert.Contains(
                 string.Create(CultureInfo.InvariantCulture, $"| {limit:N0} "),

@@ -27,6 +27,16 @@ internal static class Repository
         );
     }
 
+    /// <summary>Like <see cref="AssertGeneratedFile"/>, for the rows of the Markdown table with this header.</summary>
+    public static void AssertGeneratedTable(string file, string header, IEnumerable<string> rows)
+    {
+        var lines = File.ReadAllText(Path.Combine(Root, file)).Split('\n');
+        Assert.Contains(header, lines);
+        var firstRow = Array.IndexOf(lines, header) + 2;
+        var rest = lines.Skip(firstRow).SkipWhile(line => line.StartsWith('|'));
+        AssertGeneratedFile(file, string.Join('\n', lines.Take(firstRow).Concat(rows).Concat(rest)));
+    }
+
     private static string Find([CallerFilePath] string here = "")
     {
         var folder = here.StartsWith("/_/", StringComparison.Ordinal)
