@@ -1,0 +1,63 @@
+using System.Text.RegularExpressions;
+using IpvlanActors.Tests.Lab.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Docker;
+
+/// <summary>Runs the README's examples verbatim and in order, in one shell on a new host with Docker.</summary>
+public sealed partial class ReadmeTests
+{
+    /// <summary>Commands that build, test or install ipvland. The test starts the built daemon instead.</summary>
+    private static readonly string[] SetupCommands =
+    [
+        "./host/run",
+        "./host/run demo",
+        "./tests/run",
+        "./host/package/build",
+        "apt install ./out/ipvland_*.deb",
+    ];
+
+    [DockerFact]
+    public async Task Readme_examples_work_from_top_to_bottom_and_leave_nothing_behind()
+    {
+        var readme = await File.ReadAllTextAsync(Path.Combine(Machine.Repository, "README.md"));
+        var lines = CodeBlock().Matches(readme).SelectMany(m => m.Groups[1].Value.Split('\n')).ToList();
+        Assert.Equal(SetupCommands, lines.Take(SetupCommands.Length).Select(line => line.Split('#')[0].Trim()));
+
+        await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
+        await underlay.AddRouter((null, "192.168.1.1/24"));
+        await using var docker = new Dockerd(underlay.Hosts[0]);
+        await using var host = LabHost.On(
+            underlay.Hosts[0],
+            new("h1") { Docker = $"enabled = on, api = \"{docker.Socket}\"" }
+        );
+        await host.CaptureBaseline();
+        await host.Daemon.Start();
+        await docker.Start();
+
+        var script = $"""
+            export PATH="{Machine.BinDirectory}:$PATH"
+            export IPVLAND_SOCKET="{host.Daemon.Socket}" DOCKER_HOST="unix://{docker.Socket}"
+            {string.Join('\n', lines.Skip(SetupCommands.Length))}
+            """;
+        var result = await Shell.Run(
+            "nsenter",
+            [$"--net={underlay.Hosts[0].Path}", "bash", "-exc", script],
+            seconds: 60
+        );
+
+        Assert.True(result.ExitCode == 0, $"{result}\n{host.Daemon.LogTail()}");
+        Assert.Equal(
+            ["192.168.1.1", "192.168.20.10", "10.1.0.10"],
+            PingReply().Matches(result.Out).Select(m => m.Groups[1].Value)
+        );
+        Assert.Empty(await host.Ctl.Networks());
+        await host.WaitForBaseline();
+    }
+
+    [GeneratedRegex("^```sh\n(.*?)\n```", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex CodeBlock();
+
+    [GeneratedRegex("bytes from ([0-9.]+):")]
+    private static partial Regex PingReply();
+}
