@@ -87,11 +87,6 @@ need_packages() {
     apt-get -qq install -y --no-install-recommends "${missing[@]}"
 }
 
-# A client of the CNI plugin, and the plugins that it is held against.
-need_cni() {
-  need_packages containernetworking-plugins:/usr/lib/cni/host-local podman:podman crun:crun busybox-static:/usr/bin/busybox
-}
-
 # without_services COMMAND...: packages that it installs start no service.
 without_services() {
   local policy=/usr/sbin/policy-rc.d made="" code=0
@@ -101,36 +96,11 @@ without_services() {
   return $code
 }
 
-# A dockerd for tests that start one of their own.
-need_docker() {
-  without_services need_packages docker.io:/usr/sbin/dockerd docker-compose:docker-compose busybox-static:busybox || say "Skipping the Docker tests because these packages are missing"
-}
-
-# Routers that learn the routes of hosts.
-need_routers() {
-  without_services need_packages bird2:/usr/sbin/bird frr:/usr/lib/frr/bgpd
-}
-
-# An encrypted way between hosts, in a program: the lab kernel has none.
-need_wireguard() {
-  need_packages wireguard-go:wireguard-go wireguard-tools:wg
-}
-
 # Those that ours is held against.
 need_peers() {
   without_services need_packages bird2:/usr/sbin/bird frr:/usr/lib/frr/bgpd gobgpd:gobgpd etcd-server:etcd etcd-client:etcdctl jq:jq curl:curl \
     gcc:cc libc6-dev:/usr/include/stdio.h containernetworking-plugins:/usr/lib/cni/host-local \
     python3-grpcio:/usr/lib/python3/dist-packages/grpc/__init__.py
-}
-
-# What tries the alerts.
-need_promtool() {
-  without_services need_packages prometheus:/usr/bin/promtool
-}
-
-# What looks at the page, and letters for it.
-need_browser() {
-  need_packages chromium:/usr/bin/chromium fonts-dejavu-core:/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf
 }
 
 need_lab_kernel() {

@@ -1,0 +1,71 @@
+# Sourced by tests/run. Runs the tests in tests/lab, on the running kernel or in lab kernels.
+# shellcheck shell=bash
+
+LAB_PROGRAM=tests/lab/bin/Release/net10.0/IpvlanActors.Tests.Lab.dll
+# Partitions and Docker's container names need act_pedit and act_csum. Bandwidth limits need sch_tbf and act_police.
+LAB_MODULES="$TUNNEL_MODULES act_pedit act_csum sch_tbf act_police"
+# Lab tests mostly wait, so two kernels share each CPU. At most two CPUs are used, to limit memory use.
+mapfile -t LAB_CPUS < <(taskset -cp $$ | sed 's/.*: //' | tr ',' '\n' |
+  awk -F- '{ for (i = $1; i <= ($2 == "" ? $1 : $2); i++) print i }' | head -n 2)
+
+# wait_for_all PID...: fails if any of the processes fails.
+wait_for_all() {
+  local pid code=0
+  for pid; do wait "$pid" || code=$?; done
+  return $code
+}
+
+# boot_lab_kernels COUNT LOGS [ARGUMENT...]: the kernels divide the test classes among themselves.
+boot_lab_kernels() {
+  local count=$1 logs=$2 number name pids=() environment=(-e "IPVLAND_LAB_RESULTS=$2")
+  for name in IPVLAND_{SEED,STEPS,HOSTS,SCHEDULE,SOAK_MINUTES}; do
+    [ -z "${!name:-}" ] || environment+=(-e "$name=${!name}")
+  done
+  say "Starting lab kernels: $count"
+  mkdir "$logs/taken"
+  for ((number = 0; number < count; number++)); do
+    {
+      "$LAB_KERNEL" -c "${LAB_CPUS[number % ${#LAB_CPUS[@]}]}" -t "${IPVLAND_LAB_SECONDS:-7200}" -m 3072M \
+        -M "$LAB_MODULES" -b "$logs" "${environment[@]}" -- dotnet $LAB_PROGRAM --shared "$logs/taken" "${@:3}" 2>&1 |
+        sed -u "s/^/kernel $number: /"
+    } &
+    pids+=($!)
+  done
+  wait_for_all "${pids[@]}"
+}
+
+# run_lab PHASE [ARGUMENT...]: saves the daemons' logs in out/PHASE.
+run_lab() {
+  local logs=$PWD/out/$1 kernels=${IPVLAND_LAB_KERNELS:-$((2 * ${#LAB_CPUS[@]}))}
+  rm -rf "$logs"
+  mkdir -p "$logs"
+  if [ "${IPVLAND_LAB:-}" != uml ] && kernel_has_ipvlan; then
+    run_suite "$1" 1 env IPVLAND_LAB_RESULTS="$logs" dotnet $LAB_PROGRAM "${@:2}"
+  else
+    need_lab_kernel
+    run_suite "$1" "$kernels" boot_lab_kernels "$kernels" "$logs" "${@:2}"
+  fi
+}
+
+# run_soak MINUTES: the time limit includes an extra hour for the last schedule to finish.
+run_soak() {
+  IPVLAND_SOAK_MINUTES=$1 IPVLAND_LAB_SECONDS=$(($1 * 60 + 3600)) IPVLAND_LAB_KERNELS=1 \
+    IPVLAND_SEED=${IPVLAND_SEED:-$RANDOM} IPVLAND_HOSTS=${IPVLAND_HOSTS:-5} IPVLAND_STEPS=${IPVLAND_STEPS:-40} \
+    run_lab soak A_random_schedule_of_work_and_faults_breaks_no_invariant
+}
+
+# rounds_for_both_registries MINUTES
+rounds_for_both_registries() (
+  local pids=() registry
+  export IPVLAND_ROUNDS_MINUTES=$1 IPVLAND_SEED=${IPVLAND_SEED:-$RANDOM} IPVLAND_LAB_RESULTS=$PWD/out/rounds
+  kernel_has_ipvlan || export IPVLAND_BREAK=macvlan
+  rm -rf out/rounds
+  mkdir -p out/rounds
+  for registry in SQLite PostgreSQL; do
+    dotnet $LAB_PROGRAM "with_the_registry_in_$registry" &
+    pids+=($!)
+  done
+  wait_for_all "${pids[@]}"
+)
+
+run_rounds() { run_suite rounds 2 rounds_for_both_registries "$1"; }

@@ -1,0 +1,36 @@
+# Sourced by tests/run. Installs the Debian packages of the selected suites with one apt call.
+# Entries have the form PACKAGE:PROOF (see need_packages in host/setup.sh).
+# shellcheck shell=bash
+
+# may_select PATTERN: succeeds if no test names were given, or if one of them matches the lowercase pattern.
+may_select() { [[ -z ${ARGUMENTS[*]} || ${ARGUMENTS[*],,} =~ ^--|$1 ]]; }
+
+install_packages() {
+  local required=() optional=() entry postgres=postgresql:/usr/lib/postgresql/15/bin/initdb
+  ! selected lint || required+=(shellcheck:shellcheck)
+  ! selected native "${ROOT_SUITES[@]}" ||
+    required+=(gcc:cc libc6-dev:/usr/include/stdio.h zlib1g-dev:/usr/include/zlib.h)
+  ! selected "${ROOT_SUITES[@]}" ||
+    required+=(iproute2:ip iputils-ping:ping procps:ps util-linux:nsenter jq:jq patchelf:patchelf)
+  ! selected e2e runtimes || required+=(mmdebstrap:mmdebstrap dpkg-dev:dpkg-deb help2man:help2man binutils:readelf)
+  ! selected rounds || required+=("$postgres")
+
+  ! selected unit lab || optional+=("$postgres")
+  ! selected unit || optional+=(prometheus:/usr/bin/promtool zsh:zsh)
+  ! selected web ||
+    optional+=(chromium:/usr/bin/chromium fonts-dejavu-core:/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf)
+  if selected lab; then
+    optional+=(busybox-static:/usr/bin/busybox)
+    ! may_select 'docker|readme' || optional+=(docker.io:/usr/sbin/dockerd docker-compose:docker-compose)
+    ! may_select 'cni|podman' || optional+=(containernetworking-plugins:/usr/lib/cni/host-local podman:podman crun:crun)
+    ! may_select rout || optional+=(bird2:/usr/sbin/bird frr:/usr/lib/frr/bgpd)
+    ! may_select wireguard || optional+=(wireguard-go:wireguard-go wireguard-tools:wg)
+  fi
+
+  without_services need_packages "${required[@]}" "${optional[@]}" 2> /dev/null && return
+  # One unavailable package fails the whole call, so install the optional ones separately.
+  without_services need_packages "${required[@]}"
+  for entry in "${optional[@]}"; do
+    without_services need_packages "$entry" || say "Tests that need ${entry%%:*} will be skipped."
+  done
+}
