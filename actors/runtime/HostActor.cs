@@ -84,7 +84,7 @@ internal sealed class HostActor(NodeContext node)
                 break;
             case PersistPromotion persist:
                 var replyTo = Sender;
-                Decide(persist.Command, refusal => replyTo.Tell((object?)refusal ?? Done.Instance));
+                Decide(persist.Command, refusal => replyTo.Reply(refusal));
                 break;
             case PersistMerge merge:
                 Merge(merge, Sender);
@@ -189,7 +189,7 @@ internal sealed class HostActor(NodeContext node)
         {
             if (merge.Registry is { } registry)
                 Decide(new RecordPromotion(merge.Cluster.Stamp, registry), static _ => { });
-            Decide(merge.Cluster, refusal => replyTo.Tell((object?)refusal ?? Done.Instance));
+            Decide(merge.Cluster, refusal => replyTo.Reply(refusal));
         });
 
     private void ConfirmIfCompared()
@@ -230,7 +230,7 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>Records a start. The reply is the <see cref="HostState"/> of the new incarnation.</summary>
-    internal sealed class Start : INoSerializationVerificationNeeded
+    internal sealed class Start : INoSerializationVerificationNeeded, IRequest<HostState>
     {
         public static readonly Start Instance = new();
     }

@@ -96,18 +96,18 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
                     .PipeTo(
                         Self,
                         success: reply => new Started(replyTo, host, reply),
-                        failure: e => new Started(replyTo, host, new Status.Failure(e))
+                        failure: e => new StartFailed(replyTo, e)
                     );
                 break;
-            case Started { Reply: HostState state } started:
-                StartActors(state.Incarnation, started.Host, started.ReplyTo);
-                break;
-            case Started { Reply: Refusal refusal } started:
+            case Started { Result.Refusal: { } refusal } started:
                 started.ReplyTo.Tell(new Status.Failure(new InvalidOperationException(refusal.Text)));
                 break;
-            case Started { Reply: Status.Failure failure } started:
-                _log.Error(failure.Cause, "the node cannot start");
-                started.ReplyTo.Tell(failure);
+            case Started started:
+                StartActors(started.Result.Value.Incarnation, started.Host, started.ReplyTo);
+                break;
+            case StartFailed failed:
+                _log.Error(failed.Cause, "the node cannot start");
+                failed.ReplyTo.Tell(new Status.Failure(failed.Cause));
                 break;
             default:
                 Unhandled(message);
@@ -129,10 +129,10 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         _watchedKernel?.Dispose();
     }
 
-    private static async Task<object> Load(IActorRef host, IActorRef catalogue)
+    private static async Task<Result<HostState>> Load(IActorRef host, IActorRef catalogue)
     {
         await catalogue.Ask<Done>(CatalogueCacheActor.Load.Instance, StartTimeout);
-        return await host.Ask<object>(HostActor.Start.Instance, StartTimeout);
+        return await host.Request(HostActor.Start.Instance, StartTimeout);
     }
 
     private void StartActors(long incarnation, IActorRef host, IActorRef replyTo)
@@ -194,5 +194,8 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     private IActorRef StartNetlinkWorker(string name) =>
         Context.ActorOf(Props.Create<NetlinkActor>(machine.OpenKernel).WithDispatcher(NetlinkDispatcher), name);
 
-    private sealed record Started(IActorRef ReplyTo, IActorRef Host, object Reply) : INoSerializationVerificationNeeded;
+    private sealed record Started(IActorRef ReplyTo, IActorRef Host, Result<HostState> Result)
+        : INoSerializationVerificationNeeded;
+
+    private sealed record StartFailed(IActorRef ReplyTo, Exception Cause) : INoSerializationVerificationNeeded;
 }

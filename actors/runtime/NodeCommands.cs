@@ -7,16 +7,15 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Runtime;
 
-/// <summary>
-/// A request to a node from any API or service. The reply is the documented type or <see cref="Refused"/>.
-/// </summary>
+/// <summary>A request to a node from any API or service.</summary>
 public interface INodeCommand;
 
-/// <summary>
-/// Creates a network. The reply is <see cref="NetworkReply"/> once it is journaled and its parent link exists on this
-/// node.
-/// </summary>
-public sealed record CreateNetworkCommand(NetworkRequest Request) : INodeCommand
+/// <summary>A command whose reply is a <typeparamref name="TReply"/> or <see cref="Refused"/>.</summary>
+public interface INodeCommand<TReply> : INodeCommand, IRequest<TReply>
+    where TReply : notnull;
+
+/// <summary>Creates a network. Replies once it is journaled and its parent link exists on this node.</summary>
+public sealed record CreateNetworkCommand(NetworkRequest Request) : INodeCommand<NetworkReply>
 {
     /// <summary>The network ID, or null to generate one. Repeating an existing ID and name changes nothing.</summary>
     public NetworkId? Id { get; init; }
@@ -28,17 +27,17 @@ public sealed record CreateNetworkCommand(NetworkRequest Request) : INodeCommand
     public string? Key { get; init; }
 }
 
-/// <summary>Removes a network unless it has endpoints on any host. The reply is <see cref="NetworkReply"/>.</summary>
+/// <summary>Removes a network unless it has endpoints on any host.</summary>
 /// <param name="Network">A name, an ID or a unique ID prefix.</param>
-public sealed record RemoveNetworkCommand(string Network) : INodeCommand;
+public sealed record RemoveNetworkCommand(string Network) : INodeCommand<NetworkReply>;
 
-/// <summary>Restores a removed network. Answered by <see cref="NetworkReply"/>.</summary>
+/// <summary>Restores a removed network.</summary>
 /// <param name="Network">Its name, its ID, or a unique prefix of the ID.</param>
-public sealed record RecoverNetworkCommand(string Network) : INodeCommand;
+public sealed record RecoverNetworkCommand(string Network) : INodeCommand<NetworkReply>;
 
 /// <summary>
-/// Creates an endpoint, allocates its addresses and joins it. The reply is <see cref="EndpointReply"/> once the
-/// container has its link. Idempotent for the same name and namespace.
+/// Creates an endpoint, allocates its addresses and joins it. Replies once the container has its link. Idempotent for
+/// the same name and namespace.
 /// </summary>
 /// <param name="Netns">A path, a name under /run/netns, or <c>pid:N</c>, resolved on the receiving node.</param>
 /// <param name="Name">The endpoint name, or null for the first 12 digits of the new ID.</param>
@@ -49,7 +48,7 @@ public sealed record JoinEndpointCommand(
     string? Ip,
     string? Ip6,
     string Interface
-) : INodeCommand
+) : INodeCommand<EndpointReply>
 {
     /// <summary>
     /// The expected network configuration, and whether to create a missing network. If null, the network must exist and
@@ -82,11 +81,11 @@ public sealed record JoinEndpointCommand(
     public string? Key { get; init; }
 }
 
-/// <summary>Deletes an endpoint's link but keeps its addresses. The reply is <see cref="EndpointReply"/>.</summary>
-public sealed record LeaveEndpointCommand(string Endpoint) : INodeCommand;
+/// <summary>Deletes an endpoint's link but keeps its addresses.</summary>
+public sealed record LeaveEndpointCommand(string Endpoint) : INodeCommand<EndpointReply>;
 
-/// <summary>Removes an endpoint and releases its addresses. The reply is <see cref="EndpointReply"/>.</summary>
-public sealed record RemoveEndpointCommand(string Endpoint) : INodeCommand
+/// <summary>Removes an endpoint and releases its addresses.</summary>
+public sealed record RemoveEndpointCommand(string Endpoint) : INodeCommand<EndpointReply>
 {
     /// <summary>The network to search for the endpoint, or null for all networks.</summary>
     public string? Network { get; init; }
@@ -97,7 +96,7 @@ public sealed record RemoveEndpointCommand(string Endpoint) : INodeCommand
 /// <see cref="EndpointReply"/>, or a refusal if anything is missing.
 /// </summary>
 /// <param name="Network">The network to search for the endpoint.</param>
-public sealed record CheckEndpointCommand(string Endpoint, string Network) : INodeCommand
+public sealed record CheckEndpointCommand(string Endpoint, string Network) : INodeCommand<EndpointReply>
 {
     /// <summary>The expected network configuration, or null to accept any.</summary>
     public ExpectedNetwork? Expected { get; init; }
@@ -105,9 +104,9 @@ public sealed record CheckEndpointCommand(string Endpoint, string Network) : INo
 
 /// <summary>
 /// Checks that an endpoint could join now: the network is attached and healthy or could be created, and has free
-/// addresses. The reply is <see cref="NetworkReply"/>.
+/// addresses.
 /// </summary>
-public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expected) : INodeCommand
+public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expected) : INodeCommand<NetworkReply>
 {
     /// <summary>
     /// The addresses to check, as in <see cref="JoinEndpointCommand.Addresses"/>, or empty for one per family.
@@ -116,27 +115,22 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
 }
 
 /// <summary>
-/// Removes a dead host. Other hosts may claim its blocks after a cooldown. Refused while the host is reachable. The
-/// reply is <see cref="HostReply"/>.
+/// Removes a dead host. Other hosts may claim its blocks after a cooldown. Refused while the host is reachable.
 /// </summary>
 /// <param name="Host">A name or an ID.</param>
-public sealed record ForgetHostCommand(string Host) : INodeCommand;
+public sealed record ForgetHostCommand(string Host) : INodeCommand<HostReply>;
 
 /// <summary>
 /// Releases this node's resources and leaves the cluster until the next start. Refused while the node has endpoints.
-/// The reply is <see cref="HostReply"/>.
 /// </summary>
-public sealed record LeaveClusterCommand : INodeCommand;
+public sealed record LeaveClusterCommand : INodeCommand<HostReply>;
 
-/// <summary>
-/// Makes a node that is searching for its cluster re-form it without waiting for other hosts. The reply is
-/// <see cref="HostReply"/>.
-/// </summary>
-public sealed record FormClusterCommand : INodeCommand;
+/// <summary>Makes a node that is searching for its cluster re-form it without waiting for other hosts.</summary>
+public sealed record FormClusterCommand : INodeCommand<HostReply>;
 
-/// <summary>Merges this host's cluster into another one. The reply is <see cref="MergedReply"/>.</summary>
+/// <summary>Merges this host's cluster into another one.</summary>
 /// <param name="Address">A host of the cluster to join, or null for the other cluster that this host sees.</param>
-public sealed record MergeClusterCommand(string? Address = null, bool IsDryRun = false) : INodeCommand;
+public sealed record MergeClusterCommand(string? Address = null, bool IsDryRun = false) : INodeCommand<MergedReply>;
 
 /// <param name="Hosts">Names of the joining hosts. Empty if the clusters were already merged.</param>
 public sealed record MergedReply(
@@ -145,18 +139,18 @@ public sealed record MergedReply(
     ImmutableArray<string> Hosts
 );
 
-/// <summary>Moves the registry to this host. The reply is <see cref="PromotedReply"/>.</summary>
-public sealed record PromoteHostCommand : INodeCommand;
+/// <summary>Moves the registry to this host.</summary>
+public sealed record PromoteHostCommand : INodeCommand<PromotedReply>;
 
 /// <param name="WaitingFor">Names of absent hosts that must report or be forgotten before the registry grants.</param>
 public sealed record PromotedReply(string Host, ImmutableArray<string> WaitingFor);
 
 /// <summary>
-/// Revokes or restores a credential holder's access on all hosts. The reply is <see cref="AccessReply"/> once this node
-/// enforces the change. The other hosts follow immediately.
+/// Revokes or restores a credential holder's access on all hosts. Replies once this node enforces the change. The other
+/// hosts follow immediately.
 /// </summary>
 /// <param name="Holder">A name, or the hexadecimal SHA-256 hash of one certificate or token.</param>
-public sealed record ChangeAccessCommand(string Holder, bool IsRevoked) : INodeCommand;
+public sealed record ChangeAccessCommand(string Holder, bool IsRevoked) : INodeCommand<AccessReply>;
 
 public sealed record AccessReply(string Holder);
 
@@ -172,19 +166,4 @@ public sealed record EndpointReply(EndpointState Endpoint)
 
     /// <summary>The link's MTU, or 0 if not known yet.</summary>
     public int Mtu { get; init; }
-}
-
-/// <summary>
-/// The reply to a refused command. Nothing was changed, unless a reason reports an unknown outcome after a failure or
-/// timeout.
-/// </summary>
-/// <param name="Reasons">All reasons for the refusal. Never empty.</param>
-public sealed record Refused(ImmutableArray<Refusal> Reasons)
-{
-    public Refused(Refusal reason)
-        : this([reason]) { }
-
-    public bool Equals(Refused? other) => other is not null && Reasons.SequenceEqual(other.Reasons);
-
-    public override int GetHashCode() => Reasons.Length;
 }

@@ -65,11 +65,3 @@ public sealed record NodeContext(
     /// <param name="caller">See <see cref="Stamp.Asker"/>.</param>
     public Stamp Now(string caller = Stamp.Node) => new(Clock.GetUtcNow(), Host) { Asker = caller };
 }
-
-/// <summary>A success reply without a value.</summary>
-public sealed record Done
-{
-    private Done() { }
-
-    public static Done Instance { get; } = new();
-}

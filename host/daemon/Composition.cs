@@ -187,17 +187,22 @@ public sealed record Node(ActorSystem System, NodeContext Context, IActorRef Com
     /// <param name="cancellationToken">
     /// Cancelled when the caller disconnects. A queued command is then not started.
     /// </param>
-    public Task<object> Ask(INodeCommand command, TimeSpan timeout, CancellationToken cancellationToken = default) =>
-        Ask(Principal.Current, command, timeout, cancellationToken);
-
-    public Task<object> Ask(
-        Principal principal,
-        INodeCommand command,
+    public Task<Result<T>> Ask<T>(
+        INodeCommand<T> command,
         TimeSpan timeout,
         CancellationToken cancellationToken = default
-    ) =>
-        Commands.Ask<object>(
-            new CommandEnvelope(command, Activity.Current?.Context ?? default)
+    )
+        where T : notnull => Ask(Principal.Current, command, timeout, cancellationToken);
+
+    public Task<Result<T>> Ask<T>(
+        Principal principal,
+        INodeCommand<T> command,
+        TimeSpan timeout,
+        CancellationToken cancellationToken = default
+    )
+        where T : notnull =>
+        Commands.Request(
+            new CommandEnvelope<T>(command, Activity.Current?.Context ?? default)
             {
                 Cancellation = cancellationToken,
                 Principal = principal,

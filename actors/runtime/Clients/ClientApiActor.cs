@@ -122,16 +122,24 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
     {
         if (request.AskCase == Wire.Request.AskOneofCase.Follow)
             return await RunWatch(request.Follow);
-        return ClientCommands.FromProto(request) is { } command
-            ? ClientReplies.ToProto(
-                await commands.Ask<object>(WithCallerContext(request, command), CommandTimeout),
-                node.ReadModels
-            )
-            : ClientQueryHandler.Handle(request, node);
+        return ClientCommands.FromProto(request) switch
+        {
+            INodeCommand<NetworkReply> command => await Run(command, ClientReplies.ToProto),
+            INodeCommand<EndpointReply> command => await Run(command, r => ClientReplies.ToProto(r, node.ReadModels)),
+            _ => ClientQueryHandler.Handle(request, node),
+        };
+
+        async Task<Wire.Reply> Run<T>(INodeCommand<T> command, Func<T, Wire.Reply> toProto)
+            where T : notnull
+        {
+            var result = await commands.Request(WithCallerContext(request, command), CommandTimeout);
+            return result.Match(toProto, ClientReplies.ToProto);
+        }
     }
 
     /// <summary>Attaches the caller and trace context. An invalid traceparent is ignored.</summary>
-    private static CommandEnvelope WithCallerContext(Wire.Request request, INodeCommand command) =>
+    private static CommandEnvelope<T> WithCallerContext<T>(Wire.Request request, INodeCommand<T> command)
+        where T : notnull =>
         new(
             command,
             ActivityContext.TryParse(request.Traceparent, null, isRemote: true, out var parent) ? parent : default
@@ -161,10 +169,8 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         var command = ClientCommands.FromProto(follow);
         while (true)
         {
-            var result = await commands.Ask<object>(command, command.Wait + TimeSpan.FromSeconds(10));
-            var reply = result is Watching.WatchReply watchReply
-                ? ClientReplies.ToProto(watchReply, node)
-                : ClientReplies.ToProto(result, node.ReadModels);
+            var result = await commands.Request(command, command.Wait + TimeSpan.FromSeconds(10));
+            var reply = result.Match(changes => ClientReplies.ToProto(changes, node), ClientReplies.ToProto);
             if (reply.CalculateSize() <= ClientProtocol.MaxBytes)
                 return reply;
             if (command.Limit == 1)

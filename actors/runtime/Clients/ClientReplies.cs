@@ -20,17 +20,14 @@ internal static class ClientReplies
 
     public static Wire.Reply Refused(Refusal reason) => ToProto(new Refused(reason));
 
-    public static Wire.Reply ToProto(object result, ReadModels models) =>
-        result switch
+    public static Wire.Reply ToProto(NetworkReply reply) =>
+        new()
         {
-            Refused refused => ToProto(refused),
-            NetworkReply reply => new()
-            {
-                Named = new() { Id = reply.Network.Value, Name = reply.Name },
-            },
-            EndpointReply reply => new() { Endpoint = ToProto(reply.Endpoint, models) },
-            _ => throw new InvalidOperationException($"unexpected reply type {result.GetType().Name}"),
+            Named = new() { Id = reply.Network.Value, Name = reply.Name },
         };
+
+    public static Wire.Reply ToProto(EndpointReply reply, ReadModels models) =>
+        new() { Endpoint = ToProto(reply.Endpoint, models) };
 
     public static Wire.Reply ToProto(WatchReply reply, NodeContext node)
     {
@@ -159,7 +156,7 @@ internal static class ClientReplies
     /// <summary>Strips the protocol and actor system name, leaving the address format of a contact point.</summary>
     public static string ToHostPort(string address) => address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
 
-    private static Wire.Reply ToProto(Refused refused) =>
+    public static Wire.Reply ToProto(Refused refused) =>
         new()
         {
             Refused = new()

@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Clustering;
 
@@ -10,20 +12,28 @@ namespace IpvlanActors.Runtime.Clustering;
 /// </summary>
 internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IHostDirectory hosts)
 {
-    public void Borrow(ClaimBlock claim, IActorRef replyTo) =>
-        network.Decide(new OfferAddress(claim.Stamp, claim), refusal =>
-        {
-            if (refusal is not null)
-            {
-                replyTo.Tell(new RegistryRefused(refusal));
-                return;
-            }
+    public async ActorTask<Refusal?> Borrow(ClaimBlock claim)
+    {
+        if (await network.Execute(new OfferAddress(claim.Stamp, claim)) is { } unavailable)
+            return unavailable;
+        node.CrashPoint("loan.offered");
+        network.NotifyRegistry(); // Publish first: the owner uses the catalogue to detect the loan's end.
 
-            node.CrashPoint("loan.offered");
-            network.NotifyRegistry(); // publish first: the owner uses the catalogue to detect the loan's end
-            var loan = network.State.Loans[claim.RequestedAddress!.Value];
-            network.ContinueWith(RequestLoan(loan), reply => OnLoanReply(claim, loan, reply, replyTo));
-        });
+        var loan = network.State.Loans[claim.RequestedAddress!.Value];
+        if (await network.WaitFor(RequestLoan(loan)) is { Refusal: { } declined })
+        {
+            await network.Execute(new ReturnAddress(node.Now(), loan.Address, loan.Epoch));
+            network.NotifyRegistry();
+            return declined;
+        }
+
+        node.CrashPoint("loan.agreed");
+        var refusal = await network.Execute(
+            new LendAddress(new(node.Now().At, claim.Stamp.Host), loan.Address, loan.Epoch)
+        );
+        node.CrashPoint("loan.lent");
+        return refusal;
+    }
 
     private async Task<AddressLoan> RequestLoan(Loan loan)
     {
@@ -38,26 +48,6 @@ internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IH
         {
             return OwnerUnreachable(loan);
         }
-    }
-
-    private void OnLoanReply(ClaimBlock claim, Loan loan, AddressLoan reply, IActorRef replyTo)
-    {
-        if (reply.Refusal is { } refusal)
-        {
-            network.Decide(new ReturnAddress(node.Now(), loan.Address, loan.Epoch), _ =>
-            {
-                network.NotifyRegistry();
-                replyTo.Tell(new RegistryRefused(refusal));
-            });
-            return;
-        }
-
-        node.CrashPoint("loan.agreed");
-        network.Decide(new LendAddress(new(node.Now().At, claim.Stamp.Host), loan.Address, loan.Epoch), refused =>
-        {
-            node.CrashPoint("loan.lent");
-            network.ReplyToClaim(claim, refused, replyTo);
-        });
     }
 
     private AddressLoan OwnerUnreachable(Loan loan) =>

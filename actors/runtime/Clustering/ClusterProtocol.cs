@@ -11,15 +11,17 @@ namespace IpvlanActors.Runtime.Clustering;
 /// <summary>A message that is serialized and sent between hosts.</summary>
 public interface IClusterMessage;
 
-/// <summary>A request to the registry. The reply is the documented type or <see cref="RegistryRefused"/>.</summary>
+/// <summary>A request to the registry.</summary>
 public interface IRegistryRequest : IClusterMessage
 {
     Stamp Stamp { get; }
 }
 
-/// <summary>
-/// Registers a host. Repeated in case the registry loses state. The reply is <see cref="HostKnown"/>.
-/// </summary>
+/// <summary>A request whose reply is a <typeparamref name="TReply"/> or <see cref="RegistryRefused"/>.</summary>
+public interface IRegistryRequest<TReply> : IRegistryRequest, IRequest<TReply>
+    where TReply : IClusterMessage;
+
+/// <summary>Registers a host. Repeated in case the registry loses state.</summary>
 /// <param name="Incarnation">The host's start count.</param>
 /// <param name="SeenVersion">The highest catalogue version that the host has seen, or 0.</param>
 /// <param name="MustConfirm">The host's journal was copied, moved or restored, and is not confirmed yet.</param>
@@ -31,7 +33,7 @@ public sealed record RegisterHostRequest(
     long SeenVersion = 0,
     bool MustConfirm = false,
     Guid InstanceId = default
-) : IRegistryRequest
+) : IRegistryRequest<HostKnown>
 {
     /// <inheritdoc cref="HostRegistered.Machine"/>
     public string Machine { get; init; } = "";
@@ -43,27 +45,26 @@ public sealed record RegisterHostRequest(
     public bool NeedsMerge { get; init; }
 }
 
-/// <summary>
-/// Restores a removed network: see <see cref="RecoverNetwork"/>. The reply is <see cref="NetworkGranted"/>.
-/// </summary>
-public sealed record RecoverNetworkRequest(Stamp Stamp, NetworkId Removed, NetworkId Network) : IRegistryRequest;
+/// <summary>Restores a removed network: see <see cref="RecoverNetwork"/>.</summary>
+public sealed record RecoverNetworkRequest(Stamp Stamp, NetworkId Removed, NetworkId Network)
+    : IRegistryRequest<NetworkGranted>;
 
-/// <summary>Creates a network. The reply is <see cref="NetworkGranted"/>.</summary>
+/// <summary>Creates a network.</summary>
 public sealed record CreateNetworkRequest(
     Stamp Stamp,
     NetworkId Network,
     NetworkSpec Spec,
     ImmutableArray<Prefix> Avoid
-) : IRegistryRequest
+) : IRegistryRequest<NetworkGranted>
 {
     /// <inheritdoc cref="ReserveNetwork.Pools"/>
     public DefaultPools Pools { get; init; } = DefaultPools.Standard;
 }
 
-/// <summary>Removes a network. The reply is <see cref="NetworkGone"/> once all its blocks are released.</summary>
-public sealed record RemoveNetworkRequest(Stamp Stamp, NetworkId Network) : IRegistryRequest;
+/// <summary>Removes a network. Replies once all its blocks are released.</summary>
+public sealed record RemoveNetworkRequest(Stamp Stamp, NetworkId Network) : IRegistryRequest<NetworkGone>;
 
-/// <summary>Requests an address block. The reply is <see cref="BlockGranted"/>.</summary>
+/// <summary>Requests an address block.</summary>
 /// <param name="SeenEpoch">The highest epoch that the host ever held in this network.</param>
 public sealed record ClaimBlockRequest(
     Stamp Stamp,
@@ -71,29 +72,25 @@ public sealed record ClaimBlockRequest(
     Prefix Subnet,
     Ip? RequestedAddress,
     long SeenEpoch = 0
-) : IRegistryRequest;
+) : IRegistryRequest<BlockGranted>;
 
-/// <summary>
-/// Releases blocks that the host has durably stopped allocating from. The reply is <see cref="BlocksReleased"/>.
-/// </summary>
+/// <summary>Releases blocks that the host has durably stopped allocating from.</summary>
 public sealed record ReleaseBlocksRequest(Stamp Stamp, NetworkId Network, ImmutableArray<Claim> Claims)
-    : IRegistryRequest
+    : IRegistryRequest<BlocksReleased>
 {
     /// <summary>Limits a message to about 30 KB. Much larger ones delay heartbeats or are silently dropped.</summary>
     public const int MaxClaims = 1_000;
 }
 
-/// <summary>Declares a host permanently lost. The reply is <see cref="HostGone"/>.</summary>
-public sealed record ForgetHostRequest(Stamp Stamp, HostId Host) : IRegistryRequest;
+/// <summary>Declares a host permanently lost.</summary>
+public sealed record ForgetHostRequest(Stamp Stamp, HostId Host) : IRegistryRequest<HostGone>;
 
-/// <summary>Removes the sender, which has released everything. The reply is <see cref="HostGone"/>.</summary>
-public sealed record LeaveClusterRequest(Stamp Stamp) : IRegistryRequest;
+/// <summary>Removes the sender, which has released everything.</summary>
+public sealed record LeaveClusterRequest(Stamp Stamp) : IRegistryRequest<HostGone>;
 
-/// <summary>
-/// Revokes or restores a certificate or token holder's access on all hosts. The reply is <see cref="AccessChanged"/>.
-/// </summary>
+/// <summary>Revokes or restores a certificate or token holder's access on all hosts.</summary>
 /// <param name="Holder">See <see cref="AccessRevoked.Holder"/>.</param>
-public sealed record ChangeAccessRequest(Stamp Stamp, string Holder, bool IsRevoked) : IRegistryRequest;
+public sealed record ChangeAccessRequest(Stamp Stamp, string Holder, bool IsRevoked) : IRegistryRequest<AccessChanged>;
 
 /// <param name="Version">The first catalogue version that includes the change.</param>
 public sealed record AccessChanged(long Version) : IClusterMessage;

@@ -101,15 +101,13 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
             );
 
     /// <returns>Whether every network confirmed.</returns>
-    private async Task<bool> AskAll(IEnumerable<NetworkId> networks, object message)
+    private async Task<bool> AskAll(IEnumerable<NetworkId> networks, IRequest<Done> message)
     {
         try
         {
-            var requests = networks
-                .Select(n => registry.GetNetworkActor(n).Ask<object>(message, NetworkTimeout))
-                .ToList();
+            var requests = networks.Select(n => registry.GetNetworkActor(n).Request(message, NetworkTimeout)).ToList();
             var replies = await Task.WhenAll(requests);
-            return replies.All(a => a is Done);
+            return replies.All(r => r.Refusal is null);
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {

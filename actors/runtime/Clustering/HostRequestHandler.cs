@@ -18,13 +18,13 @@ internal sealed class HostRequestHandler(NodeContext node, IActorRef networks)
 
         try
         {
-            var reply = await networks.Ask<object>(
+            var reply = await networks.Request(
                 new Surrender(ToLocalId(surrender.Network)),
                 ClusterNodeActor.RequestTimeout
             );
-            return new(surrender.Network, node.Host, reply as Refusal)
+            return new(surrender.Network, node.Host, reply.Refusal)
             {
-                Claims = reply is SurrenderResult released ? released.Claims : [],
+                Claims = reply.Refusal is null ? reply.Value.Claims : [],
             };
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
@@ -37,11 +37,11 @@ internal sealed class HostRequestHandler(NodeContext node, IActorRef networks)
     {
         try
         {
-            var reply = await networks.Ask<object>(
+            var reply = await networks.Request(
                 new Lend(ToLocalId(lend.Network), lend.Address, lend.To, lend.Epoch),
                 ClusterNodeActor.RequestTimeout
             );
-            return new(lend.Network, lend.Address, lend.Epoch, reply as Refusal);
+            return new(lend.Network, lend.Address, lend.Epoch, reply.Refusal);
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {

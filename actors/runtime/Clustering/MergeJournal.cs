@@ -77,15 +77,11 @@ internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
     private Task<Refusal?> Amend(Func<Catalogue, Catalogue> change) =>
         Write(listeners.Catalogue, new CatalogueCacheActor.Amend(change));
 
-    private static async Task<Refusal?> Write(IActorRef actor, object message)
+    private static async Task<Refusal?> Write(IActorRef actor, IRequest<Done> message)
     {
         try
         {
-            return await actor.Ask<object>(message, Timeout) switch
-            {
-                Done => null,
-                var reply => reply as Refusal ?? FailureReplies.Interrupted,
-            };
+            return (await actor.Request(message, Timeout)).Refusal;
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {

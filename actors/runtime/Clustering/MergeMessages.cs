@@ -27,9 +27,13 @@ internal sealed record GetMergeState : IMergeMessage;
 internal sealed record MergeState(MergeSurvey? Survey, ImmutableArray<string> Contacts, bool IsMerging)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Starts an approved merge. The reply is <see cref="Done"/> once it is journaled, or a refusal.</summary>
-internal sealed record StartMerge(MergeCheck Check, ImmutableArray<Prefix> Shared, Stamp Stamp) : IMergeMessage;
+/// <summary>Starts an approved merge. Replies once it is journaled, or a refusal.</summary>
+internal sealed record StartMerge(MergeCheck Check, ImmutableArray<Prefix> Shared, Stamp Stamp)
+    : IMergeMessage,
+        IRequest<Done>;
 
-/// <summary>Makes the host actor journal its new cluster. The reply is <see cref="Done"/> or a refusal.</summary>
+/// <summary>Makes the host actor journal its new cluster.</summary>
 /// <param name="Registry">Where the registry runs from now on, or null if this host's role does not change.</param>
-internal sealed record PersistMerge(RememberCluster Cluster, Promotion? Registry) : INoSerializationVerificationNeeded;
+internal sealed record PersistMerge(RememberCluster Cluster, Promotion? Registry)
+    : INoSerializationVerificationNeeded,
+        IRequest<Done>;

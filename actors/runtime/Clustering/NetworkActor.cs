@@ -10,7 +10,7 @@ namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>Owns a network's cluster-wide block assignments, and processes claims one at a time.</summary>
 internal sealed class NetworkActor
-    : DeciderActor<NetworkDecider, NetworkCommand, NetworkEvent, NetworkState>,
+    : EntityActor<NetworkDecider, NetworkCommand, NetworkEvent, NetworkState>,
         IClusterNetwork
 {
     /// <summary>The timeout for requests to hosts.</summary>
@@ -31,19 +31,7 @@ internal sealed class NetworkActor
 
     NetworkId IClusterNetwork.Id => _network;
 
-    NetworkState IClusterNetwork.State => State;
-
-    void IClusterNetwork.Decide(NetworkCommand command, Action<Refusal?> then) => Decide(command, then);
-
-    void IClusterNetwork.ContinueWith<T>(Task<T> task, Action<T> next) =>
-        ActorContinuation.Schedule(task, Self, ReplyTo, next);
-
-    void IClusterNetwork.ReplyToClaim(ClaimBlock claim, Refusal? refusal, IActorRef replyTo) =>
-        ReplyToClaim(claim, refusal, replyTo);
-
     void IClusterNetwork.NotifyRegistry() => NotifyRegistry();
-
-    void IClusterNetwork.CompleteRemoval(IActorRef replyTo) => CompleteRemoval(replyTo);
 
     protected override object ToReply(Refusal reason) => FailureReplies.ToRegistryReply(reason);
 
@@ -57,18 +45,15 @@ internal sealed class NetworkActor
             Decide(new CloseOffers(_node.Now()), _ => NotifyRegistry());
     }
 
-    protected override void OnCommand(object message)
+    protected override void OnRequest(object message)
     {
         switch (message)
         {
-            case ActorContinuation step:
-                step.Run();
-                break;
             case CreateNetworkRequest create:
                 Create(create, Sender);
                 break;
             case CheckedClaim claim:
-                Claim(claim.Request, claim.Conflicts, Sender);
+                Run(Claim(claim.Request, claim.Conflicts), (replyTo, reply) => replyTo.Tell(reply));
                 break;
             case ReleaseBlocksRequest release:
                 PersistAndReply(
@@ -81,7 +66,7 @@ internal sealed class NetworkActor
                 PersistAndReply(new TakeBlocks(Restamp(take.Stamp), take.Host), "host-forget.taken", Done.Instance);
                 break;
             case RemoveNetworkRequest remove:
-                _deletion.Start(remove, Sender);
+                Run(_deletion.Delete(remove.Stamp), CompleteRemoval);
                 break;
             case WriteNetworkMerge merge:
                 WriteMerge(merge.Command);
@@ -101,13 +86,10 @@ internal sealed class NetworkActor
                 Context.Parent.Tell(new NetworkReady(_network, replyTo), replyTo);
             }));
 
-    private void Claim(ClaimBlockRequest request, ImmutableArray<Conflict> conflicts, IActorRef replyTo)
+    private async ActorTask<IClusterMessage> Claim(ClaimBlockRequest request, ImmutableArray<Conflict> conflicts)
     {
         if (_deletion.IsInProgress)
-        {
-            replyTo.Tell(new RegistryRefused(new(RefusalCodes.NetworkRemoving, "the network is being removed.")));
-            return;
-        }
+            return new RegistryRefused(new(RefusalCodes.NetworkRemoving, "the network is being removed."));
 
         var claim = new ClaimBlock(
             Restamp(request.Stamp),
@@ -119,32 +101,20 @@ internal sealed class NetworkActor
         {
             Conflicts = conflicts,
         };
-        if (PendingState.FindLender(claim) is not null)
-            _loans.Borrow(claim, replyTo);
-        else
-            Decide(claim, refusal => ReplyToClaim(claim, refusal, replyTo));
-    }
-
-    private void ReplyToClaim(ClaimBlock claim, Refusal? refusal, IActorRef replyTo)
-    {
+        var refusal = PendingState.FindLender(claim) is null ? await Execute(claim) : await _loans.Borrow(claim);
         if (refusal is not null)
-        {
-            replyTo.Tell(new RegistryRefused(refusal));
-            return;
-        }
+            return new RegistryRefused(refusal);
 
         _node.CrashPoint("block-claim.journaled");
         NotifyRegistry();
-        replyTo.Tell(
-            State.FindGrant(claim) is { } granted
-                ? new BlockGranted(_network, granted.Block, granted.Epoch)
-                {
-                    PreviousOwner = State.GetPreviousOwner(granted.Block),
-                }
-                : new RegistryRefused(
-                    new(RefusalCodes.NotReady, "the address block was released during allocation. Retry the request.")
-                )
-        );
+        return State.FindGrant(claim) is { } granted
+            ? new BlockGranted(_network, granted.Block, granted.Epoch)
+            {
+                PreviousOwner = State.GetPreviousOwner(granted.Block),
+            }
+            : new RegistryRefused(
+                new(RefusalCodes.NotReady, "the address block was released during allocation. Retry the request.")
+            );
     }
 
     /// <summary>Applies a command that validation never rejects.</summary>
@@ -173,6 +143,12 @@ internal sealed class NetworkActor
 
     private void NotifyRegistry() => Context.Parent.Tell(new NetworkChanged(_network, State, LastSequenceNr));
 
-    private void CompleteRemoval(IActorRef replyTo) =>
-        Context.Parent.Tell(new NetworkDeleted(_network, LastSequenceNr, replyTo), replyTo);
+    /// <summary>On success, the registry frees the network's name and replies to the caller.</summary>
+    private void CompleteRemoval(IActorRef replyTo, Refusal? refusal)
+    {
+        if (refusal is null)
+            Context.Parent.Tell(new NetworkDeleted(_network, LastSequenceNr, replyTo), replyTo);
+        else
+            replyTo.Tell(new RegistryRefused(refusal));
+    }
 }

@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Clustering;
 
@@ -14,21 +16,32 @@ internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node,
     /// <summary>Deletion is in progress, so no more blocks are granted.</summary>
     public bool IsInProgress { get; private set; }
 
-    public void Start(RemoveNetworkRequest request, IActorRef replyTo)
+    public async ActorTask<Refusal?> Delete(Stamp stamp)
     {
         if (IsInProgress)
-        {
-            replyTo.Tell(
-                new RegistryRefused(new(RefusalCodes.NetworkRemoving, "the network is already being removed."))
-            );
-            return;
-        }
+            return new(RefusalCodes.NetworkRemoving, "the network is already being removed.");
 
         IsInProgress = true;
-        var owners = network.State.GetClaimants().ToList();
-        network.ContinueWith(Task.WhenAll(owners.Select(RequestSurrender)), replies =>
-            Delete(request.Stamp, replies, replyTo)
-        );
+        var replies = await network.WaitFor(Task.WhenAll(network.State.GetClaimants().Select(RequestSurrender)));
+        var objection = replies.FirstOrDefault(r => r.Refusal is not null)?.Refusal;
+        foreach (var reply in replies.Where(r => r.Refusal is null))
+        {
+            // If deletion proceeds, also release the blocks that the host is unaware of.
+            _ = Release(reply.Host, objection is null ? [.. network.State.GetClaims(reply.Host)] : reply.Claims);
+        }
+
+        if (objection is not null)
+        {
+            IsInProgress = false;
+            await network.Execute(new ReleaseBlocks(stamp, [])); // Waits until the releases are persisted.
+            return objection;
+        }
+
+        var refusal = await network.Execute(new RemoveNetwork(stamp));
+        node.CrashPoint("network-rm.removed");
+        network.NotifyRegistry();
+        IsInProgress = refusal is null;
+        return refusal;
     }
 
     private async Task<BlocksSurrendered> RequestSurrender(HostId host)
@@ -49,36 +62,10 @@ internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node,
         }
     }
 
-    private void Delete(Stamp stamp, BlocksSurrendered[] replies, IActorRef replyTo)
+    private async ActorTask Release(HostId host, ImmutableArray<Claim> claims)
     {
-        var refused = replies.FirstOrDefault(r => r.Refusal is not null);
-        foreach (var reply in replies.Where(r => r.Refusal is null))
-        {
-            // If deletion proceeds, also release blocks the host is unaware of. Otherwise release only those it
-            // surrendered.
-            var claims = refused is null ? [.. network.State.GetClaims(reply.Host)] : reply.Claims;
-            var released = new ReleaseBlocks(new(node.Now().At, reply.Host), claims);
-            network.Decide(released, _ => network.NotifyRegistry());
-        }
-
-        if (refused is not null)
-        {
-            IsInProgress = false;
-            // The empty command delays the reply until the releases are persisted.
-            network.Decide(new ReleaseBlocks(stamp, []), _ => replyTo.Tell(new RegistryRefused(refused.Refusal!)));
-            return;
-        }
-
-        network.Decide(new RemoveNetwork(stamp), refusal =>
-        {
-            node.CrashPoint("network-rm.removed");
-            network.NotifyRegistry();
-            IsInProgress = refusal is null;
-            if (refusal is null)
-                network.CompleteRemoval(replyTo);
-            else
-                replyTo.Tell(new RegistryRefused(refusal));
-        });
+        await network.Execute(new ReleaseBlocks(new(node.Now().At, host), claims));
+        network.NotifyRegistry();
     }
 
     private static Refusal Unreachable(HostId host) =>

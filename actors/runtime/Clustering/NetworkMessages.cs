@@ -19,7 +19,7 @@ internal sealed record NetworkDeleted(NetworkId Network, long EventCount, IActor
 
 /// <summary>Tells a network to reclaim everything that a host owns. The reply is <see cref="Done"/>.</summary>
 /// <param name="Stamp">Identifies the host itself if it released everything voluntarily.</param>
-internal sealed record ReclaimHostBlocks(Stamp Stamp, HostId Host) : INoSerializationVerificationNeeded;
+internal sealed record ReclaimHostBlocks(Stamp Stamp, HostId Host) : INoSerializationVerificationNeeded, IRequest<Done>;
 
 /// <summary>A host's claim, with the conflicts that the registry currently has.</summary>
 internal sealed record CheckedClaim(ClaimBlockRequest Request, ImmutableArray<Conflict> Conflicts)

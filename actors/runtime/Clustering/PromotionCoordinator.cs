@@ -6,10 +6,10 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>Starts moving the registry to this host. The reply is <see cref="Done"/> or a refusal.</summary>
-internal sealed record StartPromotion(Stamp Stamp) : INoSerializationVerificationNeeded;
+internal sealed record StartPromotion(Stamp Stamp) : INoSerializationVerificationNeeded, IRequest<Done>;
 
-/// <param name="Result">The host actor's reply.</param>
-internal sealed record PromotionPersisted(Promotion Promotion, object Result) : INoSerializationVerificationNeeded;
+/// <param name="Refusal">The failure, or null if the promotion is journaled.</param>
+internal sealed record PromotionPersisted(Promotion Promotion, Refusal? Refusal) : INoSerializationVerificationNeeded;
 
 /// <summary>Validates and journals promotions of this host. Runs inside <see cref="ClusterSupervisor"/>.</summary>
 internal sealed class PromotionCoordinator(
@@ -52,24 +52,24 @@ internal sealed class PromotionCoordinator(
         var promotion = new Promotion(node.Host, Math.Max(newest ?? 0, state.Cluster?.Term ?? 0) + 1);
         if (check.IsShared)
         {
-            OnPersisted(new(promotion, Done.Instance), replyTo);
+            OnPersisted(new(promotion, null), replyTo);
             return;
         }
 
-        host.Ask<object>(new PersistPromotion(new(request.Stamp, promotion)), JournalTimeout)
+        host.Request(new PersistPromotion(new(request.Stamp, promotion)), JournalTimeout)
             .PipeTo(
                 supervisor,
                 replyTo,
-                success: result => new PromotionPersisted(promotion, result),
+                success: result => new PromotionPersisted(promotion, result.Refusal),
                 failure: _ => new PromotionPersisted(promotion, FailureReplies.Interrupted)
             );
     }
 
     public void OnPersisted(PromotionPersisted persisted, IActorRef replyTo)
     {
-        if (persisted.Result is Done)
+        if (persisted.Refusal is null)
             placement.Promote(persisted.Promotion);
-        replyTo.Tell(persisted.Result);
+        replyTo.Reply(persisted.Refusal);
     }
 
     private PromotionCheck BuildCheck(Cluster cluster) =>

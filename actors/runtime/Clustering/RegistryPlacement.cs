@@ -7,7 +7,7 @@ using IpvlanActors.Domain.Hosts;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>Asks the host actor to journal a promotion. The reply is <see cref="Done"/> or a refusal.</summary>
-internal sealed record PersistPromotion(RecordPromotion Command) : INoSerializationVerificationNeeded;
+internal sealed record PersistPromotion(RecordPromotion Command) : INoSerializationVerificationNeeded, IRequest<Done>;
 
 /// <summary>
 /// Decides whether this host has the registry role. Akka fixes a member's roles when it joins, so each change reopens

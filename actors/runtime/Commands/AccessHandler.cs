@@ -9,7 +9,7 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
 {
     private static readonly TimeSpan CatalogueTimeout = TimeSpan.FromSeconds(10);
 
-    public async Task<object> Handle(ChangeAccessCommand command)
+    public async Task<Result<AccessReply>> Handle(ChangeAccessCommand command)
     {
         var holder = NormalizeHolder(command.Holder);
         if (holder.Length == 0 || holder.Any(char.IsWhiteSpace))
@@ -28,20 +28,18 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
             );
         }
 
-        var (changed, refusal) = await backend.AskRegistry<AccessChanged>(
+        var changed = await backend.AskRegistry(
             new ChangeAccessRequest(node.Now(Principal.Current.Name), holder, command.IsRevoked)
         );
-        if (changed is null)
-            return new Refused(refusal!);
+        if (changed.Refused is { } refused)
+            return refused;
         var models = node.ReadModels;
-        return await models.WaitUntil(() => models.Catalogue.Current.Version >= changed.Version, CatalogueTimeout)
+        return await models.WaitUntil(() => models.Catalogue.Current.Version >= changed.Value.Version, CatalogueTimeout)
             ? new AccessReply(holder)
-            : new Refused(
-                new Refusal(
-                    RefusalCodes.NotReady,
-                    "the registry recorded the change, but this host has not received it yet. Check with "
-                        + "'ipvlanctl access ls'."
-                )
+            : new Refusal(
+                RefusalCodes.NotReady,
+                "the registry recorded the change, but this host has not received it yet. Check with "
+                    + "'ipvlanctl access ls'."
             );
     }
 

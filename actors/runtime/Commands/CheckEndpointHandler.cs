@@ -16,7 +16,7 @@ internal sealed class CheckEndpointHandler(
     LinkDetails details
 )
 {
-    public async Task<object> Handle(CheckEndpointCommand command)
+    public async Task<Result<EndpointReply>> Handle(CheckEndpointCommand command)
     {
         var (endpoint, notFound) = ReferenceResolver.ResolveEndpoint(
             command.Endpoint,
@@ -24,7 +24,7 @@ internal sealed class CheckEndpointHandler(
             node.ReadModels
         );
         if (endpoint is null)
-            return new Refused(notFound!);
+            return notFound!;
         if (
             command.Expected is { } expectedNetwork
             && expected.Find(command.Network) is { } spec
@@ -35,9 +35,9 @@ internal sealed class CheckEndpointHandler(
         }
 
         if (DesiredKernel.GetSlave(endpoint, node.View.Current) is not { } link)
-            return new Refused(NoLinkRefusal(endpoint));
+            return NoLinkRefusal(endpoint);
         var observed = await kernel.Observe([link.Sandbox]);
-        return CheckLink(link, observed) is { } missing ? new Refused(missing) : await details.AddTo(new(endpoint));
+        return CheckLink(link, observed) is { } missing ? missing : await details.AddTo(new(endpoint));
     }
 
     private static Refusal NoLinkRefusal(EndpointState endpoint)

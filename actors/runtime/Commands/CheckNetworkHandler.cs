@@ -14,13 +14,13 @@ internal sealed class CheckNetworkHandler(
     CreateNetworkHandler creation
 )
 {
-    public async Task<object> Handle(CheckNetworkCommand command)
+    public async Task<Result<NetworkReply>> Handle(CheckNetworkCommand command)
     {
         var (addresses, refusals) = EndpointRequestReader.ReadAddresses(command.Addresses);
         if (!refusals.IsEmpty)
             return new Refused(refusals);
         if (node.ReadModels.Fence is { } fence)
-            return new Refused(fence);
+            return fence;
         if (await kernel.Probe() is { Ipvlan: false, Problems: [var problem, ..] })
             return Refuse(RefusalCodes.KernelLacks, problem);
 
@@ -37,11 +37,11 @@ internal sealed class CheckNetworkHandler(
         return CheckAttached(id, spec.Name, addresses);
     }
 
-    private object CheckAttached(NetworkId id, string name, ImmutableArray<Prefix> addresses)
+    private Result<NetworkReply> CheckAttached(NetworkId id, string name, ImmutableArray<Prefix> addresses)
     {
         var models = node.ReadModels;
         if (models.AttachFailures.Current.TryGetValue(id, out var reason))
-            return new Refused(reason);
+            return reason;
         if (models.Kernel.Current.GetNetworkProblem(id) is { } problem)
             return Refuse(RefusalCodes.NetworkDegraded, problem.Text);
         if (!models.View.Current.Networks.TryGetValue(id, out var network))

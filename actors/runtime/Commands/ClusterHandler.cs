@@ -16,21 +16,21 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan StopInterval = TimeSpan.FromMilliseconds(200);
 
-    public async Task<object> Handle(ForgetHostCommand command)
+    public async Task<Result<HostReply>> Handle(ForgetHostCommand command)
     {
         var (host, notFound) = ReferenceResolver.ResolveHost(command.Host, node.ReadModels);
         if (notFound is not null)
-            return new Refused(notFound);
+            return notFound;
         var (name, stopwatch) = (KnownMembers.GetName(host, node.ReadModels), Stopwatch.StartNew());
         while (true)
         {
-            var (_, refusal) = await backend.AskRegistry<HostGone>(
-                new ForgetHostRequest(node.Now(Principal.Current.Name), host)
-            );
+            var refusal = (
+                await backend.AskRegistry(new ForgetHostRequest(node.Now(Principal.Current.Name), host))
+            ).Refusal;
             if (refusal is null)
                 return new HostReply(host, name);
             if (refusal.Code != RefusalCodes.HostAlive || !IsStopping(host) || stopwatch.Elapsed > StopTimeout)
-                return new Refused(refusal);
+                return refusal;
             await Task.Delay(StopInterval);
         }
     }
@@ -42,26 +42,22 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
             .All(m => m.Status is nameof(MemberStatus.Leaving) or nameof(MemberStatus.Exiting));
 
     /// <summary>Detaches all networks first, so that this host owns nothing when the registry removes it.</summary>
-    public async Task<object> LeaveCluster()
+    public async Task<Result<HostReply>> LeaveCluster()
     {
         if (IsOnlyRegistryHost())
         {
-            return new Refused(
-                new Refusal(
-                    RefusalCodes.RegistryHere,
-                    "this host cannot leave the cluster: it is the only host that can run the registry, which is "
-                        + "required to create networks and assign address blocks. Move the registry by running "
-                        + "'ipvlanctl cluster promote' on another host. To take this host offline temporarily, stop "
-                        + "ipvland instead."
-                )
+            return new Refusal(
+                RefusalCodes.RegistryHere,
+                "this host cannot leave the cluster: it is the only host that can run the registry, which is "
+                    + "required to create networks and assign address blocks. Move the registry by running "
+                    + "'ipvlanctl cluster promote' on another host. To take this host offline temporarily, stop "
+                    + "ipvland instead."
             );
         }
 
-        if (await backend.AskNetworks(LeaveAll.Instance) is Refused refused)
+        if (await backend.DetachAll() is { Refused: { } refused })
             return refused;
-        var (_, refusal) = await backend.AskRegistry<HostGone>(
-            new LeaveClusterRequest(node.Now(Principal.Current.Name))
-        );
+        var refusal = (await backend.AskRegistry(new LeaveClusterRequest(node.Now(Principal.Current.Name)))).Refusal;
         node.CrashPoint("cluster-leave.forgotten");
         if (refusal is not null)
         {
@@ -77,15 +73,13 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
         return new HostReply(node.Host, node.HostName);
     }
 
-    public async Task<object> FormCluster() =>
+    public async Task<Result<HostReply>> FormCluster() =>
         await cluster.Ask<bool>(FormMembership.Instance, FormTimeout)
             ? new HostReply(node.Host, node.HostName)
-            : new Refused(
-                new Refusal(
-                    RefusalCodes.HostAlive,
-                    "cannot re-form the cluster: this host is already a member, or its cluster connection is still "
-                        + "starting. Check 'ipvlanctl cluster status'."
-                )
+            : new Refusal(
+                RefusalCodes.HostAlive,
+                "cannot re-form the cluster: this host is already a member, or its cluster connection is still "
+                    + "starting. Check 'ipvlanctl cluster status'."
             );
 
     private bool IsOnlyRegistryHost()

@@ -30,12 +30,12 @@ internal sealed class CommandAdmission
     /// <param name="cancellationToken">
     /// Cancelled when the client disconnects. A queued command is then not started.
     /// </param>
-    public async Task<object> Run(INodeCommand command, Func<Task<object>> handle, CancellationToken cancellationToken)
+    public async Task<Result> Run(INodeCommand command, Func<Task<Result>> handle, CancellationToken cancellationToken)
     {
         if (GetLimit(command) is not { } limit)
             return await handle();
         if (await limit.Enter(cancellationToken) is { } busy)
-            return new Refused(busy);
+            return Result.From(busy);
         try
         {
             return await handle();

@@ -17,35 +17,29 @@ internal sealed class CommandBackend(NodeContext node, IActorRef networks, IActo
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(50);
 
     /// <summary>Sends a request to one local network on behalf of the current caller.</summary>
-    public Task<object> AskNetworks(AuditedNetworkRequest message) =>
-        AskNetworks((object)(message with { Caller = Principal.Current.Name }));
+    public Task<Result<T>> AskNetwork<T>(AuditedNetworkRequest<T> request)
+        where T : notnull => Ask(networks, request with { Caller = Principal.Current.Name });
 
-    /// <summary>Sends a request to one or all local networks.</summary>
-    /// <returns>The reply for the client, which may be <see cref="Refused"/>, or <see cref="Done"/>.</returns>
-    public async Task<object> AskNetworks(object message) =>
-        await networks.Ask<object>(message, Timeout) switch
-        {
-            EndpointState endpoint => new EndpointReply(endpoint),
-            InterfaceAddress address => new AddressReply(address),
-            Refusal refusal => new Refused(WithHostNames(refusal)),
-            Done done => done,
-            var other => throw new InvalidOperationException($"unexpected reply {other.GetType().Name}"),
-        };
+    public async Task<Result<EndpointReply>> AskEndpoint(AuditedNetworkRequest<EndpointState> request) =>
+        (await AskNetwork(request)).Map(endpoint => new EndpointReply(endpoint));
 
-    public async Task<(T? Answer, Refusal? Refusal)> AskRegistry<T>(IRegistryRequest request)
-        where T : class, IClusterMessage =>
-        await registry.Ask<IClusterMessage>(request, Timeout) switch
-        {
-            T reply => (reply, null),
-            RegistryRefused refused => (null, WithHostNames(refused.Reason)),
-            var other => throw new InvalidOperationException($"unexpected reply {other.GetType().Name}"),
-        };
+    public Task<Result<T>> AskRegistry<T>(IRegistryRequest<T> request)
+        where T : IClusterMessage => Ask(registry, request);
+
+    public Task<Result<Done>> DetachAll() => Ask(networks, LeaveAll.Instance);
 
     /// <summary>Attaches the network to this host. Returns the refusal, or null on success.</summary>
     public async Task<Refusal?> Attach(NetworkGranted network) =>
         (await networks.Ask<AttachResult>(network, Timeout)).Refusal;
 
     public Task Detach(NetworkId network) => networks.Ask<DetachResult>(new Detach(network), Timeout);
+
+    private async Task<Result<T>> Ask<T>(IActorRef actor, IRequest<T> request)
+        where T : notnull
+    {
+        var result = await actor.Request(request, Timeout);
+        return result.Refusal is { } refusal ? WithHostNames(refusal) : result;
+    }
 
     private Refusal WithHostNames(Refusal refusal)
     {

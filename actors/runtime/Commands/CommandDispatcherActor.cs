@@ -80,10 +80,10 @@ internal sealed class CommandDispatcherActor : UntypedActor
                 _watch.Forward(command);
                 break;
             case CommandEnvelope traced:
-                Execute(traced).PipeTo(Sender);
+                Execute(traced).PipeTo(Sender, success: result => result.Message);
                 break;
             case INodeCommand command:
-                Execute(new(command, default)).PipeTo(Sender);
+                Execute(new(command, default)).PipeTo(Sender, success: result => result.Message);
                 break;
             default:
                 Unhandled(message);
@@ -91,61 +91,61 @@ internal sealed class CommandDispatcherActor : UntypedActor
         }
     }
 
-    private async Task<object> Execute(CommandEnvelope request)
+    private async Task<Result> Execute(CommandEnvelope request)
     {
         var (command, parent) = request;
         Principal.Current = request.Principal;
         var started = Stopwatch.GetTimestamp();
         using var span = Spans.Start(command.GetType().Name, parent);
-        object reply;
+        Result reply;
         try
         {
             reply = (_authorizer.Check(command, request.Principal) ?? CommandLimits.Check(command)) is { } refusal
-                ? new Refused(refusal)
+                ? Result.From(refusal)
                 : await _admission.Run(command, () => Dispatch(command, span.ContextOr(parent)), request.Cancellation);
         }
         catch (Exception e)
         {
             var isMutating = command is not (CheckEndpointCommand or CheckNetworkCommand or ChooseSubnetCommand);
-            reply = new Refused(Faults.ToRefusal(_log, e, command.GetType().Name, isMutating));
+            reply = Result.From(Faults.ToRefusal(_log, e, command.GetType().Name, isMutating));
         }
 
-        var outcome = (reply as Refused)?.Reasons[0].Code ?? Instruments.Done;
+        var outcome = reply.Refusal?.Code ?? Instruments.Done;
         span?.SetTag(Instruments.OutcomeTag, outcome);
         Instruments.RecordCommand(command, outcome, Stopwatch.GetElapsedTime(started), span);
         return reply;
     }
 
-    private Task<object> Dispatch(INodeCommand command, ActivityContext trace) =>
+    private async Task<Result> Dispatch(INodeCommand command, ActivityContext trace) =>
         command switch
         {
-            CreateNetworkCommand { Key: not null } c => _idempotent.Handle(c),
-            CreateNetworkCommand c => _createNetwork.Handle(c),
-            RemoveNetworkCommand c => _removeNetwork.Handle(c),
-            RecoverNetworkCommand c => _recoverNetwork.Handle(c),
-            CheckNetworkCommand c => _checkNetwork.Handle(c),
-            BindNetworkCommand c => _bindNetwork.Handle(c),
-            UnbindNetworkCommand c => _bindNetwork.Handle(c),
+            CreateNetworkCommand { Key: not null } c => await _idempotent.Handle(c),
+            CreateNetworkCommand c => await _createNetwork.Handle(c),
+            RemoveNetworkCommand c => await _removeNetwork.Handle(c),
+            RecoverNetworkCommand c => await _recoverNetwork.Handle(c),
+            CheckNetworkCommand c => await _checkNetwork.Handle(c),
+            BindNetworkCommand c => await _bindNetwork.Handle(c),
+            UnbindNetworkCommand c => await _bindNetwork.Handle(c),
 
-            JoinEndpointCommand { Key: not null } c => _idempotent.Handle(c, trace),
-            JoinEndpointCommand c => _joinEndpoint.Handle(c, trace),
-            LeaveEndpointCommand c => _removeEndpoint.Handle(c),
-            RemoveEndpointCommand c => _removeEndpoint.Handle(c),
-            CheckEndpointCommand c => _checkEndpoint.Handle(c),
-            CreateEndpointCommand c => _handOverEndpoint.Handle(c),
-            HandOverEndpointCommand c => _handOverEndpoint.Handle(c),
-            ForgetEndpointCommand c => _handOverEndpoint.Handle(c),
+            JoinEndpointCommand { Key: not null } c => await _idempotent.Handle(c, trace),
+            JoinEndpointCommand c => await _joinEndpoint.Handle(c, trace),
+            LeaveEndpointCommand c => await _removeEndpoint.Handle(c),
+            RemoveEndpointCommand c => await _removeEndpoint.Handle(c),
+            CheckEndpointCommand c => await _checkEndpoint.Handle(c),
+            CreateEndpointCommand c => await _handOverEndpoint.Handle(c),
+            HandOverEndpointCommand c => await _handOverEndpoint.Handle(c),
+            ForgetEndpointCommand c => await _handOverEndpoint.Handle(c),
 
-            ChooseSubnetCommand c => _reserveAddress.Handle(c),
-            ReserveAddressCommand c => _reserveAddress.Handle(c),
-            ReleaseReservationCommand c => _reserveAddress.Handle(c),
+            ChooseSubnetCommand c => await _reserveAddress.Handle(c),
+            ReserveAddressCommand c => await _reserveAddress.Handle(c),
+            ReleaseReservationCommand c => await _reserveAddress.Handle(c),
 
-            ForgetHostCommand c => _cluster.Handle(c),
-            ChangeAccessCommand c => _access.Handle(c),
-            LeaveClusterCommand => _cluster.LeaveCluster(),
-            MergeClusterCommand c => _merge.Handle(c),
-            PromoteHostCommand => _promote.Handle(),
-            FormClusterCommand => _cluster.FormCluster(),
+            ForgetHostCommand c => await _cluster.Handle(c),
+            ChangeAccessCommand c => await _access.Handle(c),
+            LeaveClusterCommand => await _cluster.LeaveCluster(),
+            MergeClusterCommand c => await _merge.Handle(c),
+            PromoteHostCommand => await _promote.Handle(),
+            FormClusterCommand => await _cluster.FormCluster(),
             _ => throw new ArgumentException($"There is no handler for {command.GetType().Name}."),
         };
 }

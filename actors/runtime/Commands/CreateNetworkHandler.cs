@@ -21,7 +21,7 @@ internal sealed class CreateNetworkHandler(
     DefaultSubnets subnets
 )
 {
-    public async Task<object> Handle(CreateNetworkCommand command)
+    public async Task<Result<NetworkReply>> Handle(CreateNetworkCommand command)
     {
         var request = command.Request;
         if (command.Id is { } existingId && node.ReadModels.GetSpec(existingId)?.Name == request.Name)
@@ -31,7 +31,7 @@ internal sealed class CreateNetworkHandler(
         {
             var (subnet, exhausted) = await subnets.Choose(IpFamily.V6, []);
             if (subnet is null)
-                return new Refused(exhausted!);
+                return exhausted!;
             request = request with { Subnets = request.Subnets.Add(subnet.Value.ToString()) };
         }
 
@@ -43,13 +43,13 @@ internal sealed class CreateNetworkHandler(
             return new Refused(refusals);
 
         var avoid = spec.WantsDefaultSubnet ? subnets.GetLocalPrefixes(kernel) : [];
-        var (granted, refusal) = await backend.AskRegistry<NetworkGranted>(
+        var granted = await backend.AskRegistry(
             new CreateNetworkRequest(node.Now(Principal.Current.Name), id, spec, avoid) { Pools = node.Pools }
         );
-        if (granted is null)
-            return new Refused(refusal!);
+        if (granted.Refused is { } refused)
+            return refused;
 
-        if (await backend.Attach(granted) is not { } reason)
+        if (await backend.Attach(granted.Value) is not { } reason)
             return new NetworkReply(id, spec.Name);
         return await removal.Remove(id) is { } rollbackFailure
             ? new Refused([
@@ -61,14 +61,14 @@ internal sealed class CreateNetworkHandler(
                         + $"{rollbackFailure.Text}",
                 },
             ])
-            : new Refused(reason);
+            : reason;
     }
 
     /// <summary>
     /// Checks whether this host could create the network. Only the registry can check that the name and subnets are
     /// free.
     /// </summary>
-    public async Task<object> Check(NetworkRequest request)
+    public async Task<Result<NetworkReply>> Check(NetworkRequest request)
     {
         var id = NetworkId.From(Guid.NewGuid());
         var (spec, refusals) = Check(request, id, await services.Netlink.GetLinks());

@@ -79,7 +79,7 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
     {
         try
         {
-            if (await creation.Handle(new(request)) is not Refused refused)
+            if (await creation.Handle(new(request)) is not { Refused: { } refused })
                 return null;
             // Another host may have created the network concurrently. In that case it gets attached here too.
             var exists = refused.Reasons is [{ Code: RefusalCodes.NetworkExists }];

@@ -12,25 +12,26 @@ namespace IpvlanActors.Runtime.Commands;
 /// </summary>
 internal sealed class HandOverEndpointHandler(NodeContext node, CommandBackend backend)
 {
-    public async Task<object> Handle(CreateEndpointCommand command)
+    public async Task<Result<EndpointReply>> Handle(CreateEndpointCommand command)
     {
         var (id, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
         if (notFound is not null)
-            return new Refused(notFound);
+            return notFound;
         var (create, refusals) = EndpointRequestReader.Read(command, id);
-        return create is null ? new Refused(refusals) : await backend.AskNetworks(create);
+        return create is null ? new Refused(refusals) : await backend.AskEndpoint(create);
     }
 
-    public async Task<object> Handle(HandOverEndpointCommand command)
+    public async Task<Result<HandOverReply>> Handle(HandOverEndpointCommand command)
     {
         if (Find(command.Endpoint) is not { } endpoint)
             return NotFound(command.Endpoint);
         var sandbox = new Sandbox(command.Sandbox, 0, node.BootId);
-        var reply = await backend.AskNetworks(
+        var result = await backend.AskNetwork(
             new HandOver(endpoint.Network, endpoint.Endpoint, sandbox, command.PicksDefault)
         );
-        if (reply is not EndpointReply { Endpoint: var handedOver })
-            return reply;
+        if (result.Refused is { } refused)
+            return refused;
+        var handedOver = result.Value;
         return node.View.Current.Networks.GetValueOrDefault(endpoint.Network)?.Spec is { } spec
             ? new HandOverReply(
                 handedOver,
@@ -39,12 +40,12 @@ internal sealed class HandOverEndpointHandler(NodeContext node, CommandBackend b
                     ? ContainerRoutes.ForRuntime(handedOver, spec)
                     : ContainerRoutes.ForEndpoint(handedOver, spec)
             )
-            : reply;
+            : NotFound(command.Endpoint);
     }
 
-    public async Task<object> Handle(ForgetEndpointCommand command) =>
+    public async Task<Result<EndpointReply>> Handle(ForgetEndpointCommand command) =>
         Find(command.Endpoint) is { } endpoint
-            ? await backend.AskNetworks(new Forget(endpoint.Network, endpoint.Endpoint))
+            ? await backend.AskEndpoint(new Forget(endpoint.Network, endpoint.Endpoint))
             : NotFound(command.Endpoint);
 
     private EndpointState? Find(EndpointId id) => node.View.Current.Endpoints.GetValueOrDefault(id);

@@ -21,13 +21,13 @@ internal sealed class IdempotentCommands(
 
     private ImmutableHashSet<string> _running = [];
 
-    public Task<object> Handle(CreateNetworkCommand command) =>
-        Run(command.Key!, Serialize(command.Request), async key =>
+    public Task<Result<NetworkReply>> Handle(CreateNetworkCommand command) =>
+        Run<NetworkReply>(command.Key!, Serialize(command.Request), async key =>
         {
             if (FindNetwork(key) is not { } network)
             {
                 var reply = await creation.Handle(command with { Id = NetworkId.From(key.NewId()) });
-                if (reply is not Refused { Reasons: [{ Code: RefusalCodes.NetworkExists }] })
+                if (reply.Refused is not { Reasons: [{ Code: RefusalCodes.NetworkExists }] })
                     return reply;
                 // The network may have been created with the same key and not be visible on this host yet.
                 await WaitUntil(() =>
@@ -51,8 +51,8 @@ internal sealed class IdempotentCommands(
             );
         });
 
-    public Task<object> Handle(JoinEndpointCommand command, ActivityContext trace) =>
-        Run(command.Key!, Serialize(command), async key =>
+    public Task<Result<EndpointReply>> Handle(JoinEndpointCommand command, ActivityContext trace) =>
+        Run<EndpointReply>(command.Key!, Serialize(command), async key =>
         {
             var first = node.View.Current.Endpoints.FindCeiling(EndpointId.From(key.FirstId));
             if (first is not { Value: var endpoint } || !key.MatchesId(endpoint.Endpoint.Value))
@@ -66,18 +66,17 @@ internal sealed class IdempotentCommands(
             return await joins.Handle(retry, endpoint.Endpoint, trace);
         });
 
-    private async Task<object> Run(string key, string request, Func<IdempotencyKey, Task<object>> handle)
+    private async Task<Result<T>> Run<T>(string key, string request, Func<IdempotencyKey, Task<Result<T>>> handle)
+        where T : notnull
     {
         if (IdempotencyKey.Validate(key) is { } problem)
-            return new Refused(problem);
+            return problem;
         var hashed = IdempotencyKey.Create(key, request);
         if (!ImmutableInterlocked.Update(ref _running, (running, k) => running.Add(k), hashed.Key))
         {
-            return new Refused(
-                new Refusal(
-                    RefusalCodes.NotReady,
-                    $"a request with idempotency key '{key}' is already in progress. Retry shortly."
-                )
+            return new Refusal(
+                RefusalCodes.NotReady,
+                $"a request with idempotency key '{key}' is already in progress. Retry shortly."
             );
         }
 

@@ -22,11 +22,11 @@ internal sealed class JoinEndpointHandler(
     /// </summary>
     private readonly KeyedLock<ulong> _joins = new();
 
-    public Task<object> Handle(JoinEndpointCommand command, ActivityContext trace) =>
+    public Task<Result<EndpointReply>> Handle(JoinEndpointCommand command, ActivityContext trace) =>
         Handle(command, EndpointId.From(Guid.NewGuid()), trace);
 
     /// <param name="id">The ID for a new endpoint. An existing endpoint with the same name keeps its ID.</param>
-    public async Task<object> Handle(JoinEndpointCommand command, EndpointId id, ActivityContext trace)
+    public async Task<Result<EndpointReply>> Handle(JoinEndpointCommand command, EndpointId id, ActivityContext trace)
     {
         if (
             command.Expected is { } expectedNetwork
@@ -35,19 +35,19 @@ internal sealed class JoinEndpointHandler(
             return refused;
         var (network, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
         if (notFound is not null)
-            return new Refused(notFound);
+            return notFound;
         var (join, refusals) = EndpointRequestReader.Read(command, network, id);
         if (join is null)
             return new Refused(refusals);
         if (BandwidthReader.Check(join.Bandwidth, node.ReadModels.GetSpec(network)) is { } unsupported)
-            return new Refused(unsupported);
+            return unsupported;
         var (sandbox, refusal) = await SandboxLookup.Find(command.Netns, kernel);
         if (sandbox is null)
-            return new Refused(refusal!);
+            return refusal!;
 
         var result = await _joins.Run(sandbox.Inode, () =>
-            backend.AskNetworks(join with { Sandbox = sandbox, Trace = trace })
+            backend.AskEndpoint(join with { Sandbox = sandbox, Trace = trace })
         );
-        return result is EndpointReply reply ? await details.AddTo(reply) : result;
+        return result.Refused is null ? await details.AddTo(result.Value) : result;
     }
 }

@@ -27,7 +27,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
 
     private Guid ClusterId => node.View.Current.Host.Cluster?.Id ?? default;
 
-    public async Task<object> Handle(MergeClusterCommand command)
+    public async Task<Result<MergedReply>> Handle(MergeClusterCommand command)
     {
         var address = command.Address is null ? null : Normalize(command.Address);
         if (command.Address is not null && address is null)
@@ -67,7 +67,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
         return await Merge(survey, address ?? state.Contacts[0], command.IsDryRun, clock);
     }
 
-    private async Task<object> Merge(MergeSurvey survey, string address, bool isDryRun, Stopwatch clock)
+    private async Task<Result<MergedReply>> Merge(MergeSurvey survey, string address, bool isDryRun, Stopwatch clock)
     {
         if (address == survey.Self)
         {
@@ -94,14 +94,14 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
         );
         if (isDryRun)
             return reply;
-        if (await cluster.Ask<object>(new StartMerge(check, preview.Shared, stamp), Timeout) is Refusal refusal)
-            return new Refused(refusal);
+        if (await cluster.Request(new StartMerge(check, preview.Shared, stamp), Timeout) is { Refusal: { } refusal })
+            return refusal;
         var peers = check.Joining[0].Members.Where(m => check.Joining.Skip(1).Any(r => r.Host == m.Host));
         return await WaitForMerge(reply, new(peers.Select(m => m.Address)), clock);
     }
 
     /// <param name="peers">Addresses of the hosts that must follow this one.</param>
-    private async Task<object> WaitForMerge(MergedReply reply, Queue<string> peers, Stopwatch clock)
+    private async Task<Result<MergedReply>> WaitForMerge(MergedReply reply, Queue<string> peers, Stopwatch clock)
     {
         while (clock.Elapsed < Timeout)
         {

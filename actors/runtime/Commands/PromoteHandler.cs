@@ -34,7 +34,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
     private ImmutableArray<string> Missing =>
         KnownMembers.GetMissingNames(node.ReadModels).RemoveAll(n => n == node.HostName);
 
-    public async Task<object> Handle()
+    public async Task<Result<PromotedReply>> Handle()
     {
         var clock = Stopwatch.StartNew();
         await WaitUntil(
@@ -46,10 +46,10 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
         if (!Cluster.IsRegistryHere)
         {
             if (
-                await cluster.Ask<object>(new StartPromotion(node.Now(Principal.Current.Name)), Timeout)
-                is Refusal refusal
+                await cluster.Request(new StartPromotion(node.Now(Principal.Current.Name)), Timeout) is
+                { Refusal: { } refusal }
             )
-                return new Refused(refusal);
+                return refusal;
             await WaitUntil(() => Cluster.IsRegistryHere || IsSuperseded, Timeout);
             stale = Registration; // the previous registry's last reply
         }

@@ -9,31 +9,29 @@ internal sealed class RecoverNetworkHandler(NodeContext node, CommandBackend bac
 {
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(20);
 
-    public async Task<object> Handle(RecoverNetworkCommand command)
+    public async Task<Result<NetworkReply>> Handle(RecoverNetworkCommand command)
     {
         var models = node.ReadModels;
         var (removed, notFound) = ReferenceResolver.ResolveRemovedNetwork(command.Network, models.Catalogue.Current);
         if (removed is null)
-            return new Refused(notFound!);
+            return notFound!;
         if (CheckHostsReachable() is { } absent)
-            return new Refused(absent);
+            return absent;
 
-        var (granted, refusal) = await backend.AskRegistry<NetworkGranted>(
+        var granted = await backend.AskRegistry(
             new RecoverNetworkRequest(node.Now(Principal.Current.Name), removed.Network, NetworkId.From(Guid.NewGuid()))
         );
-        if (granted is null)
-            return new Refused(refusal!);
+        if (granted.Refused is { } refused)
+            return refused;
         return await models.WaitUntil(() => models.Catalogue.Current.Networks.ContainsKey(LocalId()), ReportTimeout)
             ? new NetworkReply(LocalId(), removed.Name)
-            : new Refused(
-                new Refusal(
-                    RefusalCodes.OutcomeUnknown,
-                    $"network {removed.Name} will be restored once every host has reported. "
-                        + "Run 'ipvlanctl status' to see which hosts are missing."
-                )
+            : new Refusal(
+                RefusalCodes.OutcomeUnknown,
+                $"network {removed.Name} will be restored once every host has reported. "
+                    + "Run 'ipvlanctl status' to see which hosts are missing."
             );
 
-        NetworkId LocalId() => models.Catalogue.Current.GetKey(granted.Network);
+        NetworkId LocalId() => models.Catalogue.Current.GetKey(granted.Value.Network);
     }
 
     /// <summary>The registry grants nothing until every host has reported, so do not start while one is down.</summary>

@@ -14,29 +14,32 @@ internal sealed class RemoveEndpointHandler(NodeContext node, IActorRef reconcil
 {
     private static readonly TimeSpan ReconcileTimeout = TimeSpan.FromSeconds(50);
 
-    public async Task<object> Handle(LeaveEndpointCommand command)
+    public async Task<Result<EndpointReply>> Handle(LeaveEndpointCommand command)
     {
         var (endpoint, notFound) = ReferenceResolver.ResolveEndpoint(command.Endpoint, node.ReadModels);
         return endpoint is null
-            ? new Refused(notFound!)
+            ? notFound!
             : await Disconnect(endpoint, new Leave(endpoint.Network, endpoint.Endpoint));
     }
 
-    public async Task<object> Handle(RemoveEndpointCommand command)
+    public async Task<Result<EndpointReply>> Handle(RemoveEndpointCommand command)
     {
         var (endpoint, notFound) = command.Network is { } network
             ? ReferenceResolver.ResolveEndpoint(command.Endpoint, network, node.ReadModels)
             : ReferenceResolver.ResolveEndpoint(command.Endpoint, node.ReadModels);
         return endpoint is null
-            ? new Refused(notFound!)
+            ? notFound!
             : await Disconnect(endpoint, new Remove(endpoint.Network, endpoint.Endpoint));
     }
 
-    private async Task<object> Disconnect(EndpointState endpoint, AuditedNetworkRequest request)
+    private async Task<Result<EndpointReply>> Disconnect(
+        EndpointState endpoint,
+        AuditedNetworkRequest<EndpointState> request
+    )
     {
         if (endpoint.Name == HostEndpoint.Name)
-            return new Refused(HostEndpointRefusal(endpoint));
-        var reply = await backend.AskNetworks(request);
+            return HostEndpointRefusal(endpoint);
+        var reply = await backend.AskEndpoint(request);
         if (endpoint.Sandbox is { } sandbox && NeedsDefaultRoute(endpoint, sandbox))
             await reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: true), ReconcileTimeout);
         return reply;

@@ -7,22 +7,22 @@ namespace IpvlanActors.Runtime.Commands;
 /// <summary>Removes a network from the cluster, which the registry allows once no host has endpoints in it.</summary>
 internal sealed class RemoveNetworkHandler(NodeContext node, CommandBackend backend)
 {
-    public async Task<object> Handle(RemoveNetworkCommand command)
+    public async Task<Result<NetworkReply>> Handle(RemoveNetworkCommand command)
     {
         var (id, notFound) = ReferenceResolver.ResolveNetworkToRemove(command.Network, node.ReadModels);
         if (notFound is not null)
-            return new Refused(notFound);
+            return notFound;
         var name = node.View.Current.Networks.GetValueOrDefault(id)?.Spec?.Name ?? command.Network;
-        return await Remove(id) is { } refusal ? new Refused(refusal) : new NetworkReply(id, name);
+        return await Remove(id) is { } refusal ? refusal : new NetworkReply(id, name);
     }
 
     /// <summary>Removes the network and detaches it from this host. Returns the refusal, or null on success.</summary>
     public async Task<Refusal?> Remove(NetworkId network)
     {
-        var (removed, refusal) = await backend.AskRegistry<NetworkGone>(
-            new RemoveNetworkRequest(node.Now(Principal.Current.Name), network)
-        );
-        if (removed is not null)
+        var refusal = (
+            await backend.AskRegistry(new RemoveNetworkRequest(node.Now(Principal.Current.Name), network))
+        ).Refusal;
+        if (refusal is null)
             await backend.Detach(network);
         return refusal;
     }

@@ -8,26 +8,27 @@ namespace IpvlanActors.Runtime.Commands;
 /// </summary>
 internal sealed class ReserveAddressHandler(NodeContext node, CommandBackend backend, DefaultSubnets subnets)
 {
-    public async Task<object> Handle(ChooseSubnetCommand command)
+    public async Task<Result<SubnetReply>> Handle(ChooseSubnetCommand command)
     {
         var (subnet, refusal) = await subnets.Choose(command.Family, command.Avoid);
-        return subnet is { } chosen ? new SubnetReply(chosen) : new Refused(refusal!);
+        return subnet is { } chosen ? new SubnetReply(chosen) : refusal!;
     }
 
-    public async Task<object> Handle(ReserveAddressCommand command)
+    public async Task<Result<AddressReply>> Handle(ReserveAddressCommand command)
     {
         var (id, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
-        return notFound is null
-            ? await backend.AskNetworks(new Reserve(id, command.Family, command.RequestedAddress))
-            : new Refused(notFound);
+        if (notFound is not null)
+            return notFound;
+        var reserved = await backend.AskNetwork(new Reserve(id, command.Family, command.RequestedAddress));
+        return reserved.Map(address => new AddressReply(address));
     }
 
     /// <summary>Releases a reservation. Also succeeds if the network has been removed.</summary>
-    public async Task<object> Handle(ReleaseReservationCommand command)
+    public async Task<Result<AddressReply>> Handle(ReleaseReservationCommand command)
     {
         var (id, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
         if (notFound is null)
-            await backend.AskNetworks(new FreeReservation(id, command.Address));
+            await backend.AskNetwork(new FreeReservation(id, command.Address));
         return new AddressReply(new(command.Address, command.Address.BitWidth));
     }
 }

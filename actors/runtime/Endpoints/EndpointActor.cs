@@ -13,19 +13,16 @@ namespace IpvlanActors.Runtime.Endpoints;
 
 /// <summary>
 /// Owns one endpoint's journal and runs one operation at a time, stashing other requests. Delegates the work to
-/// <see cref="EndpointConnector"/> and <see cref="EndpointRemoval"/>.
+/// <see cref="EndpointOperations"/>.
 /// </summary>
-internal sealed class EndpointActor
-    : DeciderActor<EndpointDecider, EndpointCommand, EndpointEvent, EndpointState>,
-        IEndpoint
+internal sealed class EndpointActor : EntityActor<EndpointDecider, EndpointCommand, EndpointEvent, EndpointState>
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(2);
 
     private readonly NodeContext _node;
     private readonly EndpointId _endpoint;
     private readonly EndpointLink _link;
-    private readonly EndpointConnector _joining;
-    private readonly EndpointRemoval _removal;
+    private readonly EndpointOperations _operations;
     private bool _isBusy;
 
     /// <summary>Set once the addresses are being released. Further joins are rejected.</summary>
@@ -36,31 +33,13 @@ internal sealed class EndpointActor
     {
         (_node, _endpoint) = (node, endpoint);
         _link = new(endpoint, reconciler);
-        _removal = new(this, node, _link);
-        _joining = new(this, node, _link, _removal);
+        _operations = new(this, node, _link);
     }
 
     internal static Refusal JustRemoved =>
         new(RefusalCodes.EndpointUnknown, "the endpoint was removed concurrently. Retry the request.");
 
     private bool IsOwned => _node.View.Current.Networks.GetValueOrDefault(State.Network)?.Owns(State.Addresses) == true;
-
-    EndpointId IEndpoint.Id => _endpoint;
-
-    EndpointState IEndpoint.State => State;
-
-    EndpointState IEndpoint.PendingState => PendingState;
-
-    void IEndpoint.BeginOperation() => _isBusy = true;
-
-    void IEndpoint.Decide(EndpointCommand command, Action<Refusal?> callback) => Decide(command, callback);
-
-    void IEndpoint.ContinueWith(Task<KernelFault?> kernel, Action<KernelFault?> next) =>
-        ActorContinuation.Schedule(kernel, Self, ReplyTo, next);
-
-    void IEndpoint.CompleteOperation(IActorRef replyTo, Refusal? refusal) => Finish(replyTo, refusal);
-
-    void IEndpoint.CompleteRemoval(IActorRef replyTo, object reply) => End(replyTo, reply);
 
     protected override void PreStart() => SetReceiveTimeout(IdleTimeout);
 
@@ -77,13 +56,10 @@ internal sealed class EndpointActor
 
     protected override void OnFault() => _link.Restore();
 
-    protected override void OnCommand(object message)
+    protected override void OnRequest(object message)
     {
         switch (message)
         {
-            case ActorContinuation step:
-                step.Run();
-                break;
             case ReceiveTimeout when !_isBusy:
                 Context.Parent.Tell(new Passivate(_endpoint));
                 break;
@@ -94,33 +70,31 @@ internal sealed class EndpointActor
                 Stash.Stash();
                 break;
 
-            case JoinWithAddresses
-            or CreateWithAddresses
-            or AdoptWithAddresses when _hasEnded:
+            case AdmittedEndpoint when _hasEnded:
                 Sender.Tell(JustRemoved);
                 break;
             case JoinWithAddresses join:
-                _joining.Join(join, Sender);
+                Start(_operations.Join(join.Command, join.Trace));
                 break;
             case CreateWithAddresses create:
-                Create(create.Command, Sender);
+                Start(_operations.Create(create.Command));
                 break;
             case AdoptWithAddresses adopt:
-                Adopt(adopt.Commands, Sender);
+                Start(_operations.Adopt(adopt.Commands));
                 break;
             case HandOver handOver:
-                _joining.HandOver(handOver, Sender);
+                Start(_operations.HandOver(handOver));
                 break;
 
             case Leave leave:
-                _removal.Leave(leave.Caller, Sender);
+                Start(_operations.Leave(LeaveReason.Asked, leave.Caller));
                 break;
             case Remove remove:
-                _removal.Remove(LeaveReason.Asked, remove.Caller, Sender);
+                Start(_operations.Remove(LeaveReason.Asked, remove.Caller));
                 break;
             case Forget forget:
                 Warn("removing it because it no longer exists in its container runtime");
-                _removal.Remove(LeaveReason.Forgotten, forget.Caller, Sender);
+                Start(_operations.Remove(LeaveReason.Forgotten, forget.Caller));
                 break;
             case FenceEndpoint when State.IsJoined && !IsOwned:
                 Log.Error(
@@ -129,11 +103,11 @@ internal sealed class EndpointActor
                     State.Name,
                     string.Join(", ", State.Addresses)
                 );
-                _removal.Fence();
+                Start(_operations.Leave(LeaveReason.Fenced, Stamp.Node));
                 break;
             case SandboxGone gone when State.IsJoined && State.Sandbox == gone.Sandbox:
                 Warn($"removing it because its link or namespace {gone.Sandbox.Path} no longer exists");
-                _removal.RemoveUnlinked(LeaveReason.SandboxGone, ActorRefs.Nobody, null);
+                Start(_operations.RemoveUnlinked(LeaveReason.SandboxGone, Stamp.Node));
                 break;
             case FenceEndpoint or SandboxGone:
                 break; // stale notification
@@ -143,46 +117,22 @@ internal sealed class EndpointActor
         }
     }
 
-    private void Create(CreateEndpoint command, IActorRef replyTo)
+    private void Start(ActorTask<EndpointOutcome> operation)
     {
         _isBusy = true;
-        Decide(command, refusal =>
-        {
-            _node.CrashPoint("endpoint-create.journaled");
-            Finish(replyTo, refusal);
-        });
+        Run(operation, Finish);
     }
 
-    private void Adopt(ImmutableArray<EndpointCommand> commands, IActorRef replyTo)
+    private void Finish(IActorRef replyTo, EndpointOutcome outcome)
     {
-        _isBusy = true;
-        PersistAsBatch(() =>
-        {
-            foreach (var command in commands.SkipLast(1))
-                Decide(command, static _ => { }); // a rejection here also rejects the last command
-            Decide(commands[^1], refusal =>
-            {
-                _node.CrashPoint("endpoint-adopt.journaled");
-                if (refusal is null || RefusalCodes.HasStopped(refusal.Code))
-                    Finish(replyTo, refusal);
-                else
-                    End(replyTo, refusal);
-            });
-        });
-    }
-
-    private void Finish(IActorRef replyTo, Refusal? refusal)
-    {
+        Result<EndpointState> result = outcome.Refusal is { } refusal ? refusal : State;
+        if (outcome.HasEnded)
+            Context.Parent.Tell(new EndpointEnded(_endpoint, result), replyTo);
+        else
+            replyTo.Reply(result);
+        _hasEnded |= outcome.HasEnded;
         _isBusy = false;
-        replyTo.Tell((object?)refusal ?? State);
-        Stash.UnstashAll();
-    }
-
-    private void End(IActorRef replyTo, object reply)
-    {
-        (_hasEnded, _isBusy) = (true, false);
-        Context.Parent.Tell(new EndpointEnded(_endpoint, replyTo, reply));
-        Stash.UnstashAll(); // stashed callers still need replies, and Stop is sent only once
+        Stash.UnstashAll(); // Also after a removal: stashed callers need replies, and Stop is sent only once.
     }
 
     private void Warn(string message) =>

@@ -1,5 +1,7 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Endpoints;
@@ -9,7 +11,7 @@ namespace IpvlanActors.Runtime.Endpoints;
 /// Messages that arrive while an actor is stopping are buffered for its next instance.
 /// </summary>
 internal sealed class EndpointActors(
-    IHostNetwork network,
+    IEntity<HostNetworkCommand, HostNetworkState> network,
     IActorContext context,
     NodeContext node,
     IActorRef reconciler
@@ -49,10 +51,7 @@ internal sealed class EndpointActors(
         foreach (var (message, sender) in buffered)
         {
             // The addresses in these requests were released when the previous actor stopped.
-            if (
-                message is JoinWithAddresses or CreateWithAddresses or AdoptWithAddresses
-                && !network.PendingState.Holders.ContainsKey(endpoint)
-            )
+            if (message is AdmittedEndpoint && !network.PendingState.Holders.ContainsKey(endpoint))
                 sender.Tell(EndpointActor.JustRemoved);
             else
                 Tell(endpoint, message, sender);

@@ -7,22 +7,25 @@ using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Runtime.Endpoints;
 
-/// <summary>Joins the endpoint, creating it if necessary. Its addresses are already allocated.</summary>
-internal sealed record JoinWithAddresses(JoinEndpoint Command) : INoSerializationVerificationNeeded
+/// <summary>A request for an endpoint whose addresses are already allocated.</summary>
+internal abstract record AdmittedEndpoint(EndpointId Endpoint) : INoSerializationVerificationNeeded;
+
+/// <summary>Joins the endpoint, creating it if necessary.</summary>
+internal sealed record JoinWithAddresses(JoinEndpoint Command) : AdmittedEndpoint(Command.Endpoint)
 {
     public ActivityContext Trace { get; init; }
 }
 
-/// <summary>Creates the endpoint if it does not exist. Its addresses are already allocated.</summary>
-internal sealed record CreateWithAddresses(CreateEndpoint Command) : INoSerializationVerificationNeeded;
+/// <summary>Creates the endpoint if it does not exist.</summary>
+internal sealed record CreateWithAddresses(CreateEndpoint Command) : AdmittedEndpoint(Command.Endpoint);
 
-/// <summary>Adopts an existing link by running the commands. Its addresses are already allocated.</summary>
-internal sealed record AdoptWithAddresses(ImmutableArray<EndpointCommand> Commands)
-    : INoSerializationVerificationNeeded;
+/// <summary>Adopts an existing link by running the commands.</summary>
+internal sealed record AdoptWithAddresses(EndpointId Endpoint, ImmutableArray<EndpointCommand> Commands)
+    : AdmittedEndpoint(Endpoint);
 
 /// <summary>
-/// Notifies the network that the endpoint was removed. The network releases the addresses, then replies to the caller.
+/// Notifies the network that the endpoint was removed. The network releases the addresses, then passes the result to
+/// the sender.
 /// </summary>
-/// <param name="Reply">An <see cref="EndpointState"/> or a <see cref="Refusal"/>.</param>
-internal sealed record EndpointEnded(EndpointId Endpoint, IActorRef ReplyTo, object Reply)
+internal sealed record EndpointEnded(EndpointId Endpoint, Result<EndpointState> Result)
     : INoSerializationVerificationNeeded;

@@ -2,9 +2,11 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Networks;
 
@@ -27,13 +29,36 @@ internal sealed class AddressAllocator(
             "the network is not attached on this host. Run 'ipvlanctl network inspect' to see why."
         );
 
-    /// <param name="command">Builds the command. Called for each attempt, because state may change in between.</param>
-    /// <param name="callback">
-    /// Called with the holder once its addresses are persisted. On failure, <paramref name="replyTo"/> receives the
-    /// refusal instead.
-    /// </param>
-    public void Allocate(Func<AllocateAddresses> command, Action<EndpointId> callback, IActorRef replyTo) =>
-        TryAllocate(new(command, AllocationRetryState.None, callback, replyTo));
+    /// <param name="createCommand">Called for each attempt, because the state may change in between.</param>
+    /// <returns>The holder, once its addresses are persisted.</returns>
+    public async ActorTask<Result<EndpointId>> Allocate(Func<AllocateAddresses> createCommand)
+    {
+        var retry = AllocationRetryState.None;
+        while (network.PendingState.IsAttached)
+        {
+            var command = Prepare(createCommand, retry);
+            var isNew = !network.PendingState.Holders.ContainsKey(command.Endpoint);
+            if (isNew && CheckCanAllocate() is { } suspended)
+                return suspended;
+            if (isNew && node.ReadModels.Confirmation.Current is { IsCompleted: false } confirmation)
+            {
+                await network.WaitFor(confirmation);
+                continue;
+            }
+
+            if (AddressSelector.FindBlockToClaim(command, network.PendingState) is not { } need)
+                return await Persist(command, createsEndpoint: isNew && !command.IsReservation);
+
+            if (await claims.Claim(need) is { } refusal)
+            {
+                if (retry.NextAttempt(need, refusal, GetLendableAddresses) is not { } next)
+                    return refusal;
+                retry = next;
+            }
+        }
+
+        return NotAttached;
+    }
 
     /// <param name="requested">One address for each: see <see cref="RequestedAddresses"/>.</param>
     /// <param name="caller">See <see cref="Stamp.Asker"/>.</param>
@@ -44,51 +69,24 @@ internal sealed class AddressAllocator(
         string caller = Stamp.Node
     ) => new(node.Now(caller), endpoint, name, requested, node.ReadModels.OwnAddresses, [], node.AddressCooldown);
 
-    private void TryAllocate(Allocation allocation)
+    private AllocateAddresses Prepare(Func<AllocateAddresses> createCommand, AllocationRetryState retry)
     {
-        if (!network.PendingState.IsAttached)
-        {
-            allocation.ReplyTo.Tell(NotAttached);
-            return;
-        }
-
         // Read the conflicts first: the catalogue that ends one may also take a block away.
         var conflicts = node.ReadModels.Conflicts;
         ownership.CompareIfChanged();
-        var command = allocation.Command();
-        command = command with
+        var command = createCommand();
+        return command with
         {
-            ExhaustedSubnets = allocation.Shortage.Exhausted,
-            Lendable = allocation.Shortage.Lendable,
+            ExhaustedSubnets = retry.Exhausted,
+            Lendable = retry.Lendable,
             Conflicts = conflicts,
             OtherHosts = node.ReadModels.OtherHosts.Current,
             Held = node.ReadModels.Kernel.Current.Orphans.GetAddressesExcept(command.Endpoint),
         };
-        var isKnown = network.PendingState.Holders.ContainsKey(command.Endpoint);
-        if (
-            !isKnown
-            && (node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.ScanRefusal ?? CheckNotRemoved()) is { } fence
-        )
-        {
-            allocation.ReplyTo.Tell(fence);
-        }
-        else if (!isKnown && node.ReadModels.Confirmation.Current is { IsCompleted: false } confirmation)
-        {
-            network.ContinueWith(
-                confirmation,
-                _ => TryAllocate(allocation),
-                e => allocation.ReplyTo.Tell(NetworkServices.KernelTimeoutRefusal(e))
-            );
-        }
-        else if (AddressSelector.FindBlockToClaim(command, network.PendingState) is { } need)
-        {
-            claims.Claim(need, refusal => OnClaimCompleted(need, refusal, allocation));
-        }
-        else
-        {
-            Decide(command, isNew: !command.IsReservation && !isKnown, allocation);
-        }
     }
+
+    private Refusal? CheckCanAllocate() =>
+        node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.ScanRefusal ?? CheckNotRemoved();
 
     private Refusal? CheckNotRemoved() =>
         node.ReadModels.Catalogue.Current.Tombstones.IsRemoved(network.Id)
@@ -99,32 +97,17 @@ internal sealed class AddressAllocator(
             )
             : null;
 
-    private void Decide(AllocateAddresses command, bool isNew, Allocation allocation)
+    private async ActorTask<Result<EndpointId>> Persist(AllocateAddresses command, bool createsEndpoint)
     {
-        if (isNew)
+        if (createsEndpoint)
             endpoints.Start(command.Endpoint); // The actor recovers while the addresses are persisted.
-        network.Decide(command, refusal =>
-        {
-            node.CrashPoint("endpoint-join.allocated");
-            if (refusal is null)
-                allocation.OnAllocated(command.Endpoint);
-            else
-                allocation.ReplyTo.Tell(refusal);
-            if (isNew && refusal is not null)
-                endpoints.Stop(command.Endpoint);
-            if (!RefusalCodes.HasStopped(refusal?.Code)) // the network's actor is about to stop
-                reserve.ClaimAhead();
-        });
-    }
-
-    private void OnClaimCompleted(BlockNeed need, Refusal? refusal, Allocation allocation)
-    {
-        if (refusal is null)
-            TryAllocate(allocation);
-        else if (allocation.Shortage.NextAttempt(need, refusal, GetLendableAddresses) is { } shortage)
-            TryAllocate(allocation with { Shortage = shortage });
-        else
-            allocation.ReplyTo.Tell(refusal);
+        var refusal = await network.Execute(command);
+        node.CrashPoint("endpoint-join.allocated");
+        if (createsEndpoint && refusal is not null)
+            endpoints.Stop(command.Endpoint);
+        if (!RefusalCodes.HasStopped(refusal?.Code)) // Otherwise the network actor is about to stop.
+            reserve.ClaimAhead();
+        return refusal is null ? command.Endpoint : refusal;
     }
 
     private ImmutableArray<Ip> GetLendableAddresses(Prefix subnet)
@@ -140,11 +123,4 @@ internal sealed class AddressAllocator(
             )
             : [];
     }
-
-    private sealed record Allocation(
-        Func<AllocateAddresses> Command,
-        AllocationRetryState Shortage,
-        Action<EndpointId> OnAllocated,
-        IActorRef ReplyTo
-    );
 }

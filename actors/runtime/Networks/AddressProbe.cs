@@ -2,9 +2,11 @@ using System.Collections.Immutable;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 
@@ -20,14 +22,10 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Netli
     private int _running;
 
     /// <param name="requested">The address that the block was claimed for, if any.</param>
-    /// <param name="callback">Called with the addresses in use and the MAC address that responded for each.</param>
-    /// <param name="onError">Called instead if the probe cannot run. The block must not be used then.</param>
-    public void FindInUse(
-        BlockGranted granted,
-        Ip? requested,
-        Action<ImmutableDictionary<Ip, string>> callback,
-        Action<Refusal> onError
-    )
+    /// <returns>
+    /// The addresses in use with their MAC addresses. If the probe cannot run, the block must not be used.
+    /// </returns>
+    public async ActorTask<Result<ImmutableDictionary<Ip, string>>> FindInUse(BlockGranted granted, Ip? requested)
     {
         if (
             granted.PreviousOwner is null
@@ -35,8 +33,7 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Netli
             || parent.Made == ParentKind.Container
         )
         {
-            callback([]);
-            return;
+            return ImmutableDictionary<Ip, string>.Empty;
         }
 
         var orphans = node.ReadModels.Kernel.Current.Orphans.Addresses;
@@ -49,48 +46,37 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Netli
                 ),
         ];
         if (addresses.IsEmpty)
-            callback([]);
-        else
-            Probe(
-                parent.Name,
-                spec,
-                addresses,
-                responders => callback(BlockProbe.GetAddressesInUse(responders, addresses.Length)),
-                onError
-            );
+            return ImmutableDictionary<Ip, string>.Empty;
+        var probed = await Probe(parent.Name, spec, addresses);
+        return probed.Map(responders => BlockProbe.GetAddressesInUse(responders, addresses.Length));
     }
 
-    /// <param name="previousOwner">The previous owner of the block.</param>
-    public void ReserveInUse(ImmutableDictionary<Ip, string> inUse, HostId? previousOwner)
+    /// <summary>Excludes an address from allocation for as long as it responds.</summary>
+    public async ActorTask ReserveInUse(Ip address, string mac, HostId previousOwner)
     {
-        foreach (var (address, mac) in inUse)
+        var command = new LendOutAddress(
+            node.Now(),
+            address,
+            previousOwner,
+            LentAddress.InUseEpoch,
+            node.ReadModels.OwnAddresses
+        )
         {
-            // Gateway and host addresses may respond too. They are never allocated, so the refusal is harmless.
-            var command = new LendOutAddress(
-                node.Now(),
-                address,
-                previousOwner!.Value,
-                LentAddress.InUseEpoch,
-                node.ReadModels.OwnAddresses
-            )
-            {
-                OtherHosts = node.ReadModels.OtherHosts.Current,
-            };
-            network.Decide(command, refusal =>
-            {
-                if (refusal is not null)
-                    return;
-                network.Log.Warning(
-                    "{Mac} is using {Address} of network {Network}, in a block previously owned by host {Host}. The "
-                        + "address will not be allocated",
-                    mac,
-                    address,
-                    network.State.Spec?.Name,
-                    previousOwner
-                );
-                RecordResponder(address, mac);
-            });
-        }
+            OtherHosts = node.ReadModels.OtherHosts.Current,
+        };
+
+        // Gateway and host addresses may respond too. They are never allocated, so the refusal is harmless.
+        if (await network.Execute(command) is not null)
+            return;
+        network.Log.Warning(
+            "{Mac} is using {Address} of network {Network}, in a block previously owned by host {Host}. The "
+                + "address will not be allocated",
+            mac,
+            address,
+            network.State.Spec?.Name,
+            previousOwner
+        );
+        RecordResponder(address, mac);
     }
 
     /// <summary>Frees reserved addresses that no longer respond, and retries probes that could not run.</summary>
@@ -105,62 +91,59 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Netli
             .ToHashSet();
         var retries = node.ReadModels.ProbeFailures.Current.Where(f => f.Key.Network == network.Id);
         foreach (var family in reserved.Union(retries.Select(f => f.Value.Address)).GroupBy(a => a.Family))
-            Probe(
-                parent.Name,
-                spec,
-                [.. family],
-                responders => Update(family.Where(reserved.Contains), responders),
-                static _ => { }
-            );
+            _ = Reprobe(parent.Name, spec, [.. family], reserved);
     }
 
-    /// <summary>Probes addresses of one family, and records whether the probe could run.</summary>
-    private void Probe(
+    private async ActorTask Reprobe(
         LinkName parent,
         NetworkSpec spec,
         ImmutableArray<Ip> addresses,
-        Action<ImmutableDictionary<Ip, string>> callback,
-        Action<Refusal> onError
+        HashSet<Ip> reserved
+    )
+    {
+        var responders = await Probe(parent, spec, addresses);
+        if (responders.Refusal is not null)
+            return;
+        foreach (var address in addresses.Where(reserved.Contains))
+        {
+            if (responders.Value.TryGetValue(address, out var mac))
+                RecordResponder(address, mac);
+            else
+                _ = Free(address);
+        }
+    }
+
+    /// <summary>Probes addresses of one family, and records whether the probe could run.</summary>
+    private async ActorTask<Result<ImmutableDictionary<Ip, string>>> Probe(
+        LinkName parent,
+        NetworkSpec spec,
+        ImmutableArray<Ip> addresses
     )
     {
         var (failures, key) = (node.ReadModels.ProbeFailures, (network.Id, addresses[0].Family));
         _running++;
-        network.ContinueWith(
-            netlink.ProbeAddresses(parent, spec.Mode, addresses),
-            result =>
-            {
-                _running--;
-                failures.Update(all => all.Remove(key));
-                callback(result.Responders);
-            },
-            e =>
-            {
-                _running--;
-                var cause = e.GetBaseException().Message;
-                var message = SafetyConditions.ProbeFailed(spec.Name, cause).Message;
-                if (!failures.Current.ContainsKey(key))
-                    network.Log.Error("{Failure}", message);
-                failures.Update(all => all.SetItem(key, new(addresses[0], cause)));
-                onError(new(RefusalCodes.KernelRefused, message));
-            }
+        var result = await network.WaitFor(netlink.ProbeAddresses(parent, spec.Mode, addresses), e =>
+            new(RefusalCodes.KernelRefused, e.GetBaseException().Message)
         );
-    }
-
-    private void Update(IEnumerable<Ip> reserved, ImmutableDictionary<Ip, string> responders)
-    {
-        foreach (var address in reserved)
+        _running--;
+        if (result.Refusal is not { } cause)
         {
-            if (responders.TryGetValue(address, out var mac))
-                RecordResponder(address, mac);
-            else
-                Free(address);
+            failures.Update(all => all.Remove(key));
+            return result.Value.Responders;
         }
+
+        var message = SafetyConditions.ProbeFailed(spec.Name, cause.Text).Message;
+        if (!failures.Current.ContainsKey(key))
+            network.Log.Error("{Failure}", message);
+        failures.Update(all => all.SetItem(key, new(addresses[0], cause.Text)));
+        return cause with { Text = message };
     }
 
-    private void Free(Ip address) =>
-        network.Decide(new TakeBackAddress(node.Now(), address, LentAddress.InUseEpoch), _ =>
-            node.ReadModels.AddressResponders.Update(current => current.Remove((network.Id, address)))
-        );
+    private async ActorTask Free(Ip address)
+    {
+        await network.Execute(new TakeBackAddress(node.Now(), address, LentAddress.InUseEpoch));
+        node.ReadModels.AddressResponders.Update(current => current.Remove((network.Id, address)));
+    }
 
     private void RecordResponder(Ip address, string mac) =>
         node.ReadModels.AddressResponders.Update(current => current.SetItem((network.Id, address), mac));

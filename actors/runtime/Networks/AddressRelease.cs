@@ -1,8 +1,11 @@
 using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Networks;
 
@@ -11,15 +14,13 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
 {
     private static readonly TimeSpan CooldownMargin = TimeSpan.FromMilliseconds(50);
 
-    public void Release(EndpointEnded ended)
+    public async ActorTask<Result<EndpointState>> Release(EndpointEnded ended)
     {
-        network.Decide(new ReleaseAddresses(node.Now(), ended.Endpoint), refusal =>
-        {
-            node.CrashPoint("endpoint-rm.released");
-            CheckAfterCooldown();
-            ended.ReplyTo.Tell((object?)refusal ?? ended.Reply);
-        });
         endpoints.Stop(ended.Endpoint);
+        var refusal = await network.Execute(new ReleaseAddresses(node.Now(), ended.Endpoint));
+        node.CrashPoint("endpoint-rm.released");
+        CheckAfterCooldown();
+        return refusal ?? ended.Result;
     }
 
     /// <summary>
@@ -39,7 +40,7 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
                 string.Join(", ", holder.Addresses),
                 holder.Name
             );
-            network.Decide(new ReleaseAddresses(node.Now(), endpoint), _ => { });
+            _ = network.Execute(new ReleaseAddresses(node.Now(), endpoint));
         }
 
         bool IsOrphan(EndpointId endpoint) =>

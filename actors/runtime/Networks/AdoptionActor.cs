@@ -68,10 +68,10 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
         if (_waiting[network].TryDequeue(out var link))
         {
             networks
-                .Ask<object>(new Adopt(link), AdoptTimeout)
+                .Request(new Adopt(link), AdoptTimeout)
                 .PipeTo(
                     Self,
-                    success: reply => new AdoptionResult(link, reply as Refusal),
+                    success: reply => new AdoptionResult(link, reply.Refusal),
                     failure: e => new AdoptionResult(link, new(RefusalCodes.NotReady, e.Message))
                 );
             return;

@@ -3,29 +3,23 @@ using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>Claims blocks of addresses from the registry, and releases those that this host has given up.</summary>
 /// <param name="probe">Finds out which addresses of a new block are in use.</param>
-/// <param name="onBlockReceived">Runs after each block that was granted.</param>
-internal sealed class BlockClaims(
-    IHostNetwork network,
-    NodeContext node,
-    NetworkServices services,
-    AddressProbe probe,
-    Action onBlockReceived
-)
+internal sealed class BlockClaims(IHostNetwork network, NodeContext node, NetworkServices services, AddressProbe probe)
 {
     private static readonly TimeSpan RegistryTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Claims in progress and the callbacks waiting for each.</summary>
-    private readonly Dictionary<BlockNeed, List<Action<Refusal?>>> _pending = [];
+    private readonly Dictionary<BlockNeed, ActorTask<Refusal?>> _pending = [];
 
     public bool HasPending => _pending.Count > 0;
 
@@ -45,35 +39,16 @@ internal sealed class BlockClaims(
     public bool IsPending(BlockNeed need) => _pending.ContainsKey(need);
 
     /// <summary>Claims a block. Concurrent callers with the same need share one claim.</summary>
-    /// <param name="callback">Called with null once this host owns the block, or with the refusal.</param>
-    public void Claim(BlockNeed need, Action<Refusal?> callback)
+    /// <returns>Null once this host owns the block, or the refusal.</returns>
+    public ActorTask<Refusal?> Claim(BlockNeed need)
     {
-        if (_pending.TryGetValue(need, out var callbacks))
+        if (!_pending.TryGetValue(need, out var claim))
         {
-            callbacks.Add(callback);
-            return;
+            _pending[need] = claim = new();
+            _ = RunClaim(need);
         }
 
-        _pending[need] = [callback];
-        var request = new ClaimBlockRequest(
-            node.Now(),
-            network.Id,
-            need.Subnet,
-            need.RequestedAddress,
-            network.PendingState.LastEpoch
-        );
-        var sentAt = node.Clock.GetTimestamp();
-        network.ContinueWith(
-            services.Registry.Ask<object>(request, RegistryTimeout),
-            reply =>
-            {
-                if (node.Clock.GetElapsedTime(sentAt) < BlockCooldown.ReplyLifetime)
-                    OnReply(need, reply);
-                else // The block may have been reassigned since.
-                    Complete(need, Unreachable("the reply arrived too late"));
-            },
-            e => Complete(need, Unreachable(e.Message))
-        );
+        return claim;
     }
 
     /// <summary>
@@ -95,65 +70,72 @@ internal sealed class BlockClaims(
         }
     }
 
-    /// <summary>Fails all pending claims when the network actor stops.</summary>
-    public void FailPending()
+    private async ActorTask RunClaim(BlockNeed need)
     {
-        foreach (var need in _pending.Keys.ToList())
-            Complete(need, FailureReplies.Interrupted);
-    }
-
-    private void OnReply(BlockNeed need, object reply)
-    {
-        switch (reply)
+        var granted = await RequestBlock(need);
+        if (granted.Refusal is { } refusal)
         {
-            case BlockGranted granted:
-                node.CrashPoint("endpoint-join.granted");
-                probe.FindInUse(
-                    granted,
-                    need.RequestedAddress,
-                    inUse => network.PersistAsBatch(() => PersistBlock(need, granted, inUse)),
-                    refusal => Complete(need, refusal)
-                );
-                break;
-            case RegistryRefused refused:
-                Complete(need, refused.Reason);
-                break;
-            default:
-                Complete(need, Unreachable($"unexpected {reply.GetType().Name}"));
-                break;
-        }
-    }
-
-    private void PersistBlock(BlockNeed need, BlockGranted granted, ImmutableDictionary<Ip, string> inUse)
-    {
-        var receive = new ReceiveBlock(node.Now(), granted.Block, granted.Epoch);
-        if (!network.Decide(receive, refusal => OnBlockPersisted(need, granted, refusal)))
-            return;
-        probe.ReserveInUse(inUse, granted.PreviousOwner);
-        Complete(need, null); // Waiting allocations join the same journal batch.
-    }
-
-    private void OnBlockPersisted(BlockNeed need, BlockGranted granted, Refusal? refusal)
-    {
-        if (refusal is not null)
             Complete(need, refusal);
-        onBlockReceived();
-        if (refusal is null && network.PendingState.Spec is { IsRouted: true })
+            return;
+        }
+
+        node.CrashPoint("endpoint-join.granted");
+        var inUse = await probe.FindInUse(granted.Value, need.RequestedAddress);
+        if (inUse.Refusal is { } failure)
+            Complete(need, failure);
+        else
+            network.PersistAsBatch(() => _ = PersistBlock(need, granted.Value, inUse.Value));
+    }
+
+    private async ActorTask<Result<BlockGranted>> RequestBlock(BlockNeed need)
+    {
+        var request = new ClaimBlockRequest(
+            node.Now(),
+            network.Id,
+            need.Subnet,
+            need.RequestedAddress,
+            network.PendingState.LastEpoch
+        );
+        var sentAt = node.Clock.GetTimestamp();
+        var reply = await network.WaitFor(services.Registry.Request(request, RegistryTimeout), e =>
+            Unreachable(e.Message)
+        );
+        if (reply.Refusal is { } failure)
+            return failure;
+
+        // After a late reply, the block may already have been reassigned.
+        return node.Clock.GetElapsedTime(sentAt) < BlockCooldown.ReplyLifetime
+            ? reply.Value
+            : Unreachable("the reply arrived too late");
+    }
+
+    private async ActorTask PersistBlock(BlockNeed need, BlockGranted granted, ImmutableDictionary<Ip, string> inUse)
+    {
+        var persisted = network.Execute(new ReceiveBlock(node.Now(), granted.Block, granted.Epoch), out var isAccepted);
+        if (isAccepted)
+        {
+            foreach (var (address, mac) in inUse)
+                _ = probe.ReserveInUse(address, mac, granted.PreviousOwner!.Value);
+            Complete(need, null); // Waiting allocations join the same journal batch.
+        }
+
+        if (await persisted is { } refusal)
+            Complete(need, refusal);
+        else if (network.PendingState.Spec is { IsRouted: true })
             services.Reconciler.Tell(new OwnRoute(DesiredKernel.GetUnreachableRoute(granted.Block)));
+        network.Self.Tell(new CompareBlocks(network.Id));
     }
 
     private void Complete(BlockNeed need, Refusal? refusal)
     {
-        if (!_pending.Remove(need, out var callbacks))
-            return;
-        foreach (var callback in callbacks)
-            callback(refusal);
+        if (_pending.Remove(need, out var claim))
+            claim.SetResult(refusal);
     }
 
     private static Refusal Unreachable(string reason) =>
         new(
             RefusalCodes.RegistryUnreachable,
-            "this host has no free addresses, and its request to the registry timed out after "
-                + $"{RegistryTimeout.TotalSeconds} s ({reason}). Check 'ipvlanctl cluster status', then retry."
+            $"this host has no free addresses, and its request to the registry failed ({reason}). Check "
+                + "'ipvlanctl cluster status', then retry."
         );
 }

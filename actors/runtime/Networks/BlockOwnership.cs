@@ -2,9 +2,11 @@ using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
@@ -51,15 +53,32 @@ internal sealed class BlockOwnership(
         foreach (var command in node.CheckBlocks(node.Now(), network.PendingState, entry, unverified, unjournaled))
         {
             if (command is ReceiveBlock { IsRecovered: true })
-                network.Decide(command, _ => services.Reconciler.Tell(new Reconcile(WithSandboxes: false)));
+                _ = RecoverBlock(command);
             else if (command is not LoseBlock lose)
-                network.Decide(command, static _ => { });
+                _ = network.Execute(command);
             else if (!IsAwaitingReturn(lose.Block, entry))
-                network.Decide(lose, refusal => OnBlockLost(lose, refusal));
+                _ = DropBlock(lose);
         }
 
         FenceEndpoints();
         ReleaseUnheld(entry, unverified);
+    }
+
+    /// <summary>Lends one address from this host's blocks to another host.</summary>
+    public async ActorTask<Refusal?> Lend(Lend lend)
+    {
+        if ((node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.ScanRefusal) is { } suspended)
+            return suspended;
+        var refusal = await network.Execute(
+            new LendOutAddress(node.Now(), lend.Address, lend.To, lend.Epoch, node.ReadModels.OwnAddresses)
+            {
+                OtherHosts = node.ReadModels.OtherHosts.Current,
+                Held = node.ReadModels.Kernel.Current.Orphans.Addresses,
+            }
+        );
+        node.CrashPoint("loan.lent-out");
+        Compare(); // The loan may have ended while the request was in transit.
+        return refusal;
     }
 
     /// <summary>
@@ -89,9 +108,15 @@ internal sealed class BlockOwnership(
         && node.ReadModels.Catalogue.Current.Hosts.GetValueOrDefault(owner.Host)?.Name == node.HostName
         && !node.ReadModels.Cluster.Current.Members.Any(m => m.Host == owner.Host && m.Reachable);
 
-    private void OnBlockLost(LoseBlock lose, Refusal? refusal)
+    private async ActorTask RecoverBlock(HostNetworkCommand receive)
     {
-        if (refusal is not null)
+        await network.Execute(receive);
+        services.Reconciler.Tell(new Reconcile(WithSandboxes: false));
+    }
+
+    private async ActorTask DropBlock(LoseBlock lose)
+    {
+        if (await network.Execute(lose) is not null)
             return; // The journal failed. The next actor instance compares again.
         node.CrashPoint("block-lost.journaled");
         if (!network.State.Lost.ContainsKey(lose.Block))

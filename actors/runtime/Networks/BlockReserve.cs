@@ -2,9 +2,12 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
@@ -38,7 +41,7 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
             if (network.Entry is { } entry && !FreeBlocks.CanPreallocate(subnet, entry, HostCount))
                 RecordRefusal(prefix, "the last free blocks are reserved for hosts that have run out of addresses");
             else
-                claims.Claim(need, refusal => RecordRefusal(prefix, refusal?.Text));
+                _ = Claim(need);
         }
     }
 
@@ -62,7 +65,7 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
             _idleSince.TryAdd(block, now.At);
         ImmutableArray<Prefix> unneeded = [.. idle.Where(IsUnneeded)];
         if (!unneeded.IsEmpty)
-            Release(unneeded, exhausted);
+            _ = Release(unneeded, exhausted);
 
         bool IsUnneeded(Prefix block) =>
             BlockPlan.IsLoan(block, network.PendingState.Spec!)
@@ -72,10 +75,14 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
 
     private int HostCount => node.ReadModels.Catalogue.Current.Hosts.Count;
 
-    private void RecordRefusal(Prefix subnet, string? reason)
+    private async ActorTask Claim(BlockNeed need)
     {
-        if (reason is null)
-            return;
+        if (await claims.Claim(need) is { } refusal)
+            RecordRefusal(need.Subnet, refusal.Text);
+    }
+
+    private void RecordRefusal(Prefix subnet, string reason)
+    {
         _refusedAt[subnet] = node.Clock.GetTimestamp();
         network.Log.Warning(
             "subnet {Subnet} of network {Network} is low on free addresses on this host: {Why}",
@@ -96,14 +103,12 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
             ]
             : [];
 
-    private void Release(ImmutableArray<Prefix> blocks, ImmutableArray<Prefix> exhausted)
+    private async ActorTask Release(ImmutableArray<Prefix> blocks, ImmutableArray<Prefix> exhausted)
     {
         ImmutableArray<Claim> released = [.. blocks.Select(b => new Claim(b, network.PendingState.Blocks[b].Epoch))];
-        network.Decide(new SurrenderIdle(node.Now(), blocks, node.AddressCooldown, exhausted), _ =>
-        {
-            node.CrashPoint("block-release.surrendered");
-            claims.Release([.. released.Where(c => !network.State.Blocks.ContainsKey(c.Block))]);
-            services.Reconciler.Tell(new Reconcile(WithSandboxes: false)); // Removes the unreachable route.
-        });
+        await network.Execute(new SurrenderIdle(node.Now(), blocks, node.AddressCooldown, exhausted));
+        node.CrashPoint("block-release.surrendered");
+        claims.Release([.. released.Where(c => !network.State.Blocks.ContainsKey(c.Block))]);
+        services.Reconciler.Tell(new Reconcile(WithSandboxes: false)); // Removes the unreachable route.
     }
 }

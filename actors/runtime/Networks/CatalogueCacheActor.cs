@@ -114,7 +114,9 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
     }
 
     /// <summary>Changes the catalogue while no registry runs. The reply is <see cref="Done"/> or a refusal.</summary>
-    internal sealed record Amend(Func<Catalogue, Catalogue> Change) : INoSerializationVerificationNeeded;
+    internal sealed record Amend(Func<Catalogue, Catalogue> Change)
+        : INoSerializationVerificationNeeded,
+            IRequest<Done>;
 
     private sealed class SaveTick : INoSerializationVerificationNeeded
     {

@@ -6,11 +6,8 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>
-/// Detaches all networks so that this host can leave the cluster. The reply is <see cref="Done"/> or a
-/// <see cref="Refusal"/>.
-/// </summary>
-internal sealed class LeaveAll : INoSerializationVerificationNeeded
+/// <summary>Detaches all networks so that this host can leave the cluster.</summary>
+internal sealed class LeaveAll : INoSerializationVerificationNeeded, IRequest<Done>
 {
     private LeaveAll() { }
 
@@ -67,7 +64,7 @@ internal sealed class ClusterLeave(NodeContext node, RecentNetworkChanges change
     {
         try
         {
-            return await network.Ask<object>(new Depart(id), DetachTimeout) as Refusal;
+            return (await network.Request(new Depart(id), DetachTimeout)).Refusal;
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {

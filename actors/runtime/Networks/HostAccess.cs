@@ -2,9 +2,11 @@ using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
@@ -21,7 +23,7 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
     /// <summary>
     /// Adds the host's endpoint after the first container joins and removes it after the last leaves.
     /// </summary>
-    public void Sync()
+    public async ActorTask Sync()
     {
         if (
             _isChanging
@@ -36,22 +38,17 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
         var change = network.PendingState.FindHolderByName(HostEndpoint.Name) is { } hostEndpoint
             ? Remove(hostEndpoint)
             : Join(network.Self);
-        network.ContinueWith(
-            change,
-            reply =>
-            {
-                _isChanging = false;
-                if (reply is Refusal refusal)
-                    OnRefused(refusal);
-                else
-                    OnChanged();
-            },
-            e =>
-            {
-                _isChanging = false;
-                OnRefused(NetworkServices.KernelTimeoutRefusal(e));
-            }
-        );
+        var reply = await network.WaitFor(change, NetworkServices.KernelFailure);
+        _isChanging = false;
+        if ((reply.Refusal ?? reply.Value.Refusal) is { } refusal)
+        {
+            OnRefused(refusal);
+            return;
+        }
+
+        _lastRefusal = "";
+        services.Reconciler.Tell(new Reconcile(WithSandboxes: false)); // Adds routes to all local containers.
+        await Sync();
     }
 
     /// <summary>Adds or removes the host's route to an address that was allocated or released.</summary>
@@ -71,21 +68,21 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
     }
 
     /// <summary>Removes the host's endpoint if it is the last one, so that it does not block detaching.</summary>
-    public void RemoveIfLast(Action callback)
+    public async ActorTask RemoveIfLast()
     {
         if (
             network.PendingState.FindHolderByName(HostEndpoint.Name) is { } hostEndpoint
             && network.PendingState.Holders.Count == 1
         )
-            network.ContinueWith(Remove(hostEndpoint), _ => callback(), _ => callback());
-        else
-            callback();
+        {
+            await network.WaitFor(Remove(hostEndpoint), NetworkServices.KernelFailure);
+        }
     }
 
-    private Task<object> Remove(EndpointId hostEndpoint) =>
-        network.Self.Ask<object>(new Remove(network.Id, hostEndpoint), NetworkServices.KernelTimeout);
+    private Task<Result<EndpointState>> Remove(EndpointId hostEndpoint) =>
+        network.Self.Request(new Remove(network.Id, hostEndpoint), NetworkServices.KernelTimeout);
 
-    private async Task<object> Join(IActorRef self)
+    private async Task<Result<EndpointState>> Join(IActorRef self)
     {
         var host = await services.Netlink.IdentifyHost();
         if (host.Sandbox is null)
@@ -98,14 +95,7 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
             host.Sandbox,
             Ownership.HostSlaveName(network.Id)
         );
-        return await self.Ask<object>(join, NetworkServices.KernelTimeout);
-    }
-
-    private void OnChanged()
-    {
-        _lastRefusal = "";
-        services.Reconciler.Tell(new Reconcile(WithSandboxes: false)); // Adds routes to all local containers.
-        Sync();
+        return await self.Request(join, NetworkServices.KernelTimeout);
     }
 
     /// <summary>Logs a new failure. Container links are unaffected, and the change is retried periodically.</summary>

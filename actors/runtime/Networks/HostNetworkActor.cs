@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.Persistence;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Endpoints;
@@ -17,7 +18,7 @@ namespace IpvlanActors.Runtime.Networks;
 /// and delegates each message to a helper class that runs inside the actor (see <see cref="IHostNetwork"/>).
 /// </summary>
 internal sealed class HostNetworkActor
-    : DeciderActor<HostNetworkDecider, HostNetworkCommand, HostNetworkEvent, HostNetworkState>,
+    : EntityActor<HostNetworkDecider, HostNetworkCommand, HostNetworkEvent, HostNetworkState>,
         IHostNetwork,
         IWithTimers
 {
@@ -32,16 +33,17 @@ internal sealed class HostNetworkActor
     private readonly HostAccess _hostAccess;
 
     private readonly AddressProbe _probe;
-    private readonly BlockClaims _claims;
+
     private readonly BlockOwnership _ownership;
     private readonly BlockReserve _reserve;
-    private readonly AddressLender _lender;
+
     private readonly AddressRelease _release;
 
     private readonly EndpointActors _endpoints;
-    private readonly EndpointJoin _join;
-    private readonly EndpointAdoption _adoption;
+    private readonly EndpointAdmission _admission;
     private readonly AddressReservations _reservations;
+
+    private bool _hasFailed;
 
     public HostNetworkActor(NodeContext node, NetworkId network, NetworkServices services)
         : base(PersistenceIds.HostNetwork(node.Host, network))
@@ -50,20 +52,18 @@ internal sealed class HostNetworkActor
         _endpoints = new(this, Context, node, services.Reconciler);
 
         _probe = new(this, node, services.Netlink);
-        _claims = new(this, node, services, _probe, () => _ownership!.Compare());
-        _ownership = new(this, node, services, _claims, _endpoints);
-        _reserve = new(this, node, services, _claims);
-        _lender = new(this, node, _ownership);
+        var claims = new BlockClaims(this, node, services, _probe);
+        _ownership = new(this, node, services, claims, _endpoints);
+        _reserve = new(this, node, services, claims);
         _release = new(this, node, _endpoints);
 
-        var addresses = new AddressAllocator(this, node, _claims, _reserve, _ownership, _endpoints);
-        _join = new(this, node, services, addresses, _endpoints);
-        _adoption = new(this, node, addresses, _endpoints);
-        _reservations = new(this, node, addresses, _endpoints);
+        var addresses = new AddressAllocator(this, node, claims, _reserve, _ownership, _endpoints);
+        _admission = new(this, node, services, addresses);
+        _reservations = new(this, node, addresses);
 
         _hostAccess = new(this, node, services);
         _attachment = new(this, node, services);
-        _removal = new(this, node, services, _claims, _hostAccess);
+        _removal = new(this, node, services, claims, _hostAccess);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -73,22 +73,9 @@ internal sealed class HostNetworkActor
 
     NetworkId IHostNetwork.Id => _network;
 
-    HostNetworkState IHostNetwork.State => State;
-
-    HostNetworkState IHostNetwork.PendingState => PendingState;
-
     CatalogueEntry? IHostNetwork.Entry => _node.ReadModels.Catalogue.Current.Networks.GetValueOrDefault(_network);
 
     IActorRef IHostNetwork.Self => Self;
-
-    ILoggingAdapter IHostNetwork.Log => Log;
-
-    bool IHostNetwork.Decide(HostNetworkCommand command, Action<Refusal?> callback) => Decide(command, callback);
-
-    void IHostNetwork.PersistAsBatch(Action decide) => PersistAsBatch(decide);
-
-    void IHostNetwork.ContinueWith<T>(Task<T> task, Action<T> next, Action<Exception> failed) =>
-        ActorContinuation.Schedule(task, Self, ReplyTo, next, failed);
 
     protected override void PreStart() =>
         Timers.StartPeriodicTimer(nameof(PeriodicCheck), PeriodicCheck.Instance, CheckInterval);
@@ -111,80 +98,78 @@ internal sealed class HostNetworkActor
         _hostAccess.OnEventPersisted(@event);
     }
 
-    /// <summary>Triggers a reconciliation, which applies the journaled state and re-creates this actor.</summary>
-    protected override void OnFault() => _services.Reconciler.Tell(new Reconcile(WithSandboxes: false));
+    protected override void OnFault() => _hasFailed = true;
 
+    /// <summary>After a failure, triggers a reconciliation, which applies the journal and re-creates this actor.</summary>
     protected override void PostStop()
     {
-        _claims.FailPending();
         base.PostStop();
+        if (_hasFailed)
+            _services.Reconciler.Tell(new Reconcile(WithSandboxes: false));
     }
 
-    protected override void OnCommand(object message)
+    protected override void OnRequest(object message)
     {
         switch (message)
         {
-            case ActorContinuation step:
-                step.Run();
-                break;
             case PeriodicCheck:
                 OnPeriodicCheck();
                 break;
 
             case Attach attach:
-                _attachment.Attach(attach, Sender);
+                Run(_attachment.Attach(attach), (to, refusal) => to.Tell(new AttachResult(_network, refusal)));
                 break;
             case Surrender:
-                _removal.Surrender(Sender);
+                Run(_removal.Surrender(), Requests.Reply);
                 break;
             case Detach:
-                _removal.Detach(Sender);
+                Run(_removal.Detach(), (to, result) => to.Tell(result));
                 break;
             case Depart:
-                _removal.LeaveCluster(Sender);
+                Run(_removal.LeaveCluster(), Requests.Reply);
                 break;
             case Bind bind:
-                BindNetwork(bind, Sender);
+                Run(Bind(bind), Requests.Reply);
                 break;
             case Unbind unbind:
-                UnbindNetwork(unbind, Sender);
+                Run(Execute(new UnbindNetwork(_node.Now(unbind.Caller))), Requests.Reply);
                 break;
             case HostAccess.HoldersChanged:
-                _hostAccess.Sync();
+                _ = _hostAccess.Sync();
                 break;
 
             case CompareBlocks:
                 _ownership.Compare();
                 break;
             case Lend lend:
-                _lender.Lend(lend, Sender);
+                Run(_ownership.Lend(lend), Requests.Reply);
                 break;
 
             case Join join:
-                _join.Join(join, Sender);
+                Run(_admission.Join(join), ForwardToEndpoint);
                 break;
             case Adopt adopt:
                 _ownership.Compare(); // takes the container's block from the catalogue
-                _adoption.Adopt(adopt.Link, Sender);
+                Run(_admission.Adopt(adopt.Link), ForwardToEndpoint);
                 break;
             case Reserve reserve:
-                _reservations.Reserve(reserve, Sender);
+                Run(_reservations.Reserve(reserve), Requests.Reply);
                 break;
             case FreeReservation free:
-                _reservations.Release(free, Sender);
+                Run(Execute(new ReleaseReservation(_node.Now(free.Caller), free.Address)), Requests.Reply);
                 break;
             case AddressReservations.Expired expired:
                 _reservations.Expire(expired);
                 break;
             case Create create:
-                _reservations.Create(create, Sender);
+                Run(_admission.Create(create), ForwardToEndpoint);
                 break;
 
             case IEndpointMessage request:
                 _endpoints.Tell(request.Endpoint, request, Sender);
                 break;
             case EndpointEnded ended:
-                _release.Release(ended);
+                Run(_release.Release(ended), Requests.Reply);
                 break;
             case EndpointActor.Passivate passivate:
                 _endpoints.Stop(passivate.Endpoint);
@@ -199,15 +184,20 @@ internal sealed class HostNetworkActor
         }
     }
 
-    private void BindNetwork(Bind bind, IActorRef replyTo) =>
-        Decide(new BindNetwork(_node.Now(bind.Caller), bind.Key, bind.IsCreator), refusal =>
-        {
-            _node.CrashPoint("network-bind.journaled");
-            replyTo.Tell((object?)refusal ?? Done.Instance);
-        });
+    private void ForwardToEndpoint(IActorRef replyTo, Result<AdmittedEndpoint> admitted)
+    {
+        if (admitted.Refusal is { } refusal)
+            replyTo.Tell(refusal);
+        else
+            _endpoints.Tell(admitted.Value.Endpoint, admitted.Value, replyTo);
+    }
 
-    private void UnbindNetwork(Unbind unbind, IActorRef replyTo) =>
-        Decide(new UnbindNetwork(_node.Now(unbind.Caller)), refusal => replyTo.Tell((object?)refusal ?? Done.Instance));
+    private async ActorTask<Refusal?> Bind(Bind bind)
+    {
+        var refusal = await Execute(new BindNetwork(_node.Now(bind.Caller), bind.Key, bind.IsCreator));
+        _node.CrashPoint("network-bind.journaled");
+        return refusal;
+    }
 
     /// <summary>Retries refused or lost operations and releases idle resources.</summary>
     private void OnPeriodicCheck()
@@ -215,7 +205,7 @@ internal sealed class HostNetworkActor
         _ownership.Compare();
         _reserve.ReleaseIdle();
         _release.ReleaseOrphans();
-        _hostAccess.Sync();
+        _ = _hostAccess.Sync();
         _probe.Reprobe();
     }
 }

@@ -18,7 +18,8 @@ public interface INetworkMessage : INoSerializationVerificationNeeded
 }
 
 /// <summary>A request whose caller is recorded in the journal.</summary>
-public abstract record AuditedNetworkRequest(NetworkId Network) : INetworkMessage
+public abstract record AuditedNetworkRequest<TReply>(NetworkId Network) : INetworkMessage, IRequest<TReply>
+    where TReply : notnull
 {
     /// <inheritdoc cref="Stamp.Asker"/>
     public string Caller { get; init; } = Stamp.Node;
@@ -58,29 +59,24 @@ public sealed record Detach(NetworkId Network) : INetworkMessage;
 /// <summary>Nothing of the network is left in this host's kernel.</summary>
 public sealed record DetachResult(NetworkId Network) : INoSerializationVerificationNeeded;
 
-/// <summary>Surrenders all blocks. The reply is <see cref="SurrenderResult"/> or a <see cref="Refusal"/>.</summary>
-public sealed record Surrender(NetworkId Network) : INetworkMessage;
+/// <summary>Surrenders all blocks.</summary>
+public sealed record Surrender(NetworkId Network) : INetworkMessage, IRequest<SurrenderResult>;
 
 public sealed record SurrenderResult(ImmutableArray<Claim> Claims) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// Lends an address from a local block to another host. The reply is <see cref="Done"/> or a <see cref="Refusal"/>.
-/// </summary>
-public sealed record Lend(NetworkId Network, Ip Address, HostId To, long Epoch) : INetworkMessage;
+/// <summary>Lends an address from a local block to another host.</summary>
+public sealed record Lend(NetworkId Network, Ip Address, HostId To, long Epoch) : INetworkMessage, IRequest<Done>;
 
 /// <summary>Compares this host's blocks with the new catalogue in the read model. There is no reply.</summary>
 public sealed record CompareBlocks(NetworkId Network) : INetworkMessage;
 
-/// <summary>
-/// Surrenders all blocks and detaches the network because this host is leaving the cluster. The reply is
-/// <see cref="Done"/> or a <see cref="Refusal"/>.
-/// </summary>
-public sealed record Depart(NetworkId Network) : INetworkMessage;
+/// <summary>Surrenders all blocks and detaches the network because this host is leaving the cluster.</summary>
+public sealed record Depart(NetworkId Network) : INetworkMessage, IRequest<Done>;
 
 /// <summary>Deletes the link of an endpoint whose address this host no longer owns. There is no reply.</summary>
 public sealed record FenceEndpoint(NetworkId Network, EndpointId Endpoint) : INetworkMessage;
 
-/// <summary>Joins a container. The reply is an <see cref="EndpointState"/> or a <see cref="Refusal"/>.</summary>
+/// <summary>Joins a container.</summary>
 /// <param name="Endpoint">A new ID, used if no endpoint has that name.</param>
 /// <param name="RequestedAddresses">One prefix per address. See <see cref="Domain.Ipam.RequestedAddresses"/>.</param>
 public sealed record Join(
@@ -90,18 +86,12 @@ public sealed record Join(
     ImmutableArray<Prefix> RequestedAddresses,
     Sandbox Sandbox,
     LinkName Interface
-) : AuditedNetworkRequest(Network)
+) : AuditedNetworkRequest<EndpointState>(Network)
 {
     public GivenRoutes? Routes { get; init; }
 
-    /// <summary>The resolved parent link inside the sandbox, or null to use the network's parent on the host.</summary>
-    public LinkName? Parent { get; init; }
-
     /// <summary>See <see cref="EndpointJoined.BringsDefault"/>.</summary>
     public bool? BringsDefault { get; init; }
-
-    /// <summary>See <see cref="EndpointJoined.OtherDefaults"/>.</summary>
-    public Families OtherDefaults { get; init; }
 
     /// <inheritdoc cref="EndpointJoined.Bandwidth"/>
     public Bandwidth? Bandwidth { get; init; }
@@ -112,44 +102,38 @@ public sealed record Join(
     public ActivityContext Trace { get; init; }
 }
 
-/// <summary>
-/// Creates an endpoint for a container link that is missing from the journal. The reply is an
-/// <see cref="EndpointState"/> or a <see cref="Refusal"/>.
-/// </summary>
-public sealed record Adopt(OrphanedLink Link) : INetworkMessage
+/// <summary>Creates an endpoint for a container link that is missing from the journal.</summary>
+public sealed record Adopt(OrphanedLink Link) : INetworkMessage, IRequest<EndpointState>
 {
     public NetworkId Network => Link.Network;
 }
 
 /// <summary>Deletes the endpoint's link but keeps its addresses.</summary>
-public sealed record Leave(NetworkId Network, EndpointId Endpoint) : AuditedNetworkRequest(Network), IEndpointMessage;
+public sealed record Leave(NetworkId Network, EndpointId Endpoint)
+    : AuditedNetworkRequest<EndpointState>(Network),
+        IEndpointMessage;
 
 /// <summary>Deletes the endpoint's link and releases its addresses.</summary>
-public sealed record Remove(NetworkId Network, EndpointId Endpoint) : AuditedNetworkRequest(Network), IEndpointMessage;
+public sealed record Remove(NetworkId Network, EndpointId Endpoint)
+    : AuditedNetworkRequest<EndpointState>(Network),
+        IEndpointMessage;
 
-/// <summary>
-/// Records a local container runtime's key for the network. The reply is <see cref="Done"/> or a <see cref="Refusal"/>.
-/// </summary>
-public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : AuditedNetworkRequest(Network);
+/// <summary>Records a local container runtime's key for the network.</summary>
+public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : AuditedNetworkRequest<Done>(Network);
 
-/// <summary>Removes the container runtime's binding. The reply is <see cref="Done"/>.</summary>
-public sealed record Unbind(NetworkId Network) : AuditedNetworkRequest(Network);
+/// <summary>Removes the container runtime's binding.</summary>
+public sealed record Unbind(NetworkId Network) : AuditedNetworkRequest<Done>(Network);
 
-/// <summary>
-/// Reserves an address for a future endpoint. The reply is an <see cref="InterfaceAddress"/> or a
-/// <see cref="Refusal"/>.
-/// </summary>
-public sealed record Reserve(NetworkId Network, IpFamily Family, Ip? RequestedAddress) : AuditedNetworkRequest(Network);
+/// <summary>Reserves an address for a future endpoint.</summary>
+public sealed record Reserve(NetworkId Network, IpFamily Family, Ip? RequestedAddress)
+    : AuditedNetworkRequest<InterfaceAddress>(Network);
 
-/// <summary>Releases a reserved address. The reply is <see cref="Done"/>.</summary>
-public sealed record FreeReservation(NetworkId Network, Ip Address) : AuditedNetworkRequest(Network);
+/// <summary>Releases a reserved address.</summary>
+public sealed record FreeReservation(NetworkId Network, Ip Address) : AuditedNetworkRequest<Done>(Network);
 
-/// <summary>
-/// Creates an endpoint with exactly these addresses. The reply is an <see cref="EndpointState"/> or a
-/// <see cref="Refusal"/>.
-/// </summary>
+/// <summary>Creates an endpoint with exactly these addresses.</summary>
 public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip? Ip6, bool? BringsDefault)
-    : AuditedNetworkRequest(Network)
+    : AuditedNetworkRequest<EndpointState>(Network)
 {
     /// <inheritdoc cref="Domain.Endpoints.EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
@@ -158,11 +142,13 @@ public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip?
 /// <summary>Creates the endpoint's link for a container runtime to move into the sandbox.</summary>
 /// <param name="PicksDefault">See <see cref="HandOverEndpointCommand.PicksDefault"/>.</param>
 public sealed record HandOver(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool PicksDefault = false)
-    : AuditedNetworkRequest(Network),
+    : AuditedNetworkRequest<EndpointState>(Network),
         IEndpointMessage;
 
 /// <summary>Removes an endpoint that no longer exists in its container runtime.</summary>
-public sealed record Forget(NetworkId Network, EndpointId Endpoint) : AuditedNetworkRequest(Network), IEndpointMessage;
+public sealed record Forget(NetworkId Network, EndpointId Endpoint)
+    : AuditedNetworkRequest<EndpointState>(Network),
+        IEndpointMessage;
 
 /// <summary>Reports that the endpoint's namespace no longer exists. There is no reply.</summary>
 public sealed record SandboxGone(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox) : IEndpointMessage;

@@ -2,24 +2,17 @@ using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>
-/// The view of <see cref="HostNetworkActor"/> used by its helper classes. They run inside the actor, one message at a
-/// time, so they call each other directly and need no locks.
-/// </summary>
-internal interface IHostNetwork
+/// <summary>The view of <see cref="HostNetworkActor"/> for the operations that run inside it.</summary>
+internal interface IHostNetwork : IEntity<HostNetworkCommand, HostNetworkState>
 {
     NetworkId Id { get; }
-
-    /// <summary>The persisted state.</summary>
-    HostNetworkState State { get; }
-
-    /// <summary>The state including pending writes. Commands are decided against this state.</summary>
-    HostNetworkState PendingState { get; }
 
     /// <summary>The network's entry in the latest catalogue that this host has received.</summary>
     CatalogueEntry? Entry { get; }
@@ -27,18 +20,4 @@ internal interface IHostNetwork
     IActorRef Self { get; }
 
     ITimerScheduler Timers { get; }
-
-    ILoggingAdapter Log { get; }
-
-    /// <summary>
-    /// Decides a command. <paramref name="callback"/> runs once the events are on disk, with null or the refusal.
-    /// </summary>
-    /// <returns>Whether it was accepted.</returns>
-    bool Decide(HostNetworkCommand command, Action<Refusal?> callback);
-
-    /// <summary>Persists the events of all decisions made in the callback as one batch.</summary>
-    void PersistAsBatch(Action decide);
-
-    /// <summary>Runs a continuation inside the actor when the task completes, without blocking.</summary>
-    void ContinueWith<T>(Task<T> task, Action<T> next, Action<Exception> failed);
 }

@@ -1,9 +1,11 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
@@ -11,40 +13,32 @@ namespace IpvlanActors.Runtime.Networks;
 /// <summary>Attaches a network: chooses its parent link, journals the choice and waits for the link to exist.</summary>
 internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, NetworkServices services)
 {
-    public void Attach(Attach attach, IActorRef replyTo)
+    public async ActorTask<Refusal?> Attach(Attach attach)
     {
         if (network.PendingState.IsAttached)
-        {
-            network.Decide(CreateCommand(attach, network.PendingState.Parent!), _ => WaitForKernel(replyTo));
-            return;
-        }
+            await network.Execute(CreateCommand(attach, network.PendingState.Parent!)); // Waits for pending writes.
+        else if (await PersistAttachment(attach) is { } refusal)
+            return refusal;
 
-        network.ContinueWith(
-            services.Netlink.GetLinks(),
-            kernel => AttachTo(kernel, attach, replyTo),
-            e => ReplyTimedOut(e, replyTo)
-        );
+        var report = await network.WaitFor(services.SyncKernel(new(network.Id)), NetworkServices.KernelFailure);
+        node.CrashPoint("network-create.linked");
+        return report.Refusal ?? GetLinkFailure(report.Value);
     }
 
-    private void AttachTo(ObservedKernel kernel, Attach attach, IActorRef replyTo)
+    private async ActorTask<Refusal?> PersistAttachment(Attach attach)
     {
-        var (parent, refusal) = ChooseParent(attach.Spec, kernel);
+        var kernel = await network.WaitFor(services.Netlink.GetLinks(), NetworkServices.KernelFailure);
+        if (kernel.Refusal is { } failure)
+            return failure;
+        var (parent, refusal) = ChooseParent(attach.Spec, kernel.Value);
         if (parent is null)
-        {
-            replyTo.Tell(new AttachResult(network.Id, refusal));
-            return;
-        }
+            return refusal;
 
-        network.Decide(CreateCommand(attach, parent), refused =>
-        {
-            node.CrashPoint("network-create.attached");
-            // This releases the reserved parent if the attachment was refused.
-            node.View.Update(view => view.With(network.Id, network.State, events: 0));
-            if (refused is null)
-                WaitForKernel(replyTo);
-            else
-                replyTo.Tell(new AttachResult(network.Id, refused));
-        });
+        refusal = await network.Execute(CreateCommand(attach, parent));
+        node.CrashPoint("network-create.attached");
+        // This releases the reserved parent if the attachment was refused.
+        node.View.Update(view => view.With(network.Id, network.State, events: 0));
+        return refusal;
     }
 
     private AttachNetwork CreateCommand(Attach attach, ParentLink parent) =>
@@ -65,21 +59,6 @@ internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, 
         });
         return choice;
     }
-
-    /// <summary>Replies only when the parent link exists in the kernel. The journal entry is not enough.</summary>
-    private void WaitForKernel(IActorRef replyTo) =>
-        network.ContinueWith(
-            services.SyncKernel(new(network.Id)),
-            report =>
-            {
-                node.CrashPoint("network-create.linked");
-                replyTo.Tell(new AttachResult(network.Id, report is null ? null : GetLinkFailure(report)));
-            },
-            e => ReplyTimedOut(e, replyTo)
-        );
-
-    private void ReplyTimedOut(Exception e, IActorRef replyTo) =>
-        replyTo.Tell(new AttachResult(network.Id, NetworkServices.KernelTimeoutRefusal(e)));
 
     private Refusal? GetLinkFailure(KernelReport report)
     {

@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Networks;
 
@@ -19,19 +22,11 @@ internal sealed class NetworkRemoval(
     HostAccess hostAccess
 )
 {
-    public void Surrender(IActorRef replyTo) => hostAccess.RemoveIfLast(() => SurrenderNow(replyTo));
-
-    public void Detach(IActorRef replyTo) => hostAccess.RemoveIfLast(() => DetachNow(replyTo));
-
-    public void LeaveCluster(IActorRef replyTo) => hostAccess.RemoveIfLast(() => Leave(replyTo));
-
-    private void SurrenderNow(IActorRef replyTo)
+    public async ActorTask<Result<SurrenderResult>> Surrender()
     {
+        await hostAccess.RemoveIfLast();
         if (claims.SurrenderRefusal is { } busy)
-        {
-            replyTo.Tell(busy);
-            return;
-        }
+            return busy;
 
         // If the removal fails, blocks beyond this limit are released when the next catalogue still lists them.
         ImmutableArray<Claim> released =
@@ -40,59 +35,39 @@ internal sealed class NetworkRemoval(
                 .PendingState.Blocks.Take(ReleaseBlocksRequest.MaxClaims)
                 .Select(b => new Claim(b.Key, b.Value.Epoch)),
         ];
-        network.Decide(new SurrenderBlocks(node.Now()), refusal =>
-        {
-            node.CrashPoint("network-rm.surrendered");
-            replyTo.Tell((object?)refusal ?? new SurrenderResult(released));
-        });
+        var refusal = await network.Execute(new SurrenderBlocks(node.Now()));
+        node.CrashPoint("network-rm.surrendered");
+        return refusal is null ? new SurrenderResult(released) : refusal;
     }
 
-    private void DetachNow(IActorRef replyTo)
+    public async ActorTask<DetachResult> Detach()
     {
+        await hostAccess.RemoveIfLast();
         var previous = network.State;
-        network.Decide(new DetachNetwork(node.Now()), refusal =>
+        var refusal = await network.Execute(new DetachNetwork(node.Now()));
+        node.CrashPoint("network-rm.detached");
+        if (refusal is not null)
         {
-            node.CrashPoint("network-rm.detached");
-            if (refusal is null)
-            {
-                network.ContinueWith(
-                    services.SyncKernel(new(network.Id, previous)),
-                    _ => OnDetached(replyTo),
-                    _ => OnDetached(replyTo)
-                );
-                return;
-            }
-
             network.Log.Error("failed to detach removed network {Network}: {Refusal}", network.Id, refusal.Text);
-            replyTo.Tell(new DetachResult(network.Id));
-        });
-    }
-
-    private void Leave(IActorRef replyTo)
-    {
-        if (claims.SurrenderRefusal is { } busy)
-        {
-            replyTo.Tell(busy);
-            return;
+            return new(network.Id);
         }
 
-        network.Decide(new DetachNetwork(node.Now()), refusal =>
-        {
-            node.CrashPoint("cluster-leave.surrendered");
-            if (refusal is not null)
-                replyTo.Tell(refusal);
-            else
-                network.ContinueWith(
-                    services.Reconcile(),
-                    _ => replyTo.Tell(Done.Instance),
-                    _ => replyTo.Tell(Done.Instance)
-                );
-        });
+        // The reconciler retries kernel changes that fail, so the result does not matter.
+        await network.WaitFor(services.SyncKernel(new(network.Id, previous)), NetworkServices.KernelFailure);
+        node.CrashPoint("network-rm.unlinked");
+        return new(network.Id);
     }
 
-    private void OnDetached(IActorRef replyTo)
+    public async ActorTask<Refusal?> LeaveCluster()
     {
-        node.CrashPoint("network-rm.unlinked");
-        replyTo.Tell(new DetachResult(network.Id));
+        await hostAccess.RemoveIfLast();
+        if (claims.SurrenderRefusal is { } busy)
+            return busy;
+
+        var refusal = await network.Execute(new DetachNetwork(node.Now()));
+        node.CrashPoint("cluster-leave.surrendered");
+        if (refusal is null)
+            await network.WaitFor(services.Reconcile(), NetworkServices.KernelFailure);
+        return refusal;
     }
 }

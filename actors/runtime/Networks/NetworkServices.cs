@@ -28,16 +28,15 @@ public sealed record NetworkServices(
         spec.Parents.ForHost(hostName) == ParentChoice.Auto ? DefaultLink() : null;
 
     /// <summary>Applies one network's journaled state to the kernel.</summary>
-    /// <returns>The reconciler's report, or null if no full reconciliation was needed.</returns>
-    internal async Task<KernelReport?> SyncKernel(SyncNetwork network) =>
-        await Reconciler.Ask<NetworkSynced>(network, KernelTimeout) is { IsDone: true } ? null : await Reconcile();
+    /// <returns>The reconciler's report, which is empty if no full reconciliation was needed.</returns>
+    internal async Task<KernelReport> SyncKernel(SyncNetwork network) =>
+        await Reconciler.Ask<NetworkSynced>(network, KernelTimeout) is { IsDone: true }
+            ? KernelReport.Empty
+            : await Reconcile();
 
     internal Task<KernelReport> Reconcile() =>
         Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false), KernelTimeout);
 
-    internal static Refusal KernelTimeoutRefusal(Exception e) =>
-        new(
-            RefusalCodes.KernelRefused,
-            $"kernel request timed out after {KernelTimeout.TotalSeconds} s ({e.Message}). Check the ipvland log."
-        );
+    internal static Refusal KernelFailure(Exception e) =>
+        new(RefusalCodes.KernelRefused, $"kernel request failed ({e.Message}). Check the ipvland log.");
 }

@@ -123,7 +123,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             ApplyCatalogue(newest); // Reattaches the networks that were already detached.
         }
 
-        ended.ReplyTo.Tell((object?)ended.Refusal ?? Done.Instance);
+        ended.ReplyTo.Reply(ended.Refusal);
     }
 
     private void ApplyCatalogue(Catalogue catalogue)
@@ -226,7 +226,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             return;
         RetryPending();
         foreach (var gone in VanishedSandboxes.Find(report, node))
-            Self.Tell(gone);
+            Self.Tell(gone, ActorRefs.Nobody);
     }
 
     /// <summary>

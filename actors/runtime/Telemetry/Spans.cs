@@ -29,14 +29,3 @@ public static class Spans
     /// <summary>Returns the parent context for child spans: this span's, or its parent's if the span is null.</summary>
     public static ActivityContext ContextOr(this Activity? span, ActivityContext parent) => span?.Context ?? parent;
 }
-
-/// <summary>
-/// Wraps a command with the caller's trace context, identity and cancellation. The reply is that of the command.
-/// </summary>
-public sealed record CommandEnvelope(INodeCommand Command, ActivityContext Parent) : INoSerializationVerificationNeeded
-{
-    /// <summary>Cancelled when the caller stops waiting. A command that has already started continues.</summary>
-    public CancellationToken Cancellation { get; init; }
-
-    public Principal Principal { get; init; } = Principal.Node;
-}

@@ -6,6 +6,12 @@ namespace IpvlanActors.Runtime.Watching;
 /// </summary>
 internal sealed class StateProjection
 {
+    /// <summary>Refresh cost grows with the table size. This factor caps it at a tenth of one CPU.</summary>
+    private const int RefreshDelayFactor = 10;
+
+    /// <summary>Coalesces changes, so that a burst of 10,000 routes takes only a few replies.</summary>
+    private static readonly TimeSpan MinRefreshInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly StateTable _table;
     private readonly Part[] _parts;
     private object _second = 0L;
@@ -83,6 +89,13 @@ internal sealed class StateProjection
                     ]
             ),
         ];
+    }
+
+    /// <summary>Returns how long to wait after a refresh of the given duration.</summary>
+    public static TimeSpan GetRefreshDelay(TimeSpan lastDuration)
+    {
+        var delay = lastDuration * RefreshDelayFactor;
+        return delay > MinRefreshInterval ? delay : MinRefreshInterval;
     }
 
     /// <returns>True if any part was recomputed.</returns>

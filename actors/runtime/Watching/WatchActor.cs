@@ -19,17 +19,6 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
 {
     private const int MaxWaiting = 2000;
 
-    /// <summary>
-    /// The minimum refresh interval. Changes are coalesced, so a burst of 10,000 routes takes only a few replies.
-    /// </summary>
-    private static readonly TimeSpan MinRefreshInterval = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>
-    /// The delay between refreshes, as a multiple of the last one's duration. Refresh cost grows with table size, and
-    /// this caps it at a tenth of one CPU.
-    /// </summary>
-    private const int RefreshDelayFactor = 10;
-
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HashSet<PendingWatch> _waiting = [];
     private readonly StateProjection _state = new(node);
@@ -221,15 +210,8 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
         ScheduleRefresh(started);
     }
 
-    private void ScheduleRefresh(long started)
-    {
-        var delay = node.Clock.GetElapsedTime(started) * RefreshDelayFactor;
-        Timers.StartSingleTimer(
-            RefreshTick.Instance,
-            RefreshTick.Instance,
-            delay > MinRefreshInterval ? delay : MinRefreshInterval
-        );
-    }
+    private void ScheduleRefresh(long started) =>
+        Timers.StartSingleTimer(RefreshTick.Instance, RefreshTick.Instance, StateProjection.GetRefreshDelay(node.Clock.GetElapsedTime(started)));
 
     private void Refuse(Failed failed)
     {

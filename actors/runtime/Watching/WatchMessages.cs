@@ -14,7 +14,7 @@ namespace IpvlanActors.Runtime.Watching;
 /// <b>State</b> covers hosts, networks, blocks, endpoints, routes and the node, whether or not they are journaled
 /// locally. It starts with a full listing and then delivers only the latest value of each changed item.
 /// </remarks>
-public sealed record WatchCommand : INodeCommand
+public sealed record WatchCommand : INodeCommand<WatchReply>
 {
     /// <summary>From the beginning of the journal.</summary>
     public const string Beginning = "0";

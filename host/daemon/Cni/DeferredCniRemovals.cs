@@ -26,13 +26,16 @@ public sealed class DeferredCniRemovals(string socket, IActorRef commands)
         {
             if (Path.GetFileName(file).Split('@') is not [var network, var endpoint])
                 continue;
-            var removal = new CommandEnvelope(new RemoveEndpointCommand(endpoint) { Network = network }, default)
+            var removal = new CommandEnvelope<EndpointReply>(
+                new RemoveEndpointCommand(endpoint) { Network = network },
+                default
+            )
             {
                 Principal = new("CNI, while ipvland was down"),
             };
-            switch (await commands.Ask<object>(removal, CommandTimeout))
+            switch ((await commands.Request(removal, CommandTimeout)).Refused)
             {
-                case EndpointReply:
+                case null:
                     removed++;
                     File.Delete(file);
                     break;

@@ -11,7 +11,7 @@ namespace IpvlanActors.Daemon.Docker;
 /// a restore or <c>network recover</c>.
 /// </summary>
 internal sealed class DockerBindingRestorer(
-    AskNode ask,
+    DockerCommands commands,
     ReadModels models,
     DockerApi api,
     string driver,
@@ -42,7 +42,10 @@ internal sealed class DockerBindingRestorer(
             if (BindRules.Check(id, docker.Id, requested, view) is not null)
                 continue;
             var isCreator = id == NetworkDriver.ToNetworkId(docker.Id);
-            if (await ask(new BindNetworkCommand(id.Value, docker.Id, isCreator, requested)) is Refused refused)
+            if (
+                await commands.Send(new BindNetworkCommand(id.Value, docker.Id, isCreator, requested)) is
+                { Refused: { } refused }
+            )
             {
                 log.Warning("Cannot rebind Docker network {Name}: {Cause}", docker.Name, refused.Reasons[0].Text);
                 isComplete = false;

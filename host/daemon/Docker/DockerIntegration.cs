@@ -6,7 +6,6 @@ namespace IpvlanActors.Daemon.Docker;
 /// <summary>Runs the Docker plugin server and the watcher that polls dockerd.</summary>
 internal sealed class DockerIntegration : IAsyncDisposable
 {
-    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);
     private readonly DockerSettings _settings;
     private readonly DockerVersion _version;
     private readonly TaskCompletionSource<DockerService> _service = new();
@@ -34,7 +33,7 @@ internal sealed class DockerIntegration : IAsyncDisposable
 
     public void Serve(Node node)
     {
-        AskNode ask = command => node.Ask(GetPrincipal(command), command, CommandTimeout);
+        var commands = new DockerCommands(node);
         if (_settings.Api.Length > 0)
         {
             var api = new DockerApi(_settings.Api);
@@ -42,22 +41,12 @@ internal sealed class DockerIntegration : IAsyncDisposable
             var networks = _settings.AutoCreate
                 ? new DockerNetworkMirror(node.Context.ReadModels, api, name, node.System.Log)
                 : null;
-            _reconciler = new(ask, node.Context.ReadModels, api, name, _version, networks, node.System.Log);
+            _reconciler = new(commands, node.Context.ReadModels, api, name, _version, networks, node.System.Log);
         }
 
-        var plugin = new DockerPlugin(ask, node.Context.ReadModels, _version, () => _reconciler?.RequestResync());
+        var plugin = new DockerPlugin(commands, node.Context.ReadModels, _version, () => _reconciler?.RequestResync());
         _service.SetResult(new(plugin, node.System.Log));
     }
-
-    /// <summary>
-    /// Identifies the caller by sandbox, as shown by docker inspect. Docker does not pass the container.
-    /// </summary>
-    private static Principal GetPrincipal(INodeCommand command) =>
-        new(
-            command is HandOverEndpointCommand { Sandbox: var path }
-                ? $"docker, sandbox {Path.GetFileName(path)}"
-                : "docker"
-        );
 
     public async ValueTask DisposeAsync()
     {

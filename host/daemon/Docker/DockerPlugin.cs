@@ -4,9 +4,6 @@ using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Docker;
 
-/// <summary>Sends a command to the node.</summary>
-internal delegate Task<object> AskNode(INodeCommand command);
-
 /// <summary>
 /// Translates between Docker's plugin protocol and node commands. It contains no business rules, and its only state is
 /// the pools that Docker requests before it creates their network.
@@ -24,11 +21,11 @@ internal sealed class DockerPlugin
     /// Called when dockerd may have lost an endpoint: it restarted, or released an address that is still in use.
     /// Also called when it uses a network that is not bound.
     /// </param>
-    public DockerPlugin(AskNode ask, ReadModels models, DockerVersion version, Action requestResync)
+    public DockerPlugin(DockerCommands commands, ReadModels models, DockerVersion version, Action requestResync)
     {
         _requestResync = requestResync;
-        _networks = new(ask, models, _pools, version, requestResync);
-        _ipam = new(ask, models, _pools, requestResync);
+        _networks = new(commands, models, _pools, version, requestResync);
+        _ipam = new(commands, models, _pools, requestResync);
     }
 
     /// <param name="method">The method from the request path, such as <c>NetworkDriver.Join</c>.</param>
@@ -81,16 +78,4 @@ internal sealed class DockerPlugin
 internal sealed class RefusedException(Refused refused) : Exception(refused.Reasons[0].Text)
 {
     public Refused Refused { get; } = refused;
-}
-
-internal static class AskNodeExtensions
-{
-    /// <exception cref="RefusedException">The node refused the command.</exception>
-    public static async Task<T> SendOrThrow<T>(this AskNode ask, INodeCommand command) =>
-        await ask(command) switch
-        {
-            T reply => reply,
-            Refused refused => throw new RefusedException(refused),
-            var other => throw new InvalidOperationException($"unexpected reply {other.GetType().Name}"),
-        };
 }

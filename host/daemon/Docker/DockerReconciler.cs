@@ -22,7 +22,7 @@ internal sealed class DockerReconciler : IAsyncDisposable
     /// <summary>dockerd lists what it creates within milliseconds; a machine under load may take seconds.</summary>
     private static readonly TimeSpan MissingGracePeriod = TimeSpan.FromSeconds(5);
 
-    private readonly AskNode _ask;
+    private readonly DockerCommands _commands;
     private readonly ReadModels _models;
     private readonly DockerApi _api;
     private readonly DockerVersion _version;
@@ -38,7 +38,7 @@ internal sealed class DockerReconciler : IAsyncDisposable
 
     /// <param name="networks">Mirrors the cluster's networks in Docker. Null if auto-create is off.</param>
     public DockerReconciler(
-        AskNode ask,
+        DockerCommands commands,
         ReadModels models,
         DockerApi api,
         string driver,
@@ -47,8 +47,8 @@ internal sealed class DockerReconciler : IAsyncDisposable
         ILoggingAdapter log
     )
     {
-        (_ask, _models, _api, _version, _networks, _log) = (ask, models, api, version, networks, log);
-        _bindingRestorer = new(ask, models, api, driver, log);
+        (_commands, _models, _api, _version, _networks, _log) = (commands, models, api, version, networks, log);
+        _bindingRestorer = new(commands, models, api, driver, log);
         _ = Run();
     }
 
@@ -170,9 +170,10 @@ internal sealed class DockerReconciler : IAsyncDisposable
             .Select(e => e.Endpoint);
     }
 
-    private async Task SendCommand(INodeCommand command)
+    private async Task SendCommand<T>(INodeCommand<T> command)
+        where T : notnull
     {
-        if (await _ask(command) is Refused refused)
+        if (await _commands.Send(command) is { Refused: { } refused })
             _log.Warning("{Command}: {Refusal}", command, string.Join(" ", refused.Reasons));
     }
 }

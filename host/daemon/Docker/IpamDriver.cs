@@ -12,7 +12,7 @@ namespace IpvlanActors.Daemon.Docker;
 /// Implements the IpamDriver methods with addresses that are unique across the cluster. Docker requests an address
 /// before it creates the endpoint, so the address is reserved until then.
 /// </summary>
-internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools pools, Action requestResync)
+internal sealed class IpamDriver(DockerCommands commands, ReadModels models, PendingPools pools, Action requestResync)
 {
     public const string AddressSpace = "ipvland";
     private const string NetworkKey = "network";
@@ -52,7 +52,7 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
         var subnet =
             name.Length > 0 ? SelectExistingSubnet(name, call)
             : !string.IsNullOrEmpty(call.Pool) ? ParsePrefix(call.Pool)
-            : (await ask.SendOrThrow<SubnetReply>(new ChooseSubnetCommand(GetFamily(call), [.. pools.Subnets]))).Subnet;
+            : (await commands.SendOrThrow(new ChooseSubnetCommand(GetFamily(call), [.. pools.Subnets]))).Subnet;
         Prefix? range = string.IsNullOrEmpty(call.SubPool) ? null : ParsePrefix(call.SubPool);
         var id = new PoolId(subnet, range, name);
         if (name.Length == 0 || string.IsNullOrEmpty(call.Pool))
@@ -137,7 +137,7 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
                 return CreateAddressResponse(aux, pool.Subnet);
             if (requested is { } replayed && _replayed.TryConsume(replayed))
                 return CreateAddressResponse(replayed, pool.Subnet);
-            var reserved = await ask.SendOrThrow<AddressReply>(
+            var reserved = await commands.SendOrThrow(
                 new ReserveAddressCommand(network.Value, pool.Subnet.Family, requested)
             );
             return new() { ["Address"] = reserved.Address.ToString(), ["Data"] = new JsonObject() };
@@ -183,7 +183,7 @@ internal sealed class IpamDriver(AskNode ask, ReadModels models, PendingPools po
 
         var state = models.View.Current.Networks.GetValueOrDefault(network);
         if (state?.FindReservation(ip) is not null)
-            await ask.SendOrThrow<AddressReply>(new ReleaseReservationCommand(network.Value, ip));
+            await commands.SendOrThrow(new ReleaseReservationCommand(network.Value, ip));
         else if (state?.FindBlock(ip)?.Value.Used.ContainsKey(ip) == true)
             requestResync();
         return [];

@@ -17,7 +17,7 @@ namespace IpvlanActors.Daemon.Docker;
 /// repeated, even after a crash, refers to the same object.
 /// </summary>
 internal sealed class NetworkDriver(
-    AskNode ask,
+    DockerCommands commands,
     ReadModels models,
     PendingPools pools,
     DockerVersion version,
@@ -123,14 +123,14 @@ internal sealed class NetworkDriver(
             throw Refuse(refusal.Code, refusal.Text);
         if (!exists)
         {
-            await ask.SendOrThrow<NetworkReply>(
+            await commands.SendOrThrow(
                 new CreateNetworkCommand(BuildRequest(name, requested, data)) { Id = ToNetworkId(call.NetworkID) }
             );
         }
 
         var isCreator =
             !exists || ReferenceResolver.ResolveNetwork(name, models).Network.Value == ShortenId(call.NetworkID);
-        await ask.SendOrThrow<NetworkReply>(new BindNetworkCommand(name, call.NetworkID, isCreator, requested));
+        await commands.SendOrThrow(new BindNetworkCommand(name, call.NetworkID, isCreator, requested));
         foreach (var pool in requested.Pools)
             pools.Remove(pool);
         return [];
@@ -191,7 +191,7 @@ internal sealed class NetworkDriver(
 
     private async Task<JsonObject> Delete(CreateNetworkCall call)
     {
-        await ask.SendOrThrow<NetworkReply>(new UnbindNetworkCommand(call.NetworkID));
+        await commands.SendOrThrow(new UnbindNetworkCommand(call.NetworkID));
         return [];
     }
 
@@ -208,7 +208,7 @@ internal sealed class NetworkDriver(
             );
         }
 
-        var reply = await ask(
+        var reply = await commands.Send(
             new CreateEndpointCommand(
                 network.Value,
                 ToEndpointId(call.EndpointID),
@@ -222,10 +222,8 @@ internal sealed class NetworkDriver(
             }
         );
         if (
-            reply is Refused
-            {
-                Reasons: [{ Code: RefusalCodes.AddressInUse or RefusalCodes.AddressElsewhere } conflict, ..]
-            }
+            reply.Refused is
+            { Reasons: [{ Code: RefusalCodes.AddressInUse or RefusalCodes.AddressElsewhere } conflict, ..] }
         )
         {
             throw Refuse(
@@ -234,7 +232,7 @@ internal sealed class NetworkDriver(
             );
         }
 
-        if (reply is Refused refused)
+        if (reply is { Refused: { } refused })
             throw new RefusedException(refused);
         return new() { ["Interface"] = new JsonObject() };
     }
@@ -264,7 +262,7 @@ internal sealed class NetworkDriver(
         var id = ToEndpointId(call.EndpointID);
         if (
             models.View.Current.Endpoints.ContainsKey(id)
-            && await ask(new RemoveEndpointCommand(id.Value)) is Refused refused
+            && await commands.Send(new RemoveEndpointCommand(id.Value)) is { Refused: { } refused }
             && refused.Reasons[0].Code != RefusalCodes.EndpointUnknown
         )
         {
@@ -276,7 +274,7 @@ internal sealed class NetworkDriver(
 
     private async Task<JsonObject> Join(EndpointCall call)
     {
-        var reply = await ask.SendOrThrow<HandOverReply>(
+        var reply = await commands.SendOrThrow(
             new HandOverEndpointCommand(ToEndpointId(call.EndpointID), call.SandboxKey ?? "")
             {
                 PicksDefault = version.PicksDefaultRoute,

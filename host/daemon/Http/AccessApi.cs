@@ -33,7 +33,7 @@ internal static class AccessApi
     }
 
     private static async Task<IResult> SetRevoked(Node node, string holder, bool isRevoked) =>
-        await node.Ask(new ChangeAccessCommand(holder, isRevoked), CommandTimeout) is Refused refused
+        await node.Ask(new ChangeAccessCommand(holder, isRevoked), CommandTimeout) is { Refused: { } refused }
             ? Problems.From(refused)
             : Results.NoContent();
 }

@@ -97,8 +97,8 @@ internal static class EndpointApi
             Key = key,
         };
         var reply = await node.Ask(command, CommandTimeout, aborted);
-        if (reply is EndpointReply joined && r.MustBeNew && aborted.IsCancellationRequested)
-            await RollBackJoin(node, joined);
+        if (reply.Refused is null && r.MustBeNew && aborted.IsCancellationRequested)
+            await RollBackJoin(node, reply.Value);
         return ToResponse(reply, node);
     }
 
@@ -106,19 +106,21 @@ internal static class EndpointApi
     private static async Task RollBackJoin(Node node, EndpointReply joined)
     {
         var command = new RemoveEndpointCommand(joined.Endpoint.Endpoint.Value);
-        while (await node.Ask(command, CommandTimeout) is Refused { Reasons: [{ Code: RefusalCodes.Busy }] })
+        while (await node.Ask(command, CommandTimeout) is { Refusal.Code: RefusalCodes.Busy })
             await Task.Delay(RetryInterval);
     }
 
-    private static async Task<IResult> Execute(Node node, INodeCommand command, CancellationToken aborted) =>
-        ToResponse(await node.Ask(command, CommandTimeout, aborted), node);
+    private static async Task<IResult> Execute(
+        Node node,
+        INodeCommand<EndpointReply> command,
+        CancellationToken aborted
+    ) => ToResponse(await node.Ask(command, CommandTimeout, aborted), node);
 
-    private static IResult ToResponse(object commandReply, Node node) =>
-        commandReply switch
-        {
-            EndpointReply reply => ToDetailResponse(reply.Endpoint, node.Context.ReadModels, reply),
-            var other => Problems.From((Refused)other),
-        };
+    private static IResult ToResponse(Result<EndpointReply> result, Node node) =>
+        result.Match(
+            reply => ToDetailResponse(reply.Endpoint, node.Context.ReadModels, reply),
+            refused => Problems.From(refused)
+        );
 
     private static IResult List(HttpContext http, string? network, ReadModels models)
     {

@@ -97,8 +97,9 @@ internal static class EventApi
     )
     {
         var first = await Poll(node, command, cancellation);
-        if (first is not WatchReply reply)
-            return Problems.From((Refused)first);
+        if (first.Refused is { } refused)
+            return Problems.From(refused);
+        var reply = first.Value;
         var stream = new EventStream(http.Response);
         stream.Begin();
         try
@@ -112,12 +113,10 @@ internal static class EventApi
                     State = reply.StateMark,
                     Wait = reply.More ? TimeSpan.Zero : KeepAliveInterval,
                 };
-                if (
-                    await Poll(node, command, cancellation) is not WatchReply next
-                    || RemoteAccess.IsCredentialInvalid(http)
-                )
+                var next = await Poll(node, command, cancellation);
+                if (next.Refused is not null || RemoteAccess.IsCredentialInvalid(http))
                     break;
-                reply = next;
+                reply = next.Value;
                 await stream.Write(reply, cancellation);
             }
         }
@@ -129,8 +128,8 @@ internal static class EventApi
         return Results.Empty;
     }
 
-    private static Task<object> Poll(Node node, WatchCommand command, CancellationToken cancellation) =>
-        node.Commands.Ask<object>(command, PollTimeout, cancellation);
+    private static Task<Result<WatchReply>> Poll(Node node, WatchCommand command, CancellationToken cancellation) =>
+        node.Commands.Request(command, PollTimeout, cancellation);
 }
 
 /// <summary>The values of the <c>only</c> query parameter.</summary>

@@ -22,12 +22,12 @@ internal static class NetworkApi
                     http.RequestAborted
                 ) switch
                 {
-                    NetworkReply reply => Results.Json(
+                    { Refused: { } refused } => Problems.From(refused),
+                    { Value: var reply } => Results.Json(
                         new NetworkCreatedReply(reply.Network.Value, reply.Name),
                         ContractJson.Default.NetworkCreatedReply,
                         statusCode: StatusCodes.Status201Created
                     ),
-                    var other => Problems.From((Refused)other),
                 }
             )
             .WithOperation(
@@ -38,7 +38,7 @@ internal static class NetworkApi
                 }
             );
         app.MapDelete("/v1/networks/{name}", async (string name, CancellationToken aborted) =>
-                await node.Ask(new RemoveNetworkCommand(name), CommandTimeout, aborted) is Refused refused
+                await node.Ask(new RemoveNetworkCommand(name), CommandTimeout, aborted) is { Refused: { } refused }
                     ? Problems.From(refused)
                     : Results.NoContent()
             )
@@ -52,7 +52,7 @@ internal static class NetworkApi
                     CommandTimeout,
                     aborted
                 )
-                    is Refused refused
+                    is { Refused: { } refused }
                     ? Problems.From(refused)
                     : Results.NoContent()
             )
@@ -107,7 +107,7 @@ internal static class NetworkApi
             );
 
         app.MapPost("/v1/removed-networks/{name}/recover", async (string name, CancellationToken aborted) =>
-                await node.Ask(new RecoverNetworkCommand(name), CommandTimeout, aborted) is Refused refused
+                await node.Ask(new RecoverNetworkCommand(name), CommandTimeout, aborted) is { Refused: { } refused }
                     ? Problems.From(refused)
                     : Results.NoContent()
             )

@@ -80,26 +80,35 @@ internal static class NodeApi
 
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(100);
 
-    private static async Task<IResult> Execute(Node node, INodeCommand command) =>
-        await node.Ask(command, CommandTimeout) is Refused refused ? Problems.From(refused) : Results.NoContent();
+    private static async Task<IResult> Execute(Node node, INodeCommand<HostReply> command) =>
+        await node.Ask(command, CommandTimeout) is { Refused: { } refused }
+            ? Problems.From(refused)
+            : Results.NoContent();
 
     private static async Task<IResult> Promote(Node node)
     {
         var reply = await node.Ask(new PromoteHostCommand(), CommandTimeout);
-        return reply is PromotedReply promoted
-            ? Results.Json(new PromoteReply(promoted.Host, [.. promoted.WaitingFor]), ContractJson.Default.PromoteReply)
-            : Problems.From((Refused)reply);
+        return reply.Match(
+            promoted =>
+                Results.Json(
+                    new PromoteReply(promoted.Host, [.. promoted.WaitingFor]),
+                    ContractJson.Default.PromoteReply
+                ),
+            refused => Problems.From(refused)
+        );
     }
 
     private static async Task<IResult> Merge(Node node, MergeRequest request)
     {
         var reply = await node.Ask(new MergeClusterCommand(request.Address, request.DryRun), CommandTimeout);
-        return reply is MergedReply merged
-            ? Results.Json(
-                new MergeReply(request.DryRun, [.. merged.Imported], [.. merged.Unified], [.. merged.Hosts]),
-                ContractJson.Default.MergeReply
-            )
-            : Problems.From((Refused)reply);
+        return reply.Match(
+            merged =>
+                Results.Json(
+                    new MergeReply(request.DryRun, [.. merged.Imported], [.. merged.Unified], [.. merged.Hosts]),
+                    ContractJson.Default.MergeReply
+                ),
+            refused => Problems.From(refused)
+        );
     }
 
     private static IResult Reload(DaemonContext daemon)

@@ -108,7 +108,7 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
     }
 
     private DockerReconciler StartReconciler(FakeNode engine) =>
-        new(Node.Ask, Models, new(engine.Socket), "ipvland", new(null), null, Node.System.Log);
+        new(new(Node.DaemonNode), Models, new(engine.Socket), "ipvland", new(null), null, Node.System.Log);
 
     private async Task Remove(NetworkId id)
     {
@@ -123,6 +123,8 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
             "the network is attached"
         );
         using var api = new DockerApi(engine.Socket);
-        Assert.True(await new DockerBindingRestorer(Node.Ask, Models, api, "ipvland", Node.System.Log).Rebuild());
+        Assert.True(
+            await new DockerBindingRestorer(new(Node.DaemonNode), Models, api, "ipvland", Node.System.Log).Rebuild()
+        );
     }
 }

@@ -16,7 +16,7 @@ public class DockerReconcilerTests
         dockerd.On("GET /networks", "[null]"); // never sent by dockerd, so it causes an unexpected error
         var (api, log) = (new DockerApi(dockerd.Socket), node.System.Log);
         await using var reconciler = new DockerReconciler(
-            node.Ask,
+            new(node.DaemonNode),
             node.Context.ReadModels,
             api,
             "ipvland",

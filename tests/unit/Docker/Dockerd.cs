@@ -11,7 +11,12 @@ namespace IpvlanActors.Tests.Unit.Docker;
 /// </summary>
 internal sealed class Dockerd(TestHost host, TestNode node)
 {
-    private readonly DockerPlugin _plugin = new(node.Ask, node.Context.ReadModels, new(null), static () => { });
+    private readonly DockerPlugin _plugin = new(
+        new(node.DaemonNode),
+        node.Context.ReadModels,
+        new(null),
+        static () => { }
+    );
     private readonly Dictionary<string, string> _pools = [];
     private readonly Dictionary<string, string> _addresses = [];
     private readonly Dictionary<string, (string Link, string Sandbox, string Name)> _links = [];

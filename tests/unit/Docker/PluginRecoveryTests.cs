@@ -73,7 +73,9 @@ public sealed class PluginRecoveryTests : DockerPluginTestBase
         var response = http.PostAsync("http://plugin/Plugin.Activate", null);
         await Task.Delay(100);
         Assert.False(response.IsCompleted);
-        ready.SetResult(new(new(Node.Ask, Node.Context.ReadModels, new(null), static () => { }), Node.System.Log));
+        ready.SetResult(
+            new(new(new(Node.DaemonNode), Node.Context.ReadModels, new(null), static () => { }), Node.System.Log)
+        );
         Assert.Contains("NetworkDriver", await (await response).Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 

@@ -1,0 +1,159 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using Akka.Actor;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Telemetry;
+
+namespace IpvlanActors.Runtime.Endpoints;
+
+/// <param name="Refusal">The error for the caller, or null to reply with the endpoint's state.</param>
+/// <param name="HasEnded">Whether the endpoint no longer exists, so that its addresses must be released.</param>
+internal readonly record struct EndpointOutcome(Refusal? Refusal, bool HasEnded = false);
+
+/// <summary>
+/// Changes an endpoint's journal and link. A join is persisted before the link is created, and a leave after it is
+/// deleted, so after a crash the journal records every link that may exist.
+/// </summary>
+internal sealed class EndpointOperations(
+    IEntity<EndpointCommand, EndpointState> endpoint,
+    NodeContext node,
+    EndpointLink link
+)
+{
+    private static readonly Refusal NetworkDetached = new(
+        RefusalCodes.NetworkUnknown,
+        "the network was detached from this host during the join."
+    );
+
+    public async ActorTask<EndpointOutcome> Join(JoinEndpoint command, ActivityContext trace)
+    {
+        var (isNew, isFresh) = (!endpoint.PendingState.Exists, !endpoint.PendingState.IsJoined);
+        using (Spans.Start("journal the join", trace))
+        {
+            if (await endpoint.Execute(command) is { } refusal)
+                return new(refusal, HasEnded: isNew && IsRejection(refusal));
+        }
+
+        node.CrashPoint("endpoint-join.journaled");
+        var failure = await CreateLink(isFresh, trace);
+
+        // An endpoint that was already joined stays joined, because its container may be running.
+        if (failure is null || !isFresh)
+            return new(failure);
+
+        await endpoint.Execute(new FailJoin(node.Now(), failure.Text));
+        if (!isNew)
+            return new(failure);
+        var removal = await RemoveUnlinked(LeaveReason.Asked, Stamp.Node);
+        return removal.HasEnded ? new(failure, HasEnded: true) : removal;
+    }
+
+    public async ActorTask<EndpointOutcome> Create(CreateEndpoint command)
+    {
+        var refusal = await endpoint.Execute(command);
+        node.CrashPoint("endpoint-create.journaled");
+        return new(refusal);
+    }
+
+    /// <summary>
+    /// Creates the link for a container runtime, which moves it into the sandbox. On a repeated request the runtime may
+    /// already have moved the link, in which case nothing is created.
+    /// </summary>
+    public async ActorTask<EndpointOutcome> HandOver(HandOver request)
+    {
+        var (previous, sandbox) = (endpoint.PendingState, request.Sandbox);
+        var isFresh = !previous.IsJoined || previous.Sandbox != sandbox;
+        var refusal = await endpoint.Execute(
+            new HandOverEndpoint(
+                node.Now(request.Caller),
+                sandbox,
+                Ownership.TemporaryName(request.Endpoint),
+                ContainerRoutes.ProvidesDefaultRoute(previous, sandbox, request.PicksDefault, node.View.Current)
+            )
+        );
+        node.CrashPoint("endpoint-handover.journaled");
+        if (refusal is not null)
+            return new(refusal);
+
+        var failure = await CreateLinkForRuntime(isFresh);
+        if (failure is not null && isFresh)
+            await endpoint.Execute(new FailJoin(node.Now(), failure.Text));
+        return new(failure);
+    }
+
+    public async ActorTask<EndpointOutcome> Adopt(ImmutableArray<EndpointCommand> commands)
+    {
+        var writes = new List<ActorTask<Refusal?>>();
+        endpoint.PersistAsBatch(() => writes.AddRange(commands.Select(endpoint.Execute)));
+        var refusal = await writes[^1]; // If an earlier command is rejected, so is the last.
+        node.CrashPoint("endpoint-adopt.journaled");
+        return new(refusal, HasEnded: IsRejection(refusal));
+    }
+
+    /// <summary>Disconnects the endpoint. It keeps its addresses and can join again.</summary>
+    public async ActorTask<EndpointOutcome> Leave(LeaveReason reason, string caller)
+    {
+        if (await DeleteLink() is { } failure)
+            return RestoreLinkIfJoined(failure);
+        var refusal = await endpoint.Execute(new LeaveEndpoint(node.Now(caller), reason));
+        node.CrashPoint(reason == LeaveReason.Fenced ? "endpoint-fence.journaled" : "endpoint-leave.journaled");
+        return RestoreLinkIfJoined(refusal);
+    }
+
+    public async ActorTask<EndpointOutcome> Remove(LeaveReason reason, string caller) =>
+        await DeleteLink() is { } failure ? RestoreLinkIfJoined(failure) : await RemoveUnlinked(reason, caller);
+
+    /// <summary>Removes an endpoint that has no link.</summary>
+    public async ActorTask<EndpointOutcome> RemoveUnlinked(LeaveReason reason, string caller)
+    {
+        var refusal = await endpoint.Execute(new RemoveEndpoint(node.Now(caller), reason));
+        node.CrashPoint("endpoint-rm.journaled");
+        return RefusalCodes.HasStopped(refusal?.Code) ? RestoreLinkIfJoined(refusal) : new(refusal, HasEnded: true);
+    }
+
+    /// <summary>Excludes journal failures: their outcome is unknown, so the addresses must stay allocated.</summary>
+    private static bool IsRejection(Refusal? refusal) => refusal is not null && !RefusalCodes.HasStopped(refusal.Code);
+
+    /// <param name="isFresh">Whether the endpoint was not yet joined, so that its link cannot exist.</param>
+    private async ActorTask<Refusal?> CreateLink(bool isFresh, ActivityContext trace)
+    {
+        if (DesiredKernel.GetSlave(endpoint.State, node.View.Current) is not { } slave)
+            return NetworkDetached;
+        using var span = Spans.Start("plug the link", trace);
+        var fault = await endpoint.WaitFor(link.Create(slave, isFresh, span.ContextOr(trace)));
+        node.CrashPoint("endpoint-join.plugged");
+        if (fault is { Class: FaultClass.Transient } && isFresh) // The link may exist anyway.
+            await endpoint.WaitFor(link.Delete(endpoint.State));
+        return fault is null ? null : KernelRefusal.FromFault(fault);
+    }
+
+    private async ActorTask<Refusal?> CreateLinkForRuntime(bool isFresh)
+    {
+        if (DesiredKernel.GetRuntimeLink(endpoint.State, node.View.Current) is not { } runtimeLink)
+            return NetworkDetached;
+        var fault = await endpoint.WaitFor(link.CreateForRuntime(runtimeLink, endpoint.State.Sandbox!, isFresh));
+        node.CrashPoint("endpoint-handover.made");
+        return fault is null ? null : KernelRefusal.FromFault(fault);
+    }
+
+    private async ActorTask<Refusal?> DeleteLink()
+    {
+        if (!endpoint.State.IsJoined)
+            return null;
+        var fault = await endpoint.WaitFor(link.Delete(endpoint.State));
+        node.CrashPoint("endpoint-leave.unplugged");
+        return fault is null or { Class: FaultClass.NotFound } ? null : KernelRefusal.FromFault(fault);
+    }
+
+    private EndpointOutcome RestoreLinkIfJoined(Refusal? refusal)
+    {
+        if (endpoint.State.IsJoined)
+            link.CancelDelete();
+        return new(refusal);
+    }
+}

@@ -1,0 +1,167 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Event;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Telemetry;
+
+namespace IpvlanActors.Runtime.Networks;
+
+/// <summary>
+/// Admits endpoints to the network. Each method validates a request, allocates addresses and returns the message for
+/// the endpoint actor, which journals the endpoint and creates its link.
+/// </summary>
+internal sealed class EndpointAdmission(
+    IHostNetwork network,
+    NodeContext node,
+    NetworkServices services,
+    AddressAllocator addresses
+)
+{
+    public async ActorTask<Result<AdmittedEndpoint>> Join(Join join)
+    {
+        var placement = await InspectSandbox(join);
+        if (placement.Refusal is { } unsuitable)
+            return unsuitable;
+
+        using var span = Spans.Start("allocate addresses", join.Trace);
+        var holder = await addresses.Allocate(() =>
+            addresses.CreateCommand(ResolveEndpointId(join), join.Name, join.RequestedAddresses, join.Caller) with
+            {
+                MustBeNew = join.MustBeNew,
+            }
+        );
+        if (holder.Refusal is { } refusal)
+            return refusal;
+
+        var allocated = network.State.GetAddresses(holder.Value);
+        if (RequestedAddresses.GetUnsatisfied(join.RequestedAddresses, allocated) is { IsEmpty: false } unmet)
+        {
+            return new Refusal(
+                RefusalCodes.EndpointExists,
+                $"endpoint {join.Name} already exists with {string.Join(", ", allocated)}, not "
+                    + $"{string.Join(", ", unmet.Select(RequestedAddresses.Format))}. Remove it first, or use "
+                    + "another name."
+            );
+        }
+
+        var command = new JoinEndpoint(
+            node.Now(join.Caller),
+            holder.Value,
+            network.Id,
+            join.Name,
+            allocated,
+            join.Sandbox,
+            join.Interface
+        )
+        {
+            Routes = join.Routes,
+            BringsDefault = join.BringsDefault,
+            Bandwidth = join.Bandwidth,
+            Parent = placement.Value.Parent,
+            OtherDefaults = placement.Value.OtherDefaults,
+        };
+        return new JoinWithAddresses(command) { Trace = join.Trace };
+    }
+
+    /// <summary>Admits a container runtime's endpoint, which takes over its reserved addresses.</summary>
+    public async ActorTask<Result<AdmittedEndpoint>> Create(Create create)
+    {
+        var (endpoint, name) = (create.Endpoint, create.Endpoint.Short);
+        ImmutableArray<Prefix> requested = [.. new[] { create.Ip4, create.Ip6 }.OfType<Ip>().Select(Prefix.Single)];
+        var holder = await addresses.Allocate(() =>
+            addresses.CreateCommand(endpoint, name, requested, create.Caller) with
+            {
+                ConsumesReservation = true,
+            }
+        );
+        if (holder.Refusal is { } refusal)
+            return refusal;
+
+        var allocated = network.State.GetAddresses(endpoint);
+        if (PublishedPorts.GetNotice(create.Ports, allocated) is { } note)
+            network.Log.Warning("endpoint {Endpoint} of network {Network}: {Note}", name, Name, note);
+        return new CreateWithAddresses(
+            new(node.Now(create.Caller), endpoint, network.Id, name, allocated, create.BringsDefault)
+            {
+                Ports = create.Ports,
+            }
+        );
+    }
+
+    /// <summary>
+    /// Admits a container link that is missing from a lost or outdated journal. Its addresses go through normal
+    /// allocation, so that the registry decides ownership.
+    /// </summary>
+    public async ActorTask<Result<AdmittedEndpoint>> Adopt(OrphanedLink link)
+    {
+        if (network.PendingState.Spec is not { } spec)
+            return AddressAllocator.NotAttached;
+        ImmutableArray<Prefix> requested =
+        [
+            .. link.Addresses.Where(a => spec.FindSubnet(a) is not null).Select(Prefix.Single),
+        ];
+        if (requested.IsEmpty)
+            return new Refusal(RefusalCodes.AddressInvalid, $"the link has no address in network {spec.Name}");
+
+        var name = link.ChooseName(n => network.PendingState.FindHolderByName(n) is { } id && id != link.Endpoint);
+        var holder = await addresses.Allocate(() => addresses.CreateCommand(link.Endpoint, name, requested));
+        if (holder.Refusal is { } refusal)
+            return refusal;
+
+        node.CrashPoint("endpoint-adopt.allocated");
+        var allocated = network.State.GetAddresses(link.Endpoint);
+        network.Log.Warning(
+            "the container at {Path} has link {Link} with {Addresses}, which is missing from the journal. Adopting "
+                + "it as endpoint {Name}",
+            link.Sandbox.Path,
+            link.Slave.Link.Name,
+            string.Join(", ", allocated),
+            name
+        );
+        return new AdoptWithAddresses(link.Endpoint, link.CreateAdoptionCommands(node.Now(), name, allocated, spec));
+    }
+
+    private string? Name => network.State.Spec?.Name;
+
+    /// <summary>An existing endpoint with the same name keeps its ID and addresses.</summary>
+    private EndpointId ResolveEndpointId(Join join) =>
+        network.PendingState.FindHolderByName(join.Name) ?? join.Endpoint;
+
+    /// <summary>
+    /// Reads the namespace if it must contain the parent link or has other endpoints. The journal is not enough: a dead
+    /// container's endpoints may still be recorded, and namespace inode numbers are quickly reused.
+    /// </summary>
+    private async ActorTask<Result<Placement>> InspectSandbox(Join join)
+    {
+        var endpoint = ResolveEndpointId(join);
+        var isShared =
+            !join.Sandbox.IsHost && node.View.Current.GetEndpointsIn(join.Sandbox).Any(e => e.Endpoint != endpoint);
+        if (!isShared && network.PendingState.Parent is not { Made: ParentKind.Container })
+            return new Placement(null, Families.None);
+
+        var sandbox = await network.WaitFor(services.Netlink.ReadSandbox(join.Sandbox), NetworkServices.KernelFailure);
+        if (sandbox.Refusal is { } failure)
+            return failure;
+        if (network.PendingState.Spec is not { } spec)
+            return AddressAllocator.NotAttached;
+
+        var view = node.View.Current;
+        var otherDefaults = ContainerRoutes.GetOtherDefaultFamilies(endpoint, join.BringsDefault, sandbox.Value, view);
+        if (network.PendingState.Parent is not { Made: ParentKind.Container } parent)
+            return new Placement(null, otherDefaults);
+        var (link, refusal) = ParentRules.ResolveInSandbox(sandbox.Value, spec, parent.Name, view);
+        return link is null ? refusal! : new Placement(link, otherDefaults);
+    }
+
+    /// <summary>The parts of <see cref="EndpointJoined"/> that depend on the container's current links.</summary>
+    private sealed record Placement(LinkName? Parent, Families OtherDefaults);
+}

@@ -1,0 +1,27 @@
+using IpvlanActors.Runtime;
+
+namespace IpvlanActors.Daemon.Docker;
+
+/// <summary>Sends commands to the node on behalf of Docker.</summary>
+internal sealed class DockerCommands(Node node)
+{
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);
+
+    public Task<Result<T>> Send<T>(INodeCommand<T> command)
+        where T : notnull => node.Ask(GetPrincipal(command), command, CommandTimeout);
+
+    /// <exception cref="RefusedException">The node refused the command.</exception>
+    public async Task<T> SendOrThrow<T>(INodeCommand<T> command)
+        where T : notnull =>
+        (await Send(command)).Match(reply => reply, refused => throw new RefusedException(refused));
+
+    /// <summary>
+    /// Identifies the caller by sandbox, as shown by docker inspect. Docker does not pass the container.
+    /// </summary>
+    private static Principal GetPrincipal(INodeCommand command) =>
+        new(
+            command is HandOverEndpointCommand { Sandbox: var path }
+                ? $"docker, sandbox {Path.GetFileName(path)}"
+                : "docker"
+        );
+}
