@@ -71,11 +71,8 @@ public sealed record JoinEndpointCommand(
     /// </summary>
     public ImmutableArray<string>? Routes { get; init; }
 
-    /// <summary>See <see cref="Domain.Endpoints.EndpointJoined.BringsDefault"/>.</summary>
-    public bool? BringsDefault { get; init; }
-
-    /// <summary>The container's ingress and egress limits. A burst of 0 selects the default.</summary>
-    public Bandwidth? Bandwidth { get; init; }
+    /// <summary>The options of the join. <see cref="Routes"/> is parsed into it.</summary>
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
     /// <summary>The idempotency key, valid while the endpoint exists. See <see cref="CreateNetworkCommand"/>.</summary>
     public string? Key { get; init; }

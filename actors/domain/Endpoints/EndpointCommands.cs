@@ -29,17 +29,10 @@ public sealed record JoinEndpoint(
     /// <summary>The parent link inside the namespace, or null to use the network's parent on the host.</summary>
     public LinkName? Parent { get; init; }
 
-    /// <summary>Custom routes, or null to use the network's routes.</summary>
-    public GivenRoutes? Routes { get; init; }
-
-    /// <summary>See <see cref="EndpointJoined.BringsDefault"/>.</summary>
-    public bool? BringsDefault { get; init; }
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
     /// <summary>See <see cref="EndpointJoined.OtherDefaults"/>.</summary>
     public Families OtherDefaults { get; init; }
-
-    /// <summary>The bandwidth limits, or null if unlimited.</summary>
-    public Bandwidth? Bandwidth { get; init; }
 }
 
 /// <summary>Creates the endpoint without joining it to anything. The addresses have been allocated.</summary>

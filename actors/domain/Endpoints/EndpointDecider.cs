@@ -21,14 +21,10 @@ public sealed record EndpointState(
     DateTimeOffset Created
 )
 {
-    /// <summary>Custom routes, or null to use the network's routes.</summary>
-    public GivenRoutes? Routes { get; init; }
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
     /// <summary>The families for which other endpoints already provided a default route at join time.</summary>
     public Families OtherDefaults { get; init; }
-
-    /// <summary>The bandwidth limits, or null if unlimited.</summary>
-    public Bandwidth? Bandwidth { get; init; }
 
     /// <summary>The time of the most recent join.</summary>
     public DateTimeOffset Joined { get; init; }
@@ -47,9 +43,6 @@ public sealed record EndpointState(
     /// Whether a container runtime created the endpoint and will remove it. Other callers create and join in one step.
     /// </summary>
     public bool IsOfRuntime => IsHandedOver || Stage == EndpointStage.Created;
-
-    /// <summary>Whether to provide the default route, or null to use the network's setting.</summary>
-    public bool? BringsDefault { get; init; }
 
     /// <inheritdoc cref="EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
@@ -88,17 +81,13 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 CreateJoinedEvent(c)
             ),
             (JoinEndpoint c, EndpointStage.Joined)
-                when state.Sandbox == c.Sandbox
-                    && state.Interface == c.Interface
-                    && state.Routes == c.Routes
-                    && state.BringsDefault == c.BringsDefault
-                    && state.Bandwidth == c.Bandwidth => Accept(),
+                when state.Sandbox == c.Sandbox && state.Interface == c.Interface && state.Spec == c.Spec => Accept(),
             (JoinEndpoint c, EndpointStage.Joined) when state.Sandbox == c.Sandbox && state.Interface == c.Interface =>
                 Refuse(
                     RefusalCodes.EndpointExists,
                     $"endpoint {state.Name} (id {state.Endpoint.Short}) is already joined with different "
-                        + $"{(state.Bandwidth == c.Bandwidth ? "routes" : "bandwidth limits")}. Remove the endpoint "
-                        + "first, or use a different name."
+                        + $"options (current: {state.Spec}; requested: {c.Spec}). Remove the endpoint first, or use a "
+                        + "different name."
                 ),
             (JoinEndpoint, EndpointStage.Joined) => Refuse(
                 RefusalCodes.EndpointExists,
@@ -157,7 +146,7 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 Addresses = e.Addresses,
                 Stage = EndpointStage.Created,
                 Created = e.Stamp.At,
-                BringsDefault = e.BringsDefault,
+                Spec = new() { BringsDefault = e.BringsDefault },
                 Ports = e.Ports,
             },
             EndpointJoined e => state with
@@ -165,11 +154,9 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 Stage = EndpointStage.Joined,
                 Sandbox = e.Sandbox,
                 Interface = e.Interface,
-                Routes = e.Routes,
+                Spec = e.Spec,
                 Parent = e.Parent,
-                BringsDefault = e.BringsDefault,
                 OtherDefaults = e.OtherDefaults,
-                Bandwidth = e.Bandwidth,
                 Joined = e.Stamp.At,
                 Reason = "",
                 IsHandedOver = false,
@@ -181,7 +168,7 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 Sandbox = e.Sandbox,
                 Interface = e.Link,
                 Parent = null,
-                Bandwidth = null,
+                Spec = state.Spec with { Bandwidth = null },
                 Reason = "",
                 IsHandedOver = true,
                 HasDefault = e.HasDefault,
@@ -202,16 +189,14 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
     private static EndpointJoined CreateJoinedEvent(JoinEndpoint c) =>
         new(c.Stamp, c.Sandbox, c.Interface)
         {
-            Routes = c.Routes,
+            Spec = c.Spec,
             Parent = c.Parent,
-            BringsDefault = c.BringsDefault,
             OtherDefaults = c.OtherDefaults,
-            Bandwidth = c.Bandwidth,
         };
 
     private static GivenRoute? FindRouteWithoutSource(JoinEndpoint c)
     {
-        foreach (var route in c.Routes?.All ?? [])
+        foreach (var route in c.Spec.Routes?.All ?? [])
         {
             if (!c.Addresses.Any(a => a.Address.Family == route.Destination.Family))
                 return route;

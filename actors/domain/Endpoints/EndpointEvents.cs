@@ -51,22 +51,12 @@ public sealed record EndpointJoined(Stamp Stamp, Sandbox Sandbox, LinkName Inter
     /// </summary>
     public LinkName? Parent { get; init; }
 
-    /// <summary>Custom routes, or null to use the network's routes.</summary>
-    public GivenRoutes? Routes { get; init; }
-
-    /// <summary>
-    /// Whether to provide the default route. True overrides an existing one, and false never adds one. If null, the
-    /// network's setting applies unless the container already has a default route.
-    /// </summary>
-    public bool? BringsDefault { get; init; }
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
     /// <summary>
     /// The families for which this endpoint adds no default route, because another already provided one.
     /// </summary>
     public Families OtherDefaults { get; init; }
-
-    /// <summary>The bandwidth limits, or null if unlimited.</summary>
-    public Bandwidth? Bandwidth { get; init; }
 }
 
 /// <summary>

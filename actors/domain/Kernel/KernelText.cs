@@ -59,12 +59,12 @@ public static class KernelText
 
     public static string SlaveUp(Slave slave) => $"ip{NetnsOption(slave.Sandbox)} link set {slave.Name} up";
 
-    /// <summary>Returns all commands that <see cref="Slave.Bandwidth"/> may require.</summary>
+    /// <summary>Returns all commands that <see cref="EndpointSpec.Bandwidth"/> may require.</summary>
     public static IEnumerable<string> GetLimitCommands(Slave slave) =>
-        slave.Bandwidth is null ? [] : [LimitEgress(slave), AddIngress(slave), LimitIngress(slave)];
+        slave.Spec.Bandwidth is null ? [] : [LimitEgress(slave), AddIngress(slave), LimitIngress(slave)];
 
     public static string LimitEgress(Slave slave) =>
-        $"tc{NetnsOption(slave.Sandbox)} qdisc replace dev {slave.Name} root tbf {Format(slave.Bandwidth?.Egress)} "
+        $"tc{NetnsOption(slave.Sandbox)} qdisc replace dev {slave.Name} root tbf {Format(slave.Spec.Bandwidth?.Egress)} "
         + "latency 50ms";
 
     public static string AddIngress(Slave slave) =>
@@ -72,7 +72,7 @@ public static class KernelText
 
     public static string LimitIngress(Slave slave) =>
         $"tc{NetnsOption(slave.Sandbox)} filter add dev {slave.Name} ingress matchall action police "
-        + $"{Format(slave.Bandwidth?.Ingress)} conform-exceed drop/continue";
+        + $"{Format(slave.Spec.Bandwidth?.Ingress)} conform-exceed drop/continue";
 
     /// <summary>Creates the fault for a missing traffic control module, which the kernel reports as ENOENT.</summary>
     public static KernelFault LimitsUnsupportedFault(string command, string? detail) =>

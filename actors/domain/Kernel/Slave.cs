@@ -34,8 +34,8 @@ public sealed record Slave(
     /// <summary>The parent is a link of the sandbox itself.</summary>
     public bool IsParentInSandbox { get; init; }
 
-    /// <summary>The bandwidth limits, or null to leave the link's qdiscs and filters unmanaged.</summary>
-    public Bandwidth? Bandwidth { get; init; }
+    /// <summary>The options of the join. Its route options are already applied to <see cref="Routes"/>.</summary>
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
     /// <summary>
     /// Whether neighbours resolve the link with ARP and NDP (L2 only), and so must be notified when its addresses move

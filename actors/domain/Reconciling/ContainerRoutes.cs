@@ -22,7 +22,7 @@ public static class ContainerRoutes
         var routes = GetStandaloneRoutes(endpoint, spec);
         if (endpoint.OtherDefaults == Families.None)
             return routes;
-        var subnetRoutes = For(spec, endpoint.Addresses, endpoint.Interface, endpoint.Routes, withDefault: false)
+        var subnetRoutes = For(spec, endpoint.Addresses, endpoint.Interface, endpoint.Spec.Routes, withDefault: false)
             .Where(r => IsInFamilies(r, endpoint.OtherDefaults));
         return
         [
@@ -55,7 +55,7 @@ public static class ContainerRoutes
     public static EndpointState ApplyDefaultPrecedence(EndpointState endpoint, HostView view)
     {
         var taken = GetSiblings(endpoint, view)
-            .Where(other => TakesPrecedence(other.BringsDefault, endpoint))
+            .Where(other => TakesPrecedence(other.Spec.BringsDefault, endpoint))
             .Aggregate(Families.None, (all, other) => all | GetFamilies(GetDefaultRoutes(other, view)));
         return taken == Families.None ? endpoint : endpoint with { OtherDefaults = endpoint.OtherDefaults | taken };
     }
@@ -63,13 +63,13 @@ public static class ContainerRoutes
     /// <summary>Returns other endpoints' default routes that this endpoint's default routes replace.</summary>
     public static ImmutableArray<Route> GetDisplacedRoutes(EndpointState endpoint, HostView view)
     {
-        if (endpoint.BringsDefault != true)
+        if (endpoint.Spec.BringsDefault != true)
             return [];
         var families = GetFamilies(GetDefaultRoutes(endpoint, view));
         return
         [
             .. GetSiblings(endpoint, view)
-                .Where(other => TakesPrecedence(endpoint.BringsDefault, other))
+                .Where(other => TakesPrecedence(endpoint.Spec.BringsDefault, other))
                 .SelectMany(other => GetDefaultRoutes(other, view))
                 .Where(r => IsInFamilies(r, families)),
         ];
@@ -79,7 +79,7 @@ public static class ContainerRoutes
     /// Returns the families for which other endpoints keep the default route when this one joins. The result is
     /// persisted with the join so that replay is deterministic.
     /// </summary>
-    /// <param name="requestsDefault">See <see cref="EndpointJoined.BringsDefault"/>.</param>
+    /// <param name="requestsDefault">See <see cref="EndpointSpec.BringsDefault"/>.</param>
     public static Families GetOtherDefaultFamilies(
         EndpointId endpoint,
         bool? requestsDefault,
@@ -103,7 +103,7 @@ public static class ContainerRoutes
         if (endpoint is not { IsJoined: true, IsHandedOver: false } || endpoint.OtherDefaults == Families.None)
             return [];
         var others = Families.None;
-        foreach (var other in GetSiblings(endpoint, view).Where(o => !TakesPrecedence(endpoint.BringsDefault, o)))
+        foreach (var other in GetSiblings(endpoint, view).Where(o => !TakesPrecedence(endpoint.Spec.BringsDefault, o)))
         {
             var families = GetFamilies(GetDefaultRoutes(other, view));
             others |= JoinedBefore(other, endpoint) ? families : families & ~other.OtherDefaults;
@@ -119,7 +119,7 @@ public static class ContainerRoutes
     /// An endpoint that explicitly requested the default route takes precedence over one that did not.
     /// </summary>
     private static bool TakesPrecedence(bool? requestsDefault, EndpointState other) =>
-        requestsDefault == true && other.BringsDefault != true;
+        requestsDefault == true && other.Spec.BringsDefault != true;
 
     private static bool JoinedBefore(EndpointState endpoint, EndpointState other) =>
         (endpoint.Joined, endpoint.Endpoint).CompareTo((other.Joined, other.Endpoint)) < 0;
@@ -135,8 +135,8 @@ public static class ContainerRoutes
             spec,
             endpoint.Addresses,
             endpoint.Interface,
-            endpoint.Routes,
-            endpoint.BringsDefault ?? spec.WantsDefaultRoute
+            endpoint.Spec.Routes,
+            endpoint.Spec.BringsDefault ?? spec.WantsDefaultRoute
         );
 
     private static Families GetFamilies(IEnumerable<Route> routes) =>
@@ -204,7 +204,7 @@ public static class ContainerRoutes
             )
             .Select(e => view.Networks.GetValueOrDefault(e.Network)?.Spec)
             .OfType<NetworkSpec>();
-        return CanProvideDefaultRoute(spec, endpoint.BringsDefault, others)
+        return CanProvideDefaultRoute(spec, endpoint.Spec.BringsDefault, others)
             // An L2 network without a gateway has no default route.
             && For(spec, endpoint.Addresses, endpoint.Interface).Any(r => r.IsDefault);
     }

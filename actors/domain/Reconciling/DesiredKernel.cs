@@ -80,7 +80,7 @@ public sealed record DesiredKernel(
             )
             {
                 IsParentInSandbox = endpoint.Parent is not null,
-                Bandwidth = endpoint.Bandwidth,
+                Spec = endpoint.Spec,
             }
             : null;
 

@@ -284,7 +284,7 @@ public sealed record KernelDelta(
         && slave.Addresses.All(actual.Addresses.Contains)
         && slave.Routes.All(actual.Routes.Contains)
         && actual.Ipv6 == slave.HasIpv6
-        && slave.Bandwidth?.IsEnforcedBy(actual.Bandwidth) != false;
+        && slave.Spec.Bandwidth?.IsEnforcedBy(actual.Bandwidth) != false;
 
     /// <summary>
     /// Deletes unused parents and leftover slaves. A slave belongs in the host namespace only if it is the host's own

@@ -66,8 +66,7 @@ public sealed record OrphanedLink(
             {
                 Parent = spec.Parents.InContainer ? SandboxParent : null,
                 OtherDefaults = otherDefaults,
-                Routes = customRoutes,
-                Bandwidth = Slave.Bandwidth,
+                Spec = new() { Routes = customRoutes, Bandwidth = Slave.Bandwidth },
             },
         ];
     }

@@ -73,8 +73,11 @@ internal static class ClientCommands
         )
         {
             Addresses = [.. e.Addresses],
-            BringsDefault = e.HasDefaultRoute ? e.DefaultRoute : null,
-            Bandwidth = Bandwidth.Create(e.IngressRate, e.IngressBurst, e.EgressRate, e.EgressBurst),
+            Spec = new()
+            {
+                BringsDefault = e.HasDefaultRoute ? e.DefaultRoute : null,
+                Bandwidth = Bandwidth.Create(e.IngressRate, e.IngressBurst, e.EgressRate, e.EgressBurst),
+            },
             Key = NullIfEmpty(e.Key),
         };
 

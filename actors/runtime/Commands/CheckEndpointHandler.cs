@@ -80,7 +80,7 @@ internal sealed class CheckEndpointHandler(
                 RefusalCodes.InterfaceMissing,
                 $"link {link.Name} in {path} is misconfigured. It should be up, with "
                     + $"{string.Join(", ", link.Addresses)}, and routes {string.Join("; ", link.Routes)}"
-                    + $"{(link.Bandwidth is { } limits ? $", limited to {limits}" : "")}."
+                    + $"{(link.Spec.Bandwidth is { } limits ? $", limited to {limits}" : "")}."
             ),
             _ => null,
         };

@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
@@ -42,20 +43,14 @@ internal static class EndpointRequestReader
         }
 
         var addresses = ReadAddresses(command, refusals);
-        var routes = ReadRoutes(command.Routes, refusals);
-        var bandwidth = BandwidthReader.Read(command.Bandwidth, refusals);
+        var spec = command.Spec with
+        {
+            Routes = ReadRoutes(command.Routes, refusals) ?? command.Spec.Routes,
+            Bandwidth = BandwidthReader.Read(command.Spec.Bandwidth, refusals),
+        };
         return refusals.Count > 0
             ? (null, [.. refusals])
-            : (
-                new(network, endpoint, name, addresses, null!, link)
-                {
-                    Routes = routes,
-                    BringsDefault = command.BringsDefault,
-                    Bandwidth = bandwidth,
-                    MustBeNew = command.MustBeNew,
-                },
-                []
-            );
+            : (new(network, endpoint, name, addresses, null!, link) { Spec = spec, MustBeNew = command.MustBeNew }, []);
     }
 
     public static (Create? Create, ImmutableArray<Refusal> Refusals) Read(

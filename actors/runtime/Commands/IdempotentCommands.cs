@@ -126,10 +126,7 @@ internal sealed class IdempotentCommands(
                 c.Expected is { } expected ? Serialize(expected.Definition) : "",
                 .. c.Routes ?? [],
                 .. (c.Addresses ?? []).Select(a => $"address {a}"),
-                .. c.BringsDefault is { } providesDefault ? new[] { $"default route {providesDefault}" } : [],
-                .. c.Bandwidth is { } b
-                    ? new[] { $"bandwidth {b.Ingress?.Rate} {b.Ingress?.Burst} {b.Egress?.Rate} {b.Egress?.Burst}" }
-                    : [],
+                .. c.Spec.Fingerprint(),
             ]
         );
 

@@ -39,7 +39,7 @@ internal sealed class JoinEndpointHandler(
         var (join, refusals) = EndpointRequestReader.Read(command, network, id);
         if (join is null)
             return new Refused(refusals);
-        if (BandwidthReader.Check(join.Bandwidth, node.ReadModels.GetSpec(network)) is { } unsupported)
+        if (BandwidthReader.Check(join.Spec.Bandwidth, node.ReadModels.GetSpec(network)) is { } unsupported)
             return unsupported;
         var (sandbox, refusal) = await SandboxLookup.Find(command.Netns, kernel);
         if (sandbox is null)

@@ -53,7 +53,7 @@ internal sealed class RemoveEndpointHandler(NodeContext node, IActorRef reconcil
     {
         var view = node.View.Current;
         return view.GetEndpointsIn(sandbox)
-            .Any(e => disconnected.BringsDefault == true || !ContainerRoutes.GetInheritedRoutes(e, view).IsEmpty);
+            .Any(e => disconnected.Spec.BringsDefault == true || !ContainerRoutes.GetInheritedRoutes(e, view).IsEmpty);
     }
 
     /// <summary>

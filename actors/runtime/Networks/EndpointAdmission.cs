@@ -63,9 +63,7 @@ internal sealed class EndpointAdmission(
             join.Interface
         )
         {
-            Routes = join.Routes,
-            BringsDefault = join.BringsDefault,
-            Bandwidth = join.Bandwidth,
+            Spec = join.Spec,
             Parent = placement.Value.Parent,
             OtherDefaults = placement.Value.OtherDefaults,
         };
@@ -155,7 +153,12 @@ internal sealed class EndpointAdmission(
             return AddressAllocator.NotAttached;
 
         var view = node.View.Current;
-        var otherDefaults = ContainerRoutes.GetOtherDefaultFamilies(endpoint, join.BringsDefault, sandbox.Value, view);
+        var otherDefaults = ContainerRoutes.GetOtherDefaultFamilies(
+            endpoint,
+            join.Spec.BringsDefault,
+            sandbox.Value,
+            view
+        );
         if (network.PendingState.Parent is not { Made: ParentKind.Container } parent)
             return new Placement(null, otherDefaults);
         var (link, refusal) = ParentRules.ResolveInSandbox(sandbox.Value, spec, parent.Name, view);

@@ -88,13 +88,7 @@ public sealed record Join(
     LinkName Interface
 ) : AuditedNetworkRequest<EndpointState>(Network)
 {
-    public GivenRoutes? Routes { get; init; }
-
-    /// <summary>See <see cref="EndpointJoined.BringsDefault"/>.</summary>
-    public bool? BringsDefault { get; init; }
-
-    /// <inheritdoc cref="EndpointJoined.Bandwidth"/>
-    public Bandwidth? Bandwidth { get; init; }
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
     /// <summary>Whether to refuse the join if an endpoint with this name already exists.</summary>
     public bool MustBeNew { get; init; }

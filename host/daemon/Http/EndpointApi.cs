@@ -90,10 +90,13 @@ internal static class EndpointApi
             MustBeNew = r.MustBeNew,
             Addresses = r.Addresses is null ? null : NetworkApi.ValidateList(r.Addresses, "addresses"),
             Routes = r.Routes is null ? null : NetworkApi.ValidateList(r.Routes, "routes"),
-            BringsDefault = r.DefaultRoute,
-            Bandwidth = r.Bandwidth is { } b
-                ? Bandwidth.Create(b.IngressRate, b.IngressBurst, b.EgressRate, b.EgressBurst)
-                : null,
+            Spec = new()
+            {
+                BringsDefault = r.DefaultRoute,
+                Bandwidth = r.Bandwidth is { } b
+                    ? Bandwidth.Create(b.IngressRate, b.IngressBurst, b.EgressRate, b.EgressBurst)
+                    : null,
+            },
             Key = key,
         };
         var reply = await node.Ask(command, CommandTimeout, aborted);
@@ -186,7 +189,7 @@ internal static class EndpointApi
     }
 
     private static EndpointBandwidth? MapBandwidth(EndpointState endpoint) =>
-        endpoint.Bandwidth is { } limits
+        endpoint.Spec.Bandwidth is { } limits
             ? new()
             {
                 IngressRate = limits.Ingress?.Rate ?? 0,

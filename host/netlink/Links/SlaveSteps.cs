@@ -54,7 +54,7 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
     /// <summary>Adds missing bandwidth limits, replacing any conflicting qdisc or filter.</summary>
     public void ApplyBandwidthLimits()
     {
-        if (slave.Bandwidth is not { } desired)
+        if (slave.Spec.Bandwidth is not { } desired)
             return;
         var limits = new LinkLimits(socket);
         var existing = limits.GetBandwidth(index);

@@ -8,6 +8,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 
@@ -18,7 +19,7 @@ namespace IpvlanActors.Journal.Inspection;
 /// </summary>
 public static class JournalJson
 {
-    private static readonly JsonSerializerOptions Options = new()
+    private static readonly JsonSerializerOptions NestedOptions = new()
     {
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
@@ -43,6 +44,11 @@ public static class JournalJson
             new ToStringConverter<EndpointId>(),
             new SortedHoldersConverter(),
         },
+    };
+
+    private static readonly JsonSerializerOptions Options = new(NestedOptions)
+    {
+        Converters = { new InlineSpecConverter<EndpointJoined>(), new InlineSpecConverter<EndpointState>() },
     };
 
     private static readonly JsonSerializerOptions Indented = new(Options) { WriteIndented = true };
@@ -78,6 +84,26 @@ public static class JournalJson
         )
         {
             type.Properties.Remove(computed);
+        }
+    }
+
+    /// <summary>Writes the properties of an <see cref="EndpointSpec"/> into its owner, as the released format has them.</summary>
+    private sealed class InlineSpecConverter<T> : JsonConverter<T>
+    {
+        public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            throw new NotSupportedException();
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
+        {
+            var owner = JsonSerializer.SerializeToElement(value, NestedOptions.GetTypeInfo(typeof(T)));
+            writer.WriteStartObject();
+            foreach (var property in owner.EnumerateObject().Concat(owner.GetProperty("spec").EnumerateObject()))
+            {
+                if (property.Name != "spec")
+                    property.WriteTo(writer);
+            }
+
+            writer.WriteEndObject();
         }
     }
 

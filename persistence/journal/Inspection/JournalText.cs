@@ -146,14 +146,13 @@ public static class JournalText
                 + (e.Ports.Length == 0 ? "" : $", port mapping -p {e.Ports} ignored"),
             EndpointJoined e => $"interface {e.Interface}{(e.Parent is { } parent ? $" on {parent}" : "")} in "
                 + $"{e.Sandbox.Path} (inode {e.Sandbox.Inode}, kernel boot "
-                + $"{e.Sandbox.BootId}){(e.Routes is { } routes ? $", routes {routes}" : "")}"
-                + e.BringsDefault switch
-                {
-                    true => ", with the default route",
-                    false => ", without a default route",
-                    null => e.OtherDefaults == Families.None ? "" : ", keeping the existing default route",
-                }
-                + (e.Bandwidth is { } bandwidth ? $", limited to {bandwidth}" : ""),
+                + $"{e.Sandbox.BootId})"
+                + string.Concat(e.Spec.Describe().Select(option => $", {option}"))
+                + (
+                    e is { Spec.BringsDefault: null, OtherDefaults: not Families.None }
+                        ? ", keeping the existing default route"
+                        : ""
+                ),
             EndpointHandedOver e => $"link {e.Link} handed to the container runtime for "
                 + $"{e.Sandbox.Path}{(e.HasDefault ? ", with the default route" : "")} (kernel boot "
                 + $"{e.Sandbox.BootId})",

@@ -48,13 +48,13 @@ internal static class EndpointsMapping
                 BootId = e.Sandbox.BootId,
             },
             Interface = e.Interface.Value,
-            Routes = e.Routes?.ToProto(),
+            Routes = e.Spec.Routes?.ToProto(),
             Parent = e.Parent?.Value ?? "",
             OtherDefaults = (uint)e.OtherDefaults,
-            Ingress = e.Bandwidth?.Ingress?.ToProto(),
-            Egress = e.Bandwidth?.Egress?.ToProto(),
+            Ingress = e.Spec.Bandwidth?.Ingress?.ToProto(),
+            Egress = e.Spec.Bandwidth?.Egress?.ToProto(),
         };
-        if (e.BringsDefault is { } hasDefaultRoute)
+        if (e.Spec.BringsDefault is { } hasDefaultRoute)
             proto.BringsDefault = hasDefaultRoute;
         return proto;
     }
@@ -68,11 +68,14 @@ internal static class EndpointsMapping
             LinkName.Parse(p.Interface)
         )
         {
-            Routes = p.Routes?.ToDomain(),
             Parent = p.Parent.Length == 0 ? null : LinkName.Parse(p.Parent),
             OtherDefaults = (Families)p.OtherDefaults,
-            BringsDefault = p.HasBringsDefault ? p.BringsDefault : null,
-            Bandwidth = (p.Ingress ?? p.Egress) is null ? null : new(p.Ingress?.ToDomain(), p.Egress?.ToDomain()),
+            Spec = new()
+            {
+                Routes = p.Routes?.ToDomain(),
+                BringsDefault = p.HasBringsDefault ? p.BringsDefault : null,
+                Bandwidth = (p.Ingress ?? p.Egress) is null ? null : new(p.Ingress?.ToDomain(), p.Egress?.ToDomain()),
+            },
         };
     }
 

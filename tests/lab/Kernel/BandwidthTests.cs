@@ -62,7 +62,7 @@ public sealed class BandwidthTests : IDisposable
     {
         var web = _host.AddSandbox("web");
         var limits = new Bandwidth(new(100 * Mega, 10 * Mega), new(40_000 * Mega, 4000 * Mega));
-        var slave = KernelHost.Slave('b', web, "10.1.0.2/16") with { Bandwidth = limits };
+        var slave = KernelHost.Slave('b', web, "10.1.0.2/16") with { Spec = new() { Bandwidth = limits } };
         _host.ApplyChecked(new PlugSlave(slave));
         Assert.True(limits.IsEnforcedBy(ObserveLimits(web)), $"{ObserveLimits(web)}");
         Assert.Contains("rate 40Gbit", Tc("qdisc show dev eth0 root", web), StringComparison.Ordinal);
@@ -118,7 +118,11 @@ public sealed class BandwidthTests : IDisposable
     private Sandbox Plug(char endpoint, string address, IpvlanMode mode, Bandwidth? limits)
     {
         var sandbox = _host.AddSandbox(endpoint.ToString());
-        var slave = KernelHost.Slave(endpoint, sandbox, address) with { Mode = mode, Bandwidth = limits };
+        var slave = KernelHost.Slave(endpoint, sandbox, address) with
+        {
+            Mode = mode,
+            Spec = new() { Bandwidth = limits },
+        };
         _host.ApplyChecked(new PlugSlave(mode == IpvlanMode.L2 ? slave with { Routes = [] } : slave));
         return sandbox;
     }

@@ -28,7 +28,7 @@ public sealed class BandwidthTests : IAsyncLifetime
         _cni.Host.Container("c1");
         var conf = _cni.Conf(keys: ("runtimeConfig", CniNode.ParseObject($$"""{"bandwidth":{{bandwidth}}}""")));
         var result = await _cni.AddOrThrow(conf, "c1");
-        Assert.Equal(limits, Assert.Single(_cni.Node.View.Endpoints).Value.Bandwidth?.ToString());
+        Assert.Equal(limits, Assert.Single(_cni.Node.View.Endpoints).Value.Spec.Bandwidth?.ToString());
         Assert.Equal(0, (await _cni.Check(conf, result, "c1")).Exit);
         if (limits is null)
             return;

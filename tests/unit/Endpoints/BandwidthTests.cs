@@ -127,7 +127,7 @@ public sealed class BandwidthTests : IAsyncLifetime
     private static JoinEndpointCommand Join(long ingress, long ingressBurst, long egress, long egressBurst) =>
         TestNode.BuildJoin("one", "web") with
         {
-            Bandwidth = Bandwidth.Create(ingress, ingressBurst, egress, egressBurst),
+            Spec = new() { Bandwidth = Bandwidth.Create(ingress, ingressBurst, egress, egressBurst) },
         };
 
     private Bandwidth? ObserveLimits(string path = Web) =>

@@ -50,37 +50,48 @@ public class EndpointDeciderTests
     public void Explicit_routes_are_stored_and_must_match_on_a_repeated_join()
     {
         var routes = new GivenRoutes([new(P("10.9.0.0/16"), null)]);
-        Assert.Equal(routes, Assert.IsType<EndpointJoined>(Execute(Join() with { Routes = routes })[1]).Routes);
-        Assert.Equal(routes, _state.Routes);
-        Assert.Empty(Execute(Join() with { Routes = new([new(P("10.9.0.0/16"), null)]) }));
-        Refused(RefusalCodes.EndpointExists, Decide(Join()), "joined with different routes");
+        Assert.Equal(
+            routes,
+            Assert.IsType<EndpointJoined>(Execute(Join() with { Spec = new() { Routes = routes } })[1]).Spec.Routes
+        );
+        Assert.Equal(routes, _state.Spec.Routes);
+        Assert.Empty(Execute(Join() with { Spec = new() { Routes = new([new(P("10.9.0.0/16"), null)]) } }));
+        Refused(RefusalCodes.EndpointExists, Decide(Join()), "current: routes 10.9.0.0/16; requested: none");
         Execute(new LeaveEndpoint(At(), LeaveReason.Asked));
         Execute(Join());
-        Assert.Null(_state.Routes);
+        Assert.Null(_state.Spec.Routes);
     }
 
     [Fact]
     public void Bandwidth_limits_are_stored_and_must_match_on_a_repeated_join()
     {
         var limits = new Bandwidth(new(100_000_000, 10_000_000), null);
-        Assert.Equal(limits, Assert.IsType<EndpointJoined>(Execute(Join() with { Bandwidth = limits })[1]).Bandwidth);
-        Assert.Equal(limits, _state.Bandwidth);
-        Assert.Empty(Execute(Join() with { Bandwidth = new(new(100_000_000, 10_000_000), null) }));
+        Assert.Equal(
+            limits,
+            Assert
+                .IsType<EndpointJoined>(Execute(Join() with { Spec = new() { Bandwidth = limits } })[1])
+                .Spec.Bandwidth
+        );
+        Assert.Equal(limits, _state.Spec.Bandwidth);
+        Assert.Empty(Execute(Join() with { Spec = new() { Bandwidth = new(new(100_000_000, 10_000_000), null) } }));
         Refused(
             RefusalCodes.EndpointExists,
             Decide(Join()),
-            "joined with different bandwidth limits",
+            "current: limited to ingress 100mbit",
             "Remove the endpoint first"
         );
         Execute(new LeaveEndpoint(At(), LeaveReason.Asked));
         Execute(Join());
-        Assert.Null(_state.Bandwidth);
+        Assert.Null(_state.Spec.Bandwidth);
     }
 
     [Fact]
     public void A_route_of_a_family_without_an_address_is_refused()
     {
-        var join = Join() with { Routes = new([new(P("10.9.0.0/16"), null), new(P("2001:db8::/64"), null)]) };
+        var join = Join() with
+        {
+            Spec = new() { Routes = new([new(P("10.9.0.0/16"), null), new(P("2001:db8::/64"), null)]) },
+        };
         Refused(RefusalCodes.RouteInvalid, Decide(join), "route 2001:db8::/64", "has no IPv6 address");
         Assert.Equal(EndpointDecider.Initial, _state);
     }

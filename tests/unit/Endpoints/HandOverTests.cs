@@ -24,7 +24,7 @@ public class HandOverTests
             [new EndpointCreated(At(), Endpoint('1'), Network('1'), "web", Addresses) { BringsDefault = false }],
             Execute(Create() with { BringsDefault = false })
         );
-        Assert.True(_state is { IsJoined: false, IsOfRuntime: true, BringsDefault: false });
+        Assert.True(_state is { IsJoined: false, IsOfRuntime: true, Spec.BringsDefault: false });
         Assert.Empty(Execute(Create()));
         Assert.Equal([new EndpointHandedOver(At(), DockerSandbox, Link("iv-1"), true)], Execute(HandOver()));
         Assert.True(_state is { IsJoined: true, IsHandedOver: true, HasDefault: true, IsOfRuntime: true });

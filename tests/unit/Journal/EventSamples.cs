@@ -143,12 +143,18 @@ internal static partial class EventSamples
         new EndpointLeft(At, LeaveReason.Forgotten),
         new EndpointJoined(At, new Sandbox("/run/netns/web-1", 1, "boot"), LinkName.Parse("eth0"))
         {
-            Routes = new([
-                new(Prefix.Parse("10.0.0.0/8"), Ip.Parse("10.1.0.1")),
-                new(Prefix.Parse("2001:db8::/32"), null),
-            ]),
+            Spec = new()
+            {
+                Routes = new([
+                    new(Prefix.Parse("10.0.0.0/8"), Ip.Parse("10.1.0.1")),
+                    new(Prefix.Parse("2001:db8::/32"), null),
+                ]),
+            },
         },
-        new EndpointJoined(At, new Sandbox("/run/netns/web-1", 1, "boot"), LinkName.Parse("eth0")) { Routes = new([]) },
+        new EndpointJoined(At, new Sandbox("/run/netns/web-1", 1, "boot"), LinkName.Parse("eth0"))
+        {
+            Spec = new() { Routes = new([]) },
+        },
         new EndpointJoined(At, new Sandbox("/run/netns/web-1", 1, "boot"), LinkName.Parse("net1"))
         {
             Parent = LinkName.Parse("eth1"),
@@ -170,19 +176,22 @@ internal static partial class EventSamples
         new AccessAllowed(At, "ops"),
         new EndpointJoined(At, new Sandbox("/run/netns/web-1", 1, "boot"), LinkName.Parse("eth0"))
         {
-            Routes = new([
-                new(Prefix.Parse("10.0.0.0/8"), null)
-                {
-                    Metric = 7,
-                    Mtu = 1400,
-                    AdvMss = 1360,
-                    Table = 100,
-                },
-            ]),
+            Spec = new()
+            {
+                Routes = new([
+                    new(Prefix.Parse("10.0.0.0/8"), null)
+                    {
+                        Metric = 7,
+                        Mtu = 1400,
+                        AdvMss = 1360,
+                        Table = 100,
+                    },
+                ]),
+            },
         },
         new EndpointJoined(At, new Sandbox("/run/netns/web-1", 1, "boot"), LinkName.Parse("eth0"))
         {
-            BringsDefault = false,
+            Spec = new() { BringsDefault = false },
         },
         new EndpointCreated(At, Endpoint, Network, "e0e1e2e3e4e5", [InterfaceAddress.Parse("10.1.0.2/16")])
         {
@@ -190,11 +199,11 @@ internal static partial class EventSamples
         },
         new EndpointJoined(At, new Sandbox("/run/netns/web-1", 1, "boot"), LinkName.Parse("eth0"))
         {
-            Bandwidth = new(new(100_000_000, 10_000_000), new(1_000_000_000, 100_000_000)),
+            Spec = new() { Bandwidth = new(new(100_000_000, 10_000_000), new(1_000_000_000, 100_000_000)) },
         },
         new EndpointJoined(At, new Sandbox("/run/netns/web-1", 1, "boot"), LinkName.Parse("eth0"))
         {
-            Bandwidth = new(null, new(20_000, 1_000_000)),
+            Spec = new() { Bandwidth = new(null, new(20_000, 1_000_000)) },
         },
         new TombstoneRecorded(At, new RemovedNetwork(Network, "web", At.At)),
         new TombstoneRecorded(At, new ReplacedNetwork(Network, NetworkId.From(Host.Value))),

@@ -68,7 +68,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     public async Task Default_route_uses_the_endpoint_that_requests_it(bool isLast)
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
-        var wanted = Second("two") with { BringsDefault = true };
+        var wanted = Second("two") with { Spec = new() { BringsDefault = true } };
         if (isLast)
         {
             await _node.Join("one", "c1");
@@ -97,7 +97,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     [Fact]
     public async Task Endpoint_that_opts_out_never_provides_the_default_route()
     {
-        await _node.AssertSuccess<EndpointReply>(Second("one") with { BringsDefault = false });
+        await _node.AssertSuccess<EndpointReply>(Second("one") with { Spec = new() { BringsDefault = false } });
         Assert.Empty(Defaults());
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         await _node.Join("two", "c1");
@@ -114,7 +114,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
         _host.Kernel.AddSandboxLink("/run/netns/c1", "veth0");
         var foreign = Route.Default(IpFamily.V4, Ip.Parse("10.9.0.1"), LinkName.Parse("veth0"));
         _host.Kernel.AddSandboxRoute("/run/netns/c1", foreign);
-        var refusal = await _node.AssertRefused(Second("one") with { BringsDefault = true });
+        var refusal = await _node.AssertRefused(Second("one") with { Spec = new() { BringsDefault = true } });
         Assert.Equal(RefusalCodes.InterfaceExists, refusal.Code);
         Assert.Equal([foreign.ToString()], Defaults());
     }

@@ -94,10 +94,10 @@ public sealed partial class FakeKernel
 
     private KernelFault? Complete(Slave slave, FakeSandbox sandbox, FakeLink link, List<string> lines)
     {
-        if (slave.Bandwidth?.IsEnforcedBy(link.Bandwidth) == false)
+        if (slave.Spec.Bandwidth?.IsEnforcedBy(link.Bandwidth) == false)
         {
-            link.Bandwidth = slave.Bandwidth;
-            lines.Add($"tc dev {slave.Name} {slave.Bandwidth}");
+            link.Bandwidth = slave.Spec.Bandwidth;
+            lines.Add($"tc dev {slave.Name} {slave.Spec.Bandwidth}");
         }
 
         foreach (var address in slave.Addresses.Except(link.Addresses).ToArray())

@@ -1,9 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 
-namespace IpvlanActors.Domain.Endpoints;
+namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>A user-specified route in a container.</summary>
 /// <param name="Via">The next hop, or null to use the subnet's gateway (on-link if there is no gateway).</param>

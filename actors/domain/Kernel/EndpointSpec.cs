@@ -1,0 +1,52 @@
+namespace IpvlanActors.Domain.Kernel;
+
+/// <summary>
+/// The options of a join. This one value passes from the API through the journal to the kernel, so the code in between
+/// needs no change for a new option.
+/// </summary>
+public sealed record EndpointSpec
+{
+    public static EndpointSpec Default { get; } = new();
+
+    /// <summary>Custom routes, or null to use the network's routes.</summary>
+    public GivenRoutes? Routes { get; init; }
+
+    /// <summary>
+    /// Whether to provide the default route. True overrides an existing one, and false never adds one. If null, the
+    /// network's setting applies unless the container already has a default route.
+    /// </summary>
+    public bool? BringsDefault { get; init; }
+
+    /// <summary>
+    /// The bandwidth limits, or null to leave the link's qdiscs and filters unmanaged. In a request, a burst of 0
+    /// selects the default.
+    /// </summary>
+    public Bandwidth? Bandwidth { get; init; }
+
+    /// <summary>Describes each option that is set, for messages and the journal listing.</summary>
+    public IEnumerable<string> Describe()
+    {
+        if (Routes is not null)
+            yield return $"routes {Routes}";
+        if (BringsDefault is { } bringsDefault)
+            yield return bringsDefault ? "with the default route" : "without a default route";
+        if (Bandwidth is not null)
+            yield return $"limited to {Bandwidth}";
+    }
+
+    /// <summary>
+    /// Serializes each option that is set, to compare requests with the same idempotency key. Never change these texts:
+    /// the IDs of existing endpoints contain their hash.
+    /// </summary>
+    public IEnumerable<string> Fingerprint()
+    {
+        if (Routes is not null)
+            yield return $"routes {Routes}";
+        if (BringsDefault is not null)
+            yield return $"default route {BringsDefault}";
+        if (Bandwidth is var (ingress, egress))
+            yield return $"bandwidth {ingress?.Rate} {ingress?.Burst} {egress?.Rate} {egress?.Burst}";
+    }
+
+    public override string ToString() => string.Join(", ", Describe().DefaultIfEmpty("none"));
+}
