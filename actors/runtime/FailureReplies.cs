@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Runtime;
 
@@ -40,9 +39,6 @@ public static class FailureReplies
     /// <summary>Wraps a refusal as a failure for local callers, which each expect a specific reply type.</summary>
     public static object ToLocalReply(Refusal reason) => new Status.Failure(new RequestAbortedException(reason));
 
-    /// <summary>Wraps a refusal as a reply from the registry or one of its network actors.</summary>
-    public static object ToRegistryReply(Refusal reason) => new RegistryRefused(reason);
-
     /// <summary>Replies only if the sender used Ask. A sender that used Tell expects no reply.</summary>
     public static void Tell(IActorRef? replyTo, object reply)
     {
@@ -67,24 +63,5 @@ public abstract class ReplyOnFailureActor : UntypedActor
             FailureReplies.Tell(Sender, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
             throw;
         }
-    }
-}
-
-/// <summary>
-/// Fails requests that became dead letters because their recipient had stopped. A <see cref="SupervisingActor"/>
-/// handles those for its own child.
-/// </summary>
-internal sealed class DeadLetterReplyActor(bool isClusterSystem) : UntypedActor
-{
-    protected override void PreStart() => Context.System.EventStream.Subscribe(Self, typeof(DeadLetter));
-
-    protected override void OnReceive(object message)
-    {
-        if (message is not DeadLetter letter || letter.Recipient.Path.Name == SupervisingActor.InstanceName)
-            return;
-        if (!isClusterSystem)
-            FailureReplies.Tell(letter.Sender, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
-        else if (letter.Message is IRegistryRequest or ReclaimHostBlocks or CheckedClaim)
-            FailureReplies.Tell(letter.Sender, FailureReplies.ToRegistryReply(FailureReplies.Interrupted));
     }
 }

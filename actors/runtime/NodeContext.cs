@@ -5,7 +5,6 @@ using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime;
 

@@ -7,10 +7,6 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime.EventSourcing;
-using IpvlanActors.Runtime.Health;
-using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime;
 
@@ -126,7 +122,7 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The clock offset from the registry host, measured at the last registration.</summary>
     public Latest<RegistryClock> Clock { get; } = new(RegistryClock.Unknown);
 
-    /// <summary>Conditions found by the daemon's own checks. <see cref="NodeHealth"/> has the full list.</summary>
+    /// <summary>Conditions found by the daemon's own checks. <see cref="Runtime.Health.NodeHealth"/> has the full list.</summary>
     public ReportedConditions Reported { get; } = new();
 
     /// <summary>
@@ -311,3 +307,7 @@ public sealed class Latest<T>(T initial)
         _changed.Raise();
     }
 }
+
+/// <summary>An address probe that could not run.</summary>
+/// <param name="Address">One of its addresses, with which the probe is retried.</param>
+public sealed record ProbeFailure(Ip Address, string Cause);

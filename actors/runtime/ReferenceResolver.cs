@@ -3,7 +3,6 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Runtime;
 

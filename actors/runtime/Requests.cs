@@ -1,12 +1,17 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Runtime;
 
 /// <summary>An actor message whose reply is a <typeparamref name="TReply"/> or a refusal.</summary>
 public interface IRequest<TReply>
     where TReply : notnull;
+
+/// <summary>A message that carries a refusal between hosts.</summary>
+public interface IRefusalReply
+{
+    Refusal Reason { get; }
+}
 
 /// <summary>Converts between untyped actor replies and <see cref="Result{T}"/>.</summary>
 public static class Requests
@@ -34,7 +39,7 @@ public static class Requests
             T value => value,
             Refused refused => refused,
             Refusal refusal => refusal,
-            RegistryRefused refused => refused.Reason,
+            IRefusalReply refused => refused.Reason,
             _ => throw new InvalidOperationException(
                 $"Expected {typeof(T).Name}, but received {reply.GetType().Name}."
             ),

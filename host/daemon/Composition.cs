@@ -20,6 +20,8 @@ using IpvlanActors.Netlink;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Hosting;
+using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Sqlite;

@@ -13,6 +13,7 @@ using IpvlanActors.Daemon.Probe;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Hosting;
 
 namespace IpvlanActors.Daemon;
 

@@ -12,7 +12,8 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.Clustering.Mapping;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Protocol.Mapping;
 
 namespace IpvlanActors.Tests.Bench;
 

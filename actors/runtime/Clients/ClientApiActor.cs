@@ -5,8 +5,7 @@ using Akka.Event;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.Telemetry;
+using IpvlanActors.Runtime.Protocol;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;

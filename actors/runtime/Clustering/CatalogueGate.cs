@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;
 
@@ -11,7 +12,7 @@ namespace IpvlanActors.Runtime.Clustering;
 /// the registry has merged the host's report.
 /// </summary>
 /// <remarks>
-/// <see cref="FeedsActor"/> and <see cref="ClusterNodeActor"/> share it under a lock. An actor would add a hop to the
+/// <see cref="Runtime.Feeds.FeedsActor"/> and <see cref="ClusterNodeActor"/> share it under a lock. An actor would add a hop to the
 /// path of every route.
 /// </remarks>
 internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)

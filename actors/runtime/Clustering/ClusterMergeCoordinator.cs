@@ -5,6 +5,7 @@ using Akka.Event;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Membership;
 
 namespace IpvlanActors.Runtime.Clustering;
 

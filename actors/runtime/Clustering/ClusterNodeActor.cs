@@ -4,6 +4,9 @@ using Akka.Event;
 using Akka.Remote;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Registry;
 
 namespace IpvlanActors.Runtime.Clustering;
 

@@ -3,6 +3,7 @@ using Akka.Cluster;
 using Akka.Event;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;
 

@@ -3,6 +3,8 @@ using Akka.Actor.Setup;
 using Akka.Cluster;
 using Akka.Configuration;
 using Akka.Event;
+using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Runtime.Clustering;

@@ -8,6 +8,10 @@ using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Runtime.Feeds;
+using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Registry;
 
 namespace IpvlanActors.Runtime.Clustering;
 
@@ -16,10 +20,6 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
 {
     /// <summary>The same on every host: nodes of clusters with other names refuse each other.</summary>
     private const string Name = "ipvland";
-    private const string RegistryManager = "registry";
-
-    /// <summary>The registry's actor path. It resolves only on the host that runs the registry.</summary>
-    public const string RegistryPath = "/user/" + RegistryManager + "/singleton";
 
     /// <param name="supervisor">The actor in the host system that receives membership changes.</param>
     /// <param name="host">The actors in the host system that receive all other messages.</param>
@@ -90,17 +90,7 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
                 RegistryActor.Stop.Instance,
                 settings
             ),
-            RegistryManager
+            ClusterPaths.RegistryManager
         );
     }
-}
-
-/// <summary>
-/// Signals that this host is a compatible member. Until then it exchanges no feeds and does not contact the registry.
-/// </summary>
-internal sealed class Admitted : INoSerializationVerificationNeeded
-{
-    private Admitted() { }
-
-    public static Admitted Instance { get; } = new();
 }

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;
 

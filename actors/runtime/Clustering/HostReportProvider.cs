@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Cluster;
+using IpvlanActors.Runtime.Membership;
 
 namespace IpvlanActors.Runtime.Clustering;
 

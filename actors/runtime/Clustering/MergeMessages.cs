@@ -11,14 +11,6 @@ namespace IpvlanActors.Runtime.Clustering;
 /// <summary>A message that <see cref="ClusterSupervisor"/> passes to <see cref="ClusterMergeCoordinator"/>.</summary>
 internal interface IMergeMessage : INoSerializationVerificationNeeded;
 
-/// <summary>The host at this address is a member of a cluster that this host cannot join without a merge.</summary>
-/// <param name="Id">Default if that cluster has no ID.</param>
-/// <param name="IsListed">One of the two hosts has the other as a seed or a remembered peer.</param>
-internal sealed record OtherCluster(string Address, Guid Id, bool IsListed) : INoSerializationVerificationNeeded;
-
-/// <summary>Makes the membership actor query these hosts, so that they notice this host's cluster.</summary>
-internal sealed record Announce(ImmutableArray<string> Addresses) : INoSerializationVerificationNeeded;
-
 /// <summary>Requests the <see cref="MergeState"/>.</summary>
 internal sealed record GetMergeState : IMergeMessage;
 

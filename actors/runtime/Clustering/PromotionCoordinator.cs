@@ -2,6 +2,8 @@ using Akka.Actor;
 using Akka.Cluster;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;
 

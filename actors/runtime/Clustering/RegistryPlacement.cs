@@ -3,11 +3,11 @@ using Akka.Cluster;
 using Akka.Configuration;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;
-
-/// <summary>Asks the host actor to journal a promotion. The reply is <see cref="Done"/> or a refusal.</summary>
-internal sealed record PersistPromotion(RecordPromotion Command) : INoSerializationVerificationNeeded, IRequest<Done>;
 
 /// <summary>
 /// Decides whether this host has the registry role. Akka fixes a member's roles when it joins, so each change reopens

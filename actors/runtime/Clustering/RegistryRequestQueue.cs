@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Actor;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster;
+using IpvlanActors.Runtime.Membership;
 
 namespace IpvlanActors.Runtime.Clustering;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 

@@ -3,8 +3,8 @@ using Akka.Actor;
 using Akka.Cluster;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 

@@ -2,8 +2,9 @@ using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 

@@ -4,8 +4,8 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 

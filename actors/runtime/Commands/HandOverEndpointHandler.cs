@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Endpoints;
 
 namespace IpvlanActors.Runtime.Commands;
 

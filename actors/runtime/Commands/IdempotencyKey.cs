@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 

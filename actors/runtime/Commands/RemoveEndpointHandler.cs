@@ -3,8 +3,8 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Commands;

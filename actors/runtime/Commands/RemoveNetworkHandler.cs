@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 

@@ -7,7 +7,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.EventSourcing;
-using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Endpoints;
 

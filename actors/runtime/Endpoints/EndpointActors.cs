@@ -2,7 +2,6 @@ using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.EventSourcing;
-using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Endpoints;
 

@@ -6,7 +6,6 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.EventSourcing;
-using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Endpoints;

@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Watching;
-using static IpvlanActors.Runtime.Health.HealthCondition;
+using static IpvlanActors.Runtime.HealthCondition;
 
 namespace IpvlanActors.Runtime.Health;
 

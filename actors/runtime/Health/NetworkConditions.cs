@@ -1,4 +1,4 @@
-using static IpvlanActors.Runtime.Health.HealthCondition;
+using static IpvlanActors.Runtime.HealthCondition;
 
 namespace IpvlanActors.Runtime.Health;
 

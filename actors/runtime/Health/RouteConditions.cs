@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime.Watching;
-using static IpvlanActors.Runtime.Health.HealthCondition;
+using static IpvlanActors.Runtime.HealthCondition;
 
 namespace IpvlanActors.Runtime.Health;
 

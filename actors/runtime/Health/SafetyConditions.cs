@@ -1,11 +1,7 @@
 using IpvlanActors.Domain.Addressing;
-using static IpvlanActors.Runtime.Health.HealthCondition;
+using static IpvlanActors.Runtime.HealthCondition;
 
 namespace IpvlanActors.Runtime.Health;
-
-/// <summary>An address probe that could not run.</summary>
-/// <param name="Address">One of its addresses, with which the probe is retried.</param>
-public sealed record ProbeFailure(Ip Address, string Cause);
 
 /// <summary>Conditions for checks against duplicate addresses that could not run.</summary>
 internal static class SafetyConditions

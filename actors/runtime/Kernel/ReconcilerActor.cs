@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Runtime.Kernel;
 

@@ -5,10 +5,10 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Networks;
 

@@ -7,9 +7,9 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Networks;
 

@@ -5,8 +5,8 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Networks;
 

@@ -4,8 +4,9 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Networks;
 

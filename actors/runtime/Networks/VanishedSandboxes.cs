@@ -1,4 +1,4 @@
-using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Endpoints;
 
 namespace IpvlanActors.Runtime.Networks;
 

@@ -22,9 +22,6 @@ public sealed record ProbeSettings(TimeSpan Interval, int Count, Func<Action<ulo
     public static ProbeSettings Off { get; } = new(TimeSpan.FromMilliseconds(200), 3, null);
 }
 
-/// <summary>Published when the health of peers or next hops changes, after the read model is updated.</summary>
-public sealed record PeersChanged(PeerReadModel Peers) : INoSerializationVerificationNeeded;
-
 /// <summary>
 /// Monitors peer liveness. Runs the probes and neighbour queries that the tracker requests, and publishes changes.
 /// </summary>

@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Runtime.Routes;
 

@@ -4,8 +4,8 @@ using Akka.Event;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Routes;
 

@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Routes;
+using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.Watching;
 

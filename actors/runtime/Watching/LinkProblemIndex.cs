@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Watching;
 

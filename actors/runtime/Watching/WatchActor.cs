@@ -211,7 +211,11 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
     }
 
     private void ScheduleRefresh(long started) =>
-        Timers.StartSingleTimer(RefreshTick.Instance, RefreshTick.Instance, StateProjection.GetRefreshDelay(node.Clock.GetElapsedTime(started)));
+        Timers.StartSingleTimer(
+            RefreshTick.Instance,
+            RefreshTick.Instance,
+            StateProjection.GetRefreshDelay(node.Clock.GetElapsedTime(started))
+        );
 
     private void Refuse(Failed failed)
     {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Checkup;

@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Http;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Checkup;

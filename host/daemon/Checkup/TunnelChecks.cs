@@ -3,6 +3,7 @@ using IpvlanActors.Daemon.Probe;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Checkup;

@@ -5,6 +5,7 @@ using IpvlanActors.Journal;
 using IpvlanActors.Postgres;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Config;

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Akka.Event;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Http;

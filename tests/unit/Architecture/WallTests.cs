@@ -1,5 +1,7 @@
 using System.Reflection;
+using System.Text.RegularExpressions;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
@@ -62,6 +64,55 @@ public class WallTests
                 );
             }
         }
+    }
+
+    /// <summary>
+    /// A runtime folder may depend only on the files in the project's root and on the folders listed before it.
+    /// </summary>
+    [Fact]
+    public void Runtime_folders_have_no_dependency_cycles()
+    {
+        string[] order =
+        [
+            "Telemetry",
+            "Load",
+            "EventSourcing",
+            "Protocol",
+            "Health",
+            "Watching",
+            "Kernel",
+            "Routes",
+            "Endpoints",
+            "Networks",
+            "Clients",
+            "Feeds",
+            "Membership",
+            "Registry",
+            "Clustering",
+            "Commands",
+            "Hosting",
+        ];
+        var sources = Path.Combine(Repository.Root, "actors", "runtime");
+        var files = Repository
+            .Files("*.cs")
+            .Where(f => f.StartsWith(sources + "/", StringComparison.Ordinal))
+            .ToLookup(f => Path.GetDirectoryName(Path.GetRelativePath(sources, f))!.Split('/')[0]);
+        Assert.Equal(order.Append("").Order(), files.Select(f => f.Key).Order());
+
+        // A sibling namespace can also be used without an import, as in Watching.Cursor.
+        var types = typeof(NodeContext)
+            .Assembly.GetTypes()
+            .Where(t => !t.IsNested)
+            .ToLookup(t => t.Namespace, t => t.Name);
+        Assert.Empty(
+            from folder in files
+            from file in folder
+            let code = Regex.Replace(File.ReadAllText(file), "//.*", "")
+            from later in order.Skip(Array.IndexOf(order, folder.Key) + 1)
+            from use in Regex.Matches(code, $@"Runtime\.{later}\b|(?<![\w.]){later}\.(\w+)")
+            where !use.Groups[1].Success || types[$"IpvlanActors.Runtime.{later}"].Contains(use.Groups[1].Value)
+            select $"{Path.GetFileName(file)} uses {use.Value}"
+        );
     }
 
     /// <summary>Message contents belong in the folders for links, addresses and routes.</summary>

@@ -8,6 +8,7 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Protocol;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

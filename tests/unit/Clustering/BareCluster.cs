@@ -16,6 +16,7 @@ using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 

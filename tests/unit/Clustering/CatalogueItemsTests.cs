@@ -3,7 +3,7 @@ using CsCheck;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering.Mapping;
+using IpvlanActors.Runtime.Protocol.Mapping;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

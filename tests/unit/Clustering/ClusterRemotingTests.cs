@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Serialization;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

@@ -6,6 +6,7 @@ using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 

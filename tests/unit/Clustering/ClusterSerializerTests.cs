@@ -7,8 +7,9 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
 using Xunit;
-using Wire = IpvlanActors.Runtime.Clustering.Wire;
+using Wire = IpvlanActors.Runtime.Protocol.Wire;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 

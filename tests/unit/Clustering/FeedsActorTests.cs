@@ -6,6 +6,9 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Feeds;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Routes;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

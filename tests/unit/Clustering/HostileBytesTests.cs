@@ -7,8 +7,9 @@ using Google.Protobuf;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
 using Xunit;
-using Wire = IpvlanActors.Runtime.Clustering.Wire;
+using Wire = IpvlanActors.Runtime.Protocol.Wire;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 

@@ -4,6 +4,8 @@ using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Registry;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
@@ -69,7 +71,7 @@ public sealed class RegistryProxyTests : TestKit
     private IActorRef StartRegistry()
     {
         var test = TestActor;
-        return Sys.ActorOf(Props.Create(() => new Manager(test)), ClusterSystem.RegistryPath.Split('/')[2]);
+        return Sys.ActorOf(Props.Create(() => new Manager(test)), ClusterPaths.Registry.Split('/')[2]);
     }
 
     private void WaitUntilProcessed()
@@ -84,7 +86,7 @@ public sealed class RegistryProxyTests : TestKit
     private sealed class Manager : UntypedActor
     {
         public Manager(IActorRef test) =>
-            Context.ActorOf(Props.Create(() => new Singleton(test)), ClusterSystem.RegistryPath.Split('/')[3]);
+            Context.ActorOf(Props.Create(() => new Singleton(test)), ClusterPaths.Registry.Split('/')[3]);
 
         protected override void OnReceive(object message) => Unhandled(message);
     }

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Journal;
 using IpvlanActors.Tests.Unit.Runtime;

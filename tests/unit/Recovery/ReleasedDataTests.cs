@@ -7,6 +7,7 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 

@@ -8,7 +8,10 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Hosting;
+using IpvlanActors.Runtime.Membership;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -5,6 +5,7 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

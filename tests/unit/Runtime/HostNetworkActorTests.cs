@@ -16,6 +16,7 @@ using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Watching;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

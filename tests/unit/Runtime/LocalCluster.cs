@@ -3,7 +3,11 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Feeds;
+using IpvlanActors.Runtime.Membership;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Registry;
 using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

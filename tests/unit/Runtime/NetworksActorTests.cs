@@ -11,6 +11,7 @@ using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

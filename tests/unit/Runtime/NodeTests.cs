@@ -7,6 +7,7 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

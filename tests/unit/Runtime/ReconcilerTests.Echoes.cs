@@ -1,6 +1,7 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using Xunit;
 

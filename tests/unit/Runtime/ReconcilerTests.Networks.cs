@@ -2,6 +2,7 @@ using Akka.Actor;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using Xunit;
 

@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using Xunit;
 

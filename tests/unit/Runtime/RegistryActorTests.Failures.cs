@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

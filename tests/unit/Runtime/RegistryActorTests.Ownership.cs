@@ -3,6 +3,8 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Registry;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

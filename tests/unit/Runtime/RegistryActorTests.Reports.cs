@@ -2,6 +2,8 @@ using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Registry;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

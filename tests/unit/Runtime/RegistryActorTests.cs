@@ -10,6 +10,9 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Feeds;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Registry;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

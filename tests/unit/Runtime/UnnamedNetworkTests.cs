@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Journal;
 using Xunit;

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence.Journal;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Kernel;
 using Xunit;
 

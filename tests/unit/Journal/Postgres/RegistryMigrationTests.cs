@@ -7,6 +7,7 @@ using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Journal.Transfer;
 using IpvlanActors.Postgres;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;

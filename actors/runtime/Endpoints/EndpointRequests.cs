@@ -1,0 +1,61 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using Akka.Actor;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Runtime.Endpoints;
+
+/// <summary>A message for the local actor of one network.</summary>
+public interface INetworkMessage : INoSerializationVerificationNeeded
+{
+    NetworkId Network { get; }
+}
+
+/// <summary>A request whose caller is recorded in the journal.</summary>
+public abstract record AuditedNetworkRequest<TReply>(NetworkId Network) : INetworkMessage, IRequest<TReply>
+    where TReply : notnull
+{
+    /// <inheritdoc cref="Stamp.Asker"/>
+    public string Caller { get; init; } = Stamp.Node;
+}
+
+/// <summary>
+/// A request for an endpoint. The reply is an <see cref="EndpointState"/> or a <see cref="Refusal"/>.
+/// </summary>
+public interface IEndpointMessage : INetworkMessage
+{
+    EndpointId Endpoint { get; }
+}
+
+/// <summary>Deletes the endpoint's link but keeps its addresses.</summary>
+public sealed record Leave(NetworkId Network, EndpointId Endpoint)
+    : AuditedNetworkRequest<EndpointState>(Network),
+        IEndpointMessage;
+
+/// <summary>Deletes the endpoint's link and releases its addresses.</summary>
+public sealed record Remove(NetworkId Network, EndpointId Endpoint)
+    : AuditedNetworkRequest<EndpointState>(Network),
+        IEndpointMessage;
+
+/// <summary>Creates the endpoint's link for a container runtime to move into the sandbox.</summary>
+/// <param name="PicksDefault">See <see cref="HandOverEndpointCommand.PicksDefault"/>.</param>
+public sealed record HandOver(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool PicksDefault = false)
+    : AuditedNetworkRequest<EndpointState>(Network),
+        IEndpointMessage;
+
+/// <summary>Removes an endpoint that no longer exists in its container runtime.</summary>
+public sealed record Forget(NetworkId Network, EndpointId Endpoint)
+    : AuditedNetworkRequest<EndpointState>(Network),
+        IEndpointMessage;
+
+/// <summary>Deletes the link of an endpoint whose address this host no longer owns. There is no reply.</summary>
+public sealed record FenceEndpoint(NetworkId Network, EndpointId Endpoint) : INetworkMessage;
+
+/// <summary>Reports that the endpoint's namespace no longer exists. There is no reply.</summary>
+public sealed record SandboxGone(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox) : IEndpointMessage;

@@ -1,0 +1,227 @@
+using System.Runtime.Serialization;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.DistributedData;
+using Akka.Event;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Protocol.Mapping;
+using IpvlanActors.Runtime.Routes;
+
+namespace IpvlanActors.Runtime.Feeds;
+
+/// <summary>Sent by the local registry to publish a catalogue to all hosts.</summary>
+internal sealed record PublishCatalogue(Catalogue Catalogue) : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Publishes this host's next hops and, if the registry runs here, the catalogue (<see cref="FeedPublisher"/>), and
+/// replicates other hosts' feeds (<see cref="FeedReplicas"/>). Changes go directly to all peers. Digests are gossiped,
+/// so that late joiners and partitioned hosts detect and request missed changes.
+/// </summary>
+/// <param name="host">The actors in the host system that receive peer updates.</param>
+/// <param name="onCatalogue">Receives each new catalogue.</param>
+internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Catalogue> onCatalogue)
+    : UntypedActor,
+        IWithTimers,
+        IWithStash
+{
+    public const string Name = "feeds";
+
+    /// <summary>At two hops per network, this exceeds any real feed but still bounds memory use on peers.</summary>
+    private const int MaxHops = 20_000;
+    private const int MaxCatalogueItems = 1_000_000;
+
+    /// <summary>Coalesces digests for changes in quick succession. The changes themselves are not delayed.</summary>
+    private static readonly TimeSpan DigestDelay = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+
+    private readonly FeedMembers _members = new(Cluster.Get(Context.System));
+    private readonly FeedOutbox _outbox = new(Context, Name);
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private FeedPublisher _publisher = null!;
+    private FeedReplicas _replicas = null!;
+    private Catalogue _catalogue = Catalogue.Empty;
+
+    /// <summary>The catalogue hosts whose feeds are followed, or null if the set must be recomputed.</summary>
+    private SortedMap<HostId, KnownHost>? _subscribedHosts;
+    private bool _admitted;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    public IStash Stash { get; set; } = null!;
+
+    protected override void PreStart()
+    {
+        var replicator = DistributedData.Get(Context.System).Replicator;
+        _publisher = new(self, _members, _outbox, replicator);
+        _replicas = new(Self, _members, _outbox, replicator, feed => _publisher.Find(feed) is not null);
+        _members.Subscribe(Self);
+        _replicas.Subscribe(FeedId.Catalogue, MaxCatalogueItems);
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, PollInterval);
+    }
+
+    protected override void PostStop() => _members.Unsubscribe(Self);
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Admitted:
+                _admitted = true;
+                Stash.UnstashAll();
+                break;
+            case not null when !_admitted:
+                Stash.Stash();
+                break;
+            case OwnRoutes own:
+                _publisher.Publish(own);
+                break;
+            case PublishCatalogue publish:
+                if (_publisher.Publish(_catalogue, publish.Catalogue))
+                    DeliverCatalogue(publish.Catalogue);
+                break;
+            case FeedUpdate update:
+                OnFeedPart(update.Part, Sender.Path.Address);
+                break;
+            case FeedRequest request:
+                _publisher.OnRequest(request, Sender.Path.Address, _replicas.GetReplica(request.Feed));
+                break;
+            case Changed { Key: GossipedDigestKey key } changed:
+                _replicas.OnDigest(key.Feed, changed.Get(key).Digest);
+                break;
+            case GossipDigests:
+                _publisher.GossipDigests();
+                break;
+            case Tick:
+                _replicas.Poll();
+                break;
+            case SendMore:
+                _outbox.SendNextBurst();
+                break;
+            case ClusterEvent.MemberRemoved removed:
+                _replicas.OnMemberRemoved(removed.Member.Address);
+                _publisher.OnMemberRemoved(removed.Member.Address);
+                _subscribedHosts = null;
+                break;
+            case ClusterEvent.MemberStatusChange statusChange:
+                OnMemberSeen(statusChange.Member);
+                break;
+            case ClusterEvent.ReachableMember reachable:
+                OnMemberSeen(reachable.Member);
+                break;
+            case IUpdateResponse or ClusterEvent.IClusterDomainEvent or Changed:
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+
+        if (_outbox.NeedsTick)
+            EnsureTimer(SendMore.Instance, FeedOutbox.BurstInterval);
+        if (_publisher.HasPendingDigests)
+            EnsureTimer(GossipDigests.Instance, DigestDelay);
+    }
+
+    private void EnsureTimer(object message, TimeSpan delay)
+    {
+        if (!Timers.IsTimerActive(message))
+            Timers.StartSingleTimer(message, message, delay);
+    }
+
+    private void OnMemberSeen(Member member)
+    {
+        if (MemberRoles.GetHostId(member) is { } peer)
+            SubscribeToPeer(peer);
+        if (!_members.IsSelf(member))
+            _publisher.AnnounceTo(member.Address);
+    }
+
+    private void SubscribeToPeer(HostId peer)
+    {
+        if (peer != self)
+            _replicas.Subscribe(FeedId.Routes(peer), MaxHops);
+    }
+
+    private void OnFeedPart(FeedPart part, Address from)
+    {
+        if (_publisher.Find(part.Feed) is { } own)
+        {
+            if (!IsFromNewRegistry(part, own, from))
+                return;
+            _replicas.Replace(part.Feed, own with { Recent = [] });
+            _publisher.Remove(part.Feed);
+        }
+
+        if (_replicas.Receive(part, from) is not var (outcome, update))
+            return;
+        if (outcome == FeedOutcome.Taken)
+            DeliverUpdate(part.Feed, update);
+        else if (outcome is FeedOutcome.Broken or FeedOutcome.TooLarge or FeedOutcome.Unproven)
+            host.Routes.Tell(new FeedRefused(part.Feed, part.Digest.Mark, outcome, from.ToString()));
+        _replicas.RequestMissing(part.Feed);
+    }
+
+    /// <summary>Detects a newer catalogue from a registry that has moved to another host.</summary>
+    private bool IsFromNewRegistry(FeedPart part, Feed own, Address from) =>
+        part.Feed == FeedId.Catalogue && part.Digest.Mark.CompareTo(own.Mark) > 0 && _members.IsWriter(part.Feed, from);
+
+    private void DeliverUpdate(FeedId feed, AppliedFeedUpdate update)
+    {
+        if (feed.Host is { } peer)
+        {
+            host.Routes.Tell(PeerHopsUpdate.Parse(peer, update.IsFirst, update.Changes));
+            return;
+        }
+
+        try
+        {
+            DeliverCatalogue(CatalogueItems.Apply(_catalogue, update.Current.Mark.Version, update.Changes));
+        }
+        catch (SerializationException e)
+        {
+            _log.Error(
+                e,
+                "failed to parse catalogue {Version} from the registry, so the previous one remains in use. If the "
+                    + "registry's host runs a newer version, upgrade ipvland on this host.",
+                update.Current.Mark
+            );
+            _replicas.Replace(feed, Feed.Empty);
+            _catalogue = Catalogue.Empty;
+        }
+    }
+
+    private void DeliverCatalogue(Catalogue catalogue)
+    {
+        _catalogue = catalogue;
+        onCatalogue(catalogue);
+        UpdateSubscriptions(catalogue.Hosts);
+    }
+
+    /// <summary>Follows only the feeds of members and of hosts in the catalogue.</summary>
+    private void UpdateSubscriptions(SortedMap<HostId, KnownHost> hosts)
+    {
+        if (ReferenceEquals(_subscribedHosts, hosts))
+            return;
+        _subscribedHosts = hosts;
+        foreach (var peer in hosts.Keys)
+            SubscribeToPeer(peer);
+        _replicas.RetainHosts(h => hosts.ContainsKey(h) || _members.Contains(h));
+    }
+
+    private sealed class GossipDigests : INoSerializationVerificationNeeded
+    {
+        public static readonly GossipDigests Instance = new();
+    }
+
+    private sealed class SendMore : INoSerializationVerificationNeeded
+    {
+        public static readonly SendMore Instance = new();
+    }
+
+    private sealed class Tick : INoSerializationVerificationNeeded
+    {
+        public static readonly Tick Instance = new();
+    }
+}

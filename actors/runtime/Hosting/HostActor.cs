@@ -1,0 +1,243 @@
+using Akka.Actor;
+using Akka.Event;
+using Akka.Persistence;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Routes;
+
+namespace IpvlanActors.Runtime.Hosting;
+
+/// <summary>
+/// Journals the host's identity, its start count and whether the registry has confirmed its state. A copied, moved or
+/// restored journal may be stale. It is confirmed once the registry has accepted this host and the journal has been
+/// compared with a catalogue at least as recent as that acceptance.
+/// </summary>
+internal sealed class HostActor(NodeContext node)
+    : DeciderActor<HostDecider, HostCommand, HostEvent, HostState>(PersistenceIds.Host),
+        IWithTimers
+{
+    /// <summary>The longest time that an address request waits for the confirmation.</summary>
+    private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private readonly TaskCompletionSource<Done> _confirmation = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private HostKnown? _known;
+    private RegistryWait? _wait;
+    private bool _accepted;
+    private string _fence = "";
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    /// <summary>
+    /// Re-creates the actor after a journal failure, so that the host can still be confirmed. No second
+    /// <see cref="Start"/> is needed, because periodic registration delivers the same information again.
+    /// </summary>
+    public static Props Supervised(NodeContext node) => new Supervised(Props.Create<HostActor>(node)).Props;
+
+    protected override void PreStart()
+    {
+        Context.System.EventStream.Subscribe(Self, typeof(CatalogueCompared));
+        base.PreStart();
+    }
+
+    protected override void OnEventPersisted(HostEvent @event) => node.View.Update(view => view.With(State));
+
+    /// <summary>Refreshes the view, because a write reported as failed may have reached the disk.</summary>
+    protected override void OnRecover(object message)
+    {
+        base.OnRecover(message);
+        if (message is RecoveryCompleted)
+            node.View.Update(view => view with { Host = State });
+    }
+
+    protected override void OnCommand(object message)
+    {
+        switch (message)
+        {
+            case Start:
+                var starter = Sender;
+                if (State.BootId.Length > 0 && State.BootId != node.BootId)
+                    AwaitConfirmation();
+                Decide(new StartHost(node.Now(), node.BootId, node.Journal), refusal =>
+                {
+                    UpdateFence();
+                    starter.Tell((object?)refusal ?? State);
+                });
+                break;
+            case HostKnown known:
+                OnAccepted(known);
+                PersistMembers(known.Cluster, known.Term, known.RegistryMachine);
+                break;
+            case ClusterDiscovered met:
+                _wait?.OnPeerResponded();
+                PersistMembers(met.Id, met.Term, met.RegistryMachine);
+                break;
+            case MemberGone gone:
+                var remaining = KnownMembers.GetAll(node.ReadModels).Where(m => m.Host != gone.Host);
+                Decide(new RememberCluster(node.Now(), default, 0, [.. remaining]), static _ => { });
+                break;
+            case SetRegistryAllowed here:
+                Decide(new AllowRegistry(node.Now(), here.IsAllowed), _ => UpdateFence());
+                break;
+            case PersistPromotion persist:
+                var replyTo = Sender;
+                Decide(persist.Command, refusal => replyTo.Reply(refusal));
+                break;
+            case PersistMerge merge:
+                Merge(merge, Sender);
+                break;
+            case RegistryRefused refused:
+                node.ReadModels.Registration.Current = node.ReadModels.Registration.Current with
+                {
+                    Refusal = refused.Reason,
+                };
+                UpdateFence();
+                break;
+            case CatalogueCompared:
+                ConfirmIfCompared();
+                break;
+            case MembersUpdated:
+                UpdateFence();
+                PersistMembers(default, 0);
+                break;
+            case PollConfirmation:
+                OnPollConfirmation();
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    /// <summary>
+    /// Waits for the registry after a reboot, because the host's blocks may have been reassigned while it was down. If
+    /// no registry is available, the host continues with the state in its journal.
+    /// </summary>
+    private void AwaitConfirmation()
+    {
+        _wait = new(node);
+        node.ReadModels.Confirmation.Current = _confirmation.Task;
+        Timers.StartPeriodicTimer(PollConfirmation.Instance, PollConfirmation.Instance, PollInterval);
+    }
+
+    /// <summary>
+    /// Releases waiting requests after the timeout. They are refused for as long as a registry reply is still expected,
+    /// including when other hosts are discovered late.
+    /// </summary>
+    private void OnPollConfirmation()
+    {
+        _wait!.Update();
+        if (_wait.Elapsed < ConfirmationTimeout)
+            return;
+        SetAwaitingRegistry(_wait.IsReplyExpected);
+        _confirmation.TrySetResult(Done.Instance);
+        UpdateFence();
+    }
+
+    private void SetAwaitingRegistry(bool isReplyExpected)
+    {
+        if (
+            node.ReadModels.Registration.Current is var registration
+            && registration.IsAwaitingConfirmation != isReplyExpected
+        )
+            node.ReadModels.Registration.Current = registration with { IsAwaitingConfirmation = isReplyExpected };
+    }
+
+    /// <summary>
+    /// Handles acceptance by the registry. A recorded incarnation at or above the current one belongs to another
+    /// instance, unless this instance was already accepted with it.
+    /// </summary>
+    private void OnAccepted(HostKnown known)
+    {
+        var newerIncarnation = known.LaterIncarnation == State.Incarnation && _accepted ? 0 : known.LaterIncarnation;
+        _accepted |= newerIncarnation == 0;
+        _known = known with { LaterIncarnation = newerIncarnation };
+        node.ReadModels.Registration.Current = node.ReadModels.Registration.Current with
+        {
+            Refusal = null,
+            NewerIncarnation = newerIncarnation,
+        };
+        ConfirmIfCompared();
+        UpdateFence();
+    }
+
+    /// <summary>Persists the member list. Keeps the journaled list until the registry provides a current one.</summary>
+    private void PersistMembers(Guid cluster, long term, string machine = "")
+    {
+        // During a merge, the catalogue still lists the hosts of the previous cluster.
+        var listed = node.ReadModels.Catalogue.Current.Cluster;
+        var isCurrent = listed == default || listed == (cluster == default ? State.Cluster?.Id : cluster);
+        var hasCurrentMembers = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
+        var members = hasCurrentMembers ? KnownMembers.FromCatalogue(node.ReadModels) : State.Cluster?.Members ?? [];
+
+        // A founder can be accepted before its first catalogue. With an empty list it could never re-form its cluster.
+        if (members.IsEmpty && _accepted && node.ReadModels.Cluster.Current.Members is [{ IsSelf: true } self])
+            members = [new(node.Host, node.HostName, KnownMembers.HostPort(self.Address))];
+        if (hasCurrentMembers || cluster != default)
+        {
+            Decide(new RememberCluster(node.Now(), cluster, term, members) { RegistryMachine = machine }, static _ =>
+            { });
+        }
+    }
+
+    /// <summary>Writes one batch, so that a crash cannot leave a second registry in the new cluster.</summary>
+    private void Merge(PersistMerge merge, IActorRef replyTo) =>
+        PersistAsBatch(() =>
+        {
+            if (merge.Registry is { } registry)
+                Decide(new RecordPromotion(merge.Cluster.Stamp, registry), static _ => { });
+            Decide(merge.Cluster, refusal => replyTo.Reply(refusal));
+        });
+
+    private void ConfirmIfCompared()
+    {
+        if (_known is not { } known || !node.ReadModels.Compared.Current.Includes(known.Cluster, known.Version))
+            return;
+        SetAwaitingRegistry(isReplyExpected: false);
+        Timers.Cancel(PollConfirmation.Instance);
+        _confirmation.TrySetResult(Done.Instance);
+        if (!State.MustConfirm && known.LaterIncarnation == 0)
+            return;
+        _known = null;
+        Decide(new ConfirmHost(node.Now(), known.LaterIncarnation + 1), refusal =>
+        {
+            node.ReadModels.Registration.Current = new(refusal, refusal is null ? 0 : known.LaterIncarnation);
+            UpdateFence();
+        });
+    }
+
+    /// <summary>
+    /// Logs and publishes changes of the fence. When it is lifted, advertises the routes that were withheld.
+    /// </summary>
+    private void UpdateFence()
+    {
+        var fence = node.ReadModels.Fence?.Text ?? "";
+        if (fence == _fence)
+            return;
+        _fence = fence;
+        Context.System.EventStream.Publish(FenceChanged.Instance);
+        if (fence.Length > 0)
+        {
+            Log.Error("fenced: {Why}", fence);
+            return;
+        }
+
+        Log.Warning("no longer fenced: address allocation resumed (incarnation {Incarnation})", State.Incarnation);
+        Context.System.EventStream.Publish(OwnRoutesChanged.Instance);
+    }
+
+    /// <summary>Records a start. The reply is the <see cref="HostState"/> of the new incarnation.</summary>
+    internal sealed class Start : INoSerializationVerificationNeeded, IRequest<HostState>
+    {
+        public static readonly Start Instance = new();
+    }
+
+    private sealed class PollConfirmation : INoSerializationVerificationNeeded
+    {
+        public static readonly PollConfirmation Instance = new();
+    }
+}

@@ -1,0 +1,203 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Event;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Commands;
+using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Routes;
+using IpvlanActors.Runtime.Watching;
+
+namespace IpvlanActors.Runtime.Hosting;
+
+/// <summary>The machine-specific dependencies of a node.</summary>
+/// <param name="OpenKernel">Opens a kernel connection. Each netlink worker has its own.</param>
+/// <param name="DefaultLink">Returns the link of the current default route.</param>
+/// <param name="GetHostPrefixes">Routes and name servers that a default subnet must not overlap.</param>
+/// <param name="ClusterConfig">The configuration of the cluster actor system.</param>
+public sealed record NodeMachine(
+    Func<IKernel> OpenKernel,
+    Func<LinkName?> DefaultLink,
+    Func<ImmutableArray<Prefix>> GetHostPrefixes,
+    Config ClusterConfig
+)
+{
+    /// <summary>
+    /// Provides additional setup, such as credentials, each time the cluster connection starts. If it throws, the
+    /// connection is retried later and the exception message is shown to the operator.
+    /// </summary>
+    public Func<ActorSystemSetup> ClusterSetup { get; init; } = static () => ActorSystemSetup.Empty;
+
+    /// <summary>
+    /// Queries the identity of the registry database. Null if there is no such database or the registry never runs
+    /// here.
+    /// </summary>
+    public Func<TimeSpan, Task<string>>? RegistryStore { get; init; }
+
+    public ProbeSettings Probe { get; init; } = ProbeSettings.Off;
+
+    /// <summary>Whether the cluster port accepts client commands. See <see cref="Clients.ClientApiActor"/>.</summary>
+    public bool ServesClients { get; init; }
+
+    /// <summary>Opens the host's journal for event subscribers.</summary>
+    public required Func<IHistory> OpenHistory { get; init; }
+}
+
+/// <summary>The node is in sync with its journal and its kernel.</summary>
+/// <param name="Commands">Answers <see cref="INodeCommand"/>s.</param>
+public sealed record NodeReady(IActorRef Commands, long Incarnation) : INoSerializationVerificationNeeded;
+
+/// <summary>Starts the node. The reply is a single <see cref="NodeReady"/>.</summary>
+public sealed class StartNode : INoSerializationVerificationNeeded
+{
+    private StartNode() { }
+
+    public static StartNode Instance { get; } = new();
+}
+
+/// <summary>
+/// The root actor of a host. After the journal has been replayed into the view, it synchronizes the kernel and then
+/// lets the APIs open. Children that have a journal, children of their own or waiting callers are
+/// <see cref="Supervised"/>. The others can safely be restarted in place.
+/// </summary>
+public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedActor
+{
+    /// <summary>
+    /// Link deletions wait for a kernel grace period, so concurrency helps: 100/s with 4 workers, 172 to 193/s with 8.
+    /// With 12 the rate is 246/s, but a single deletion takes 24 ms instead of 20, and a join 6 ms instead of 4.
+    /// </summary>
+    private const int DeleteWorkerCount = 8;
+    private const string CatalogueName = "catalogue";
+    private const string NetlinkDispatcher = "ipvland.netlink-dispatcher";
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private IKernel? _watchedKernel;
+    private IDisposable? _watch;
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case StartNode:
+                var replyTo = Sender;
+                var host = Context.ActorOf(HostActor.Supervised(node), "host");
+                var catalogue = Context.ActorOf(
+                    new Supervised(Props.Create<CatalogueCacheActor>(node)).Props,
+                    CatalogueName
+                );
+                Load(host, catalogue)
+                    .PipeTo(
+                        Self,
+                        success: reply => new Started(replyTo, host, reply),
+                        failure: e => new StartFailed(replyTo, e)
+                    );
+                break;
+            case Started { Result.Refusal: { } refusal } started:
+                started.ReplyTo.Tell(new Status.Failure(new InvalidOperationException(refusal.Text)));
+                break;
+            case Started started:
+                StartActors(started.Result.Value.Incarnation, started.Host, started.ReplyTo);
+                break;
+            case StartFailed failed:
+                _log.Error(failed.Cause, "the node cannot start");
+                failed.ReplyTo.Tell(new Status.Failure(failed.Cause));
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    /// <summary>Reports a failed start to the caller, which is responsible for retrying.</summary>
+    protected override void PreRestart(Exception reason, object message)
+    {
+        if (message is Started started)
+            started.ReplyTo.Tell(new Status.Failure(reason));
+        base.PreRestart(reason, message);
+    }
+
+    protected override void PostStop()
+    {
+        _watch?.Dispose();
+        _watchedKernel?.Dispose();
+    }
+
+    private static async Task<Result<HostState>> Load(IActorRef host, IActorRef catalogue)
+    {
+        await catalogue.Ask<Done>(CatalogueCacheActor.Load.Instance, StartTimeout);
+        return await host.Request(HostActor.Start.Instance, StartTimeout);
+    }
+
+    private void StartActors(long incarnation, IActorRef host, IActorRef replyTo)
+    {
+        var netlink = new NetlinkWorkerPool(
+            StartNetlinkWorker("netlink"),
+            [.. Enumerable.Range(1, DeleteWorkerCount).Select(n => StartNetlinkWorker($"netlink-delete-{n}"))]
+        );
+        Context.ActorOf(Props.Create<DeadLetterReplyActor>(false), "undelivered");
+        var reconciler = Context.ActorOf(ReconcilerActor.Supervised(node, netlink).Props, "kernel");
+        var cluster = Context.ActorOf(Cluster.Props, "cluster");
+        var routes = Context.ActorOf(Props.Create<RouteTableActor>(node, reconciler, cluster), "routes");
+        Context.ActorOf(Props.Create<PeerWatchActor>(node, netlink, machine.Probe), "peers");
+        var services = new NetworkServices(netlink, reconciler, cluster, routes, machine.DefaultLink);
+        var networks = Context.ActorOf(NetworksActor.Supervised(node, services).Props, "networks");
+        Context.ActorOf(Props.Create<AdoptionActor>(node, networks, reconciler), "adoption");
+        var watch = Context.ActorOf(new Supervised(Props.Create<WatchActor>(node, machine.OpenHistory)).Props, "watch");
+        var commands = Context.ActorOf(
+            Props.Create<CommandDispatcherActor>(node, services, networks, machine.GetHostPrefixes, watch),
+            "commands"
+        );
+
+        _watchedKernel = machine.OpenKernel();
+        _watch = _watchedKernel.Watch(changes => reconciler.Tell(new KernelChanged(changes)));
+        cluster.Tell(
+            new ClusterListeners(networks, routes, host)
+            {
+                Commands = machine.ServesClients ? commands : null,
+                Catalogue = Context.Child(CatalogueName),
+            }
+        );
+        _log.Info(
+            "node {Host} ({HostName}) incarnation {Incarnation}: {Networks} networks, {Endpoints} endpoints from "
+                + "{Events} events",
+            node.Host,
+            node.HostName,
+            incarnation,
+            node.View.Current.Networks.Count,
+            node.View.Current.Endpoints.Count,
+            node.View.Current.Events
+        );
+        reconciler
+            .Ask<KernelReport>(new Reconcile(WithSandboxes: true), StartTimeout)
+            .PipeTo(replyTo, success: _ => new NodeReady(commands, incarnation));
+    }
+
+    /// <summary>Replays messages that the host sends only once to each new cluster supervisor.</summary>
+    private Supervised Cluster =>
+        new(
+            Props.Create(() =>
+                new ClusterSupervisor(node, machine.ClusterConfig, machine.ClusterSetup, machine.RegistryStore)
+            )
+        )
+        {
+            ReplayedTypes = [typeof(ClusterListeners), typeof(OwnRoutes), typeof(EndMembership)],
+            ToReply = RegistryRefused.From,
+        };
+
+    private IActorRef StartNetlinkWorker(string name) =>
+        Context.ActorOf(Props.Create<NetlinkActor>(machine.OpenKernel).WithDispatcher(NetlinkDispatcher), name);
+
+    private sealed record Started(IActorRef ReplyTo, IActorRef Host, Result<HostState> Result)
+        : INoSerializationVerificationNeeded;
+
+    private sealed record StartFailed(IActorRef ReplyTo, Exception Cause) : INoSerializationVerificationNeeded;
+}

@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using Akka.Actor;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Reconciling;
+
+namespace IpvlanActors.Runtime;
+
+/// <summary>The result of a reconciliation run. Published after every run.</summary>
+/// <param name="Observed">The kernel state before the run.</param>
+/// <param name="Failed">Operations that the kernel rejected.</param>
+/// <param name="Writes">The number of operations applied; zero if nothing had changed.</param>
+public sealed record KernelReport(
+    ObservedKernel Observed,
+    ImmutableArray<KernelProblem> Problems,
+    ImmutableArray<(KernelOp Op, KernelFault Fault)> Failed,
+    int Writes
+) : INoSerializationVerificationNeeded
+{
+    /// <summary>Endpoints whose namespace no longer exists.</summary>
+    public ImmutableArray<EndpointId> VanishedEndpoints { get; init; } = [];
+
+    /// <summary>
+    /// Destroyed namespaces that need no cleanup. They are scanned again only if an endpoint is joined to them.
+    /// </summary>
+    public ImmutableHashSet<Sandbox> DestroyedSandboxes { get; init; } = [];
+
+    /// <summary>Container links that are not recorded in the journal.</summary>
+    public OrphanedLinks Orphans { get; init; } = OrphanedLinks.None;
+
+    /// <summary>Whether all namespaces on the machine have been scanned since the node started.</summary>
+    public bool IsScanComplete { get; init; }
+
+    /// <summary>See <see cref="StaleEndpoints"/>. Null until the first scan of the containers.</summary>
+    public ImmutableHashSet<EndpointId>? Stale { get; init; }
+
+    /// <summary>Why the last run was aborted, or null if it completed.</summary>
+    public string? Failure { get; init; }
+
+    /// <summary>The refusal for new addresses while the search for <see cref="Orphans"/> fails, or null.</summary>
+    public Refusal? ScanRefusal =>
+        IsScanComplete || Failure is null
+            ? null
+            : new(
+                RefusalCodes.KernelRefused,
+                $"the search for running containers failed ({Failure}), so this host allocates no addresses. "
+                    + "See 'journalctl -u ipvland'. The node retries automatically."
+            );
+
+    /// <summary>Our routes to peers or local blocks that are shadowed by another route.</summary>
+    public ImmutableDictionary<Prefix, ShadowedRoute> ShadowedRoutes { get; init; } = [];
+
+    /// <summary>Returns a problem that affects the whole network on this host, or null if there is none.</summary>
+    public KernelProblem? GetNetworkProblem(NetworkId network) =>
+        Problems.FirstOrDefault(p => p.Endpoint is null && p.Networks.Contains(network));
+
+    /// <summary>Returns the report of a run that failed, which keeps the findings of this one.</summary>
+    public KernelReport WithFailure(Exception cause) =>
+        this with
+        {
+            Writes = 0,
+            VanishedEndpoints = [],
+            Failure = cause.GetBaseException().Message,
+        };
+
+    public static KernelReport Empty { get; } = new(ObservedKernel.Empty, [], [], 0);
+}

@@ -1,0 +1,67 @@
+using Akka.Actor;
+using Akka.Cluster;
+using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
+
+namespace IpvlanActors.Runtime.Membership;
+
+/// <summary>
+/// Discovers hosts of older versions, which have no <see cref="MembershipActor"/> and respond only to Akka's messages.
+/// Such a host may have founded its own cluster, in which case the cluster with the registry wins. Runs inside the
+/// membership actor.
+/// </summary>
+internal sealed class LegacyMemberProbe(Cluster cluster, IActorContext context)
+{
+    private const string RegistryProbePrefix = "registry ";
+    private const string MemberProbePrefix = "cluster ";
+
+    /// <summary>An Akka system actor that exists in every version.</summary>
+    private const string AkkaClusterPath = "/system/cluster";
+
+    /// <summary>When each address was first found to run an older version.</summary>
+    private readonly Dictionary<string, TimeSpan> _legacySince = [];
+
+    /// <summary>
+    /// Probes an address that has no membership actor, since Akka reports the same for a host that is down.
+    /// </summary>
+    public void Probe(string address) =>
+        context.ActorSelection(address + AkkaClusterPath).Tell(new Identify(MemberProbePrefix + address), context.Self);
+
+    public bool IsLegacy(string address) => _legacySince.ContainsKey(address);
+
+    public void MarkUpgraded(string address) => _legacySince.Remove(address);
+
+    /// <returns>Whether the reply belongs to one of this class's probes, and the address to join, if any.</returns>
+    public (bool IsOurs, string? Join, string? JoinInstead) OnReply(ActorIdentity reply, bool isMember, TimeSpan now)
+    {
+        if (reply.MessageId is not string id)
+            return default;
+        var exists = reply.Subject is not null;
+        if (id.StartsWith(RegistryProbePrefix, StringComparison.Ordinal))
+            return (true, null, exists ? id[RegistryProbePrefix.Length..] : null);
+        if (!id.StartsWith(MemberProbePrefix, StringComparison.Ordinal))
+            return default;
+        return (true, GetJoinAddress(id[MemberProbePrefix.Length..], exists, isMember, now), null);
+    }
+
+    private string? GetJoinAddress(string address, bool exists, bool isMember, TimeSpan now)
+    {
+        if (!exists)
+        {
+            _legacySince.Remove(address);
+            return null;
+        }
+
+        if (_legacySince.TryAdd(address, now) || now - _legacySince[address] < PartitionResolver.SettleTime)
+            return null;
+        if (!isMember)
+            return address;
+        if (MemberRoles.FindRegistry(cluster.State) is null)
+        {
+            context
+                .ActorSelection(address + ClusterPaths.Registry)
+                .Tell(new Identify(RegistryProbePrefix + address), context.Self);
+        }
+        return null;
+    }
+}

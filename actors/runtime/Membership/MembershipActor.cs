@@ -1,0 +1,275 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Event;
+using IpvlanActors.Client.Remoting;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
+
+namespace IpvlanActors.Runtime.Membership;
+
+/// <summary>
+/// Controls joining, because Akka would found a new cluster whenever a seed times out. A non-member searches
+/// indefinitely with <see cref="ClusterSearch"/>. A member asks the known hosts that it cannot reach whether they have
+/// joined another membership, because Akka never merges memberships.
+/// </summary>
+/// <param name="supervisor">Receives the search status and requests to join elsewhere.</param>
+/// <param name="host">Persists the cluster's identity.</param>
+internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IActorRef host)
+    : UntypedActor,
+        IWithTimers
+{
+    public const string Name = "membership";
+
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How long to try joining a member of an older version, which cannot be ranked.</summary>
+    private static readonly TimeSpan LegacyJoinTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Akka retries a join only for a limited time.</summary>
+    private static readonly TimeSpan JoinRetryInterval = TimeSpan.FromSeconds(5);
+
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly MembershipSettings _settings = MembershipSettings.From(Context.System.Settings.Config);
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly long _start = node.Clock.GetTimestamp();
+
+    private readonly UnresponsiveHostProbe _hostProbe = new(Context.Self);
+    private MembershipReportBuilder _reports = null!;
+    private PartitionResolver _partitions = null!;
+    private LegacyMemberProbe _legacy = null!;
+    private UnreachableMemberEvictor _evictor = null!;
+    private UnresponsiveMemberProbe _memberProbe = null!;
+    private RegistryRolePolicy _registry = null!;
+    private ClusterSearch _search = new(TimeSpan.Zero);
+    private (string Address, TimeSpan At)? _joining;
+    private bool _wasMember;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private TimeSpan Now => node.Clock.GetElapsedTime(_start);
+
+    private bool IsMember => _reports.IsMember;
+
+    protected override void PreStart()
+    {
+        _reports = new(node, _cluster, _settings);
+        _partitions = new(_cluster, supervisor);
+        _legacy = new(_cluster, Context);
+        _evictor = new(_cluster, _settings.HasResolver, _log);
+        _memberProbe = new(_cluster, Context, supervisor);
+        _registry = new(node, _settings, supervisor, host);
+        Self.Tell(Tick.Instance);
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TickInterval);
+    }
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Tick when _cluster.IsTerminated || (_wasMember && !IsMember):
+                supervisor.Tell(RemovedFromCluster.Instance);
+                break;
+            case Tick when IsMember:
+                MonitorMembers();
+                break;
+            case Tick when _settings.PreferredSeed is { } first && Now < LegacyJoinTimeout:
+                Join(first);
+                break;
+            case Tick:
+                Search();
+                break;
+            case FormMembership when IsMember:
+                Sender.Tell(false);
+                break;
+            case FormMembership:
+                FormCluster("requested by an operator");
+                Sender.Tell(true);
+                break;
+            case Announce announce:
+                QueryHosts(
+                    announce
+                        .Addresses.Except([""])
+                        .Select(a => MembershipSettings.ToAkkaAddress(a, _cluster.SelfAddress))
+                );
+                break;
+            case HostProbed probed:
+                _hostProbe.OnProbeResult(probed, Now);
+                break;
+            case HostUnresponsive silent:
+                _hostProbe.AssumeDown(silent.Host.ToString());
+                break;
+            case ActorIdentity identity when _memberProbe.TryHandleReply(identity, Now):
+                break;
+            case ActorIdentity identity when _legacy.OnReply(identity, IsMember, Now) is { IsOurs: true } legacy:
+                OnLegacyHost(legacy.Join, legacy.JoinInstead);
+                break;
+            case ActorIdentity { MessageId: string address, Subject: { } other }:
+                _legacy.MarkUpgraded(address);
+                other.Tell(new MembershipQuestion(BuildReport(Address.Parse(address)), Now));
+                break;
+            case ActorIdentity { MessageId: string address }:
+                _legacy.Probe(address);
+                break;
+            case MembershipQuestion query:
+                OnReport(query.Report, sentAt: null);
+                Sender.Tell(new MembershipAnswer(BuildReport(Sender.Path.Address, query.Report.InstanceId), query.At));
+                break;
+            case MembershipAnswer reply:
+                OnReport(reply.Report, reply.At);
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private MembershipReport BuildReport(Address? to, int? instance = null) =>
+        _reports.Build(_search.GetVote(Now), to, instance);
+
+    private void OnReport(MembershipReport report, TimeSpan? sentAt)
+    {
+        var (address, own) = (Sender.Path.Address, BuildReport(null));
+        if (report.IsMember && !ClusterSearch.CanJoin(own, report) && !(IsMember && ClusterSearch.CanJoin(report, own)))
+            ReportOtherCluster(
+                address.ToString(),
+                report.Cluster,
+                report.RecipientIsKnown || _reports.GetPeerAddresses().Contains(address.ToString())
+            );
+        if (IsMember)
+        {
+            // A reinstalled founder whose only seed is itself learns of its cluster from incoming queries.
+            if (
+                sentAt is null
+                && own.IsPristine
+                && report is { IsMember: true, KnownHosts.Length: > 1 }
+                && !_settings.IsSingle
+            )
+                QueryHosts([address.ToString()]);
+            _partitions.Compare(address, own, report, isReply: sentAt is not null, Now);
+            return;
+        }
+
+        _search = _search.RecordReport(address.ToString(), report, sentAt, Now);
+        _search = _search.CastVote(GetSearchFacts(), Now);
+    }
+
+    private void ReportOtherCluster(string address, Guid cluster, bool isListed) =>
+        supervisor.Tell(new OtherCluster(KnownMembers.HostPort(address), cluster, isListed));
+
+    private SearchFacts GetSearchFacts() =>
+        _reports.BuildSearchFacts(_search.GetVote(Now)) with
+        {
+            AcceptingSince = _hostProbe.AcceptingSince,
+            RefusingPeers = _hostProbe.Refusing,
+        };
+
+    private void Search()
+    {
+        var (facts, now) = (GetSearchFacts(), Now);
+        _search = _search.CastVote(facts, now);
+        var step = _search.Next(facts, now);
+        if (step.ShouldForm)
+        {
+            FormCluster(
+                facts.Peers.IsEmpty
+                    ? "this is the only host"
+                    : $"elected by the reachable hosts ({facts.Own.KnownHosts.Length} hosts known)"
+            );
+        }
+        else if (step.Join is { } address)
+        {
+            Join(address, _search.Reports[address].Report);
+        }
+        else if (step.UnresponsivePeer is { } silent)
+        {
+            supervisor.Tell(new HostUnresponsive(Address.Parse(silent)));
+        }
+
+        foreach (var legacy in facts.Peers.Where(_legacy.IsLegacy))
+            _hostProbe.AssumeDown(legacy);
+        _hostProbe.Probe(facts.Peers.Where(o => !_search.HasReplied(o, now)), now);
+        QueryHosts(facts.Peers);
+        var unconfirmed = step.Join is null ? null : _registry.UnconfirmedHost;
+        var isFounding = facts is { IsNew: true, MayForm: true }; // reconnecting would restart the founding delay
+        var isWaiting = unconfirmed is not null || (step.Join is null && (isFounding || _search.HasAnyReply(now)));
+        var text = unconfirmed is { } registry
+            ? SearchStatusFormatter.FormatRegistryWait(registry, node)
+            : SearchStatusFormatter.Format(facts, _search, now, node, GetRejectionReason);
+        supervisor.Tell(new SearchStatusChanged(text, isWaiting));
+    }
+
+    private static string? GetRejectionReason(string host) =>
+        PeerCertificates.Find(Context.System)?.GetRejectionReason(host);
+
+    private void FormCluster(string reason)
+    {
+        if (IsJoining(_cluster.SelfAddress.ToString()))
+            return;
+        _log.Info("forming the cluster on this host: {Why}", reason);
+        _cluster.JoinSeedNodes([_cluster.SelfAddress]);
+    }
+
+    private void Join(string address, MembershipReport member)
+    {
+        var mayJoin = _registry.MayJoin(member, _search, Now);
+        if (mayJoin == false)
+            supervisor.Tell(new RegistryReplaced(address, _registry.GetSuccessor(member)));
+        else if (mayJoin == true && Join(address) && member.Cluster != default)
+            host.Tell(new ClusterDiscovered(member.Cluster, member.Term, member.RegistryMachine));
+    }
+
+    /// <returns>False if this join was already in progress.</returns>
+    private bool Join(string address)
+    {
+        if (IsJoining(address))
+            return false;
+        _cluster.JoinSeedNodes([Address.Parse(address)]);
+        return true;
+    }
+
+    private bool IsJoining(string address)
+    {
+        if (_joining is { } attempt && attempt.Address == address && Now - attempt.At < JoinRetryInterval)
+            return true;
+        _joining = (address, Now);
+        return false;
+    }
+
+    /// <summary>Handles the discovery of a host that runs an older version.</summary>
+    private void OnLegacyHost(string? join, string? joinInstead)
+    {
+        if ((join ?? joinInstead) is { } legacy && BuildReport(null) is { IsAlone: true, IsPristine: false })
+            ReportOtherCluster(legacy, default, isListed: true);
+        else if (join is not null)
+            Join(join);
+        else if (
+            joinInstead is not null
+            && IsMember
+            && _partitions.IsSettled(joinInstead, Now, PartitionResolver.SettleTime * 2)
+        )
+            supervisor.Tell(new JoinInstead(Address.Parse(joinInstead), IsLegacy: true));
+    }
+
+    private void MonitorMembers()
+    {
+        _wasMember = true;
+        var state = _cluster.State;
+        var reachable = state.Members.Except(state.Unreachable).Select(m => m.Address.ToString()).ToHashSet();
+        _partitions.RemoveRejoined(reachable, Now);
+        QueryHosts(_reports.GetPeerAddresses().Where(o => !reachable.Contains(o)));
+        _evictor.DownBlockingMembers(Now);
+        _memberProbe.Probe(Now);
+    }
+
+    private static void QueryHosts(IEnumerable<string> addresses)
+    {
+        foreach (var address in addresses)
+            Context.ActorSelection($"{address}/user/{Name}").Tell(new Identify(address));
+    }
+
+    private sealed class Tick : INoSerializationVerificationNeeded
+    {
+        public static readonly Tick Instance = new();
+    }
+}

@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Cluster;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Runtime.Protocol;
+
+namespace IpvlanActors.Runtime.Membership;
+
+/// <summary>Builds this host's membership reports and search inputs.</summary>
+internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster, MembershipSettings settings)
+{
+    public bool IsMember => cluster.State.Members.Any(m => m.UniqueAddress == cluster.SelfUniqueAddress);
+
+    /// <summary>No seeds are configured, and the registry has never moved to or from this host.</summary>
+    private bool IsStandalone => settings.IsSingle && node.View.Current.Host is { IsReplaced: false, Promotion: null };
+
+    private bool IsNew =>
+        !node.View.Current.Host.HasHadPeers && KnownMembers.GetAll(node.ReadModels).All(m => m.Host == node.Host);
+
+    /// <summary>Addresses where hosts of this cluster may be.</summary>
+    public IEnumerable<string> GetPeerAddresses() =>
+        KnownMembers
+            .GetAll(node.ReadModels)
+            .Where(m => m.Address.Length > 0 && !(m.Host == node.Host && IsNew))
+            .Select(m => MembershipSettings.ToAkkaAddress(m.Address, cluster.SelfAddress))
+            .Concat(settings.Seeds)
+            .Distinct()
+            .Where(a => a != cluster.SelfAddress.ToString());
+
+    /// <param name="promise">See <see cref="MembershipReport.Promise"/>.</param>
+    public SearchFacts BuildSearchFacts(HostId promise)
+    {
+        var own = Build(promise, null);
+        var isRegistryShared = settings.HasResolver; // the registry's journal is in a database
+        return new(own, IsStandalone ? [] : [.. GetPeerAddresses()], MayForm: own.KnownHosts.Length > 0)
+        {
+            IsNew = IsNew,
+            IgnoresQuorum = settings.IgnoresQuorum,
+            TieBreaker =
+                settings.OwnsRegistry ? node.Host
+                : isRegistryShared ? own.KnownHosts.Order().FirstOrDefault()
+                : default,
+        };
+    }
+
+    /// <param name="promise">See <see cref="MembershipReport.Promise"/>.</param>
+    /// <param name="recipient">The recipient.</param>
+    /// <param name="instance">The recipient's instance ID, or null if unknown.</param>
+    public MembershipReport Build(HostId promise, Address? recipient, int? instance = null)
+    {
+        var (state, models) = (cluster.State, node.ReadModels);
+        var (memory, catalogue) = (models.View.Current.Host.Cluster, models.Catalogue.Current);
+        var members = IsMember ? state.Members.Where(m => MemberRoles.GetHostId(m) is not null).ToList() : [];
+        var remembered = KnownMembers.GetAll(models);
+        var isFounder = settings.IsFounder(cluster.SelfAddress);
+        var mayForm = remembered.IsEmpty ? memory is null && isFounder : !IsNew || isFounder;
+        // Counters from standalone use must not outrank those of hosts that are re-forming their cluster.
+        var (term, version) = IsNew && !IsMember ? (0, 0) : (memory?.Term ?? 0, catalogue.Version);
+        if (catalogue.Cluster != default && catalogue.Cluster != memory?.Id)
+            version = 0; // a merge is in progress, and the catalogue is still the previous cluster's
+        ImmutableArray<HostId> known = [.. remembered.Select(m => m.Host).Append(node.Host).Distinct()];
+        return new(node.Host, memory?.Id ?? default, term, version)
+        {
+            KnownHosts = mayForm ? known : [],
+            ReachableCount = members.Count(m => !state.Unreachable.Contains(m)),
+            Registry =
+                members.Count > 0 && MemberRoles.FindRegistry(state) is { } registryMember
+                    ? MemberRoles.GetHostId(registryMember) ?? default
+                    : default,
+            OldestMember =
+                members.Count > 0 ? members.Aggregate((a, b) => b.IsOlderThan(a) ? b : a).Address.ToString() : "",
+            RegistryMachine = memory?.Term == term ? memory.RegistryMachine : "",
+            Promise = promise,
+            IsAlone = known.Length == 1 && members.Count <= 1,
+            Roles = string.Join(' ', cluster.SelfRoles.Where(MemberRoles.MustMatch).Order(StringComparer.Ordinal)),
+            IsPristine =
+                known.Length == 1
+                && catalogue.Revoked.IsEmpty
+                && catalogue.Networks.IsEmpty
+                && models.View.Current.Networks.IsEmpty,
+            InstanceId = cluster.SelfUniqueAddress.Uid,
+            RecipientIsKnown =
+                members.Count > 0 && recipient is not null && GetPeerAddresses().Contains(recipient.ToString()),
+            RecipientIsMember = members.Any(m =>
+                m.Address == recipient
+                && m.Status != MemberStatus.Down
+                && (instance is null || m.UniqueAddress.Uid == instance)
+            ),
+        };
+    }
+}

@@ -1,0 +1,56 @@
+using Akka.Actor;
+using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
+
+namespace IpvlanActors.Runtime.Membership;
+
+/// <summary>
+/// Tracks hosts in other memberships and decides which membership yields. Runs inside <see cref="MembershipActor"/>.
+/// </summary>
+internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
+{
+    /// <summary>Allows for gossip delay, so that a joining host is not mistaken for a member elsewhere.</summary>
+    public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2);
+
+    /// <summary>When each address was first seen in another membership.</summary>
+    private readonly Dictionary<string, TimeSpan> _firstSeenAt = [];
+
+    public bool IsSettled(string address, TimeSpan now, TimeSpan settleTime) =>
+        !_firstSeenAt.TryAdd(address, now) && now - _firstSeenAt[address] >= settleTime;
+
+    /// <param name="reachable">Members of this host's own membership.</param>
+    public void RemoveRejoined(HashSet<string> reachable, TimeSpan now)
+    {
+        foreach (
+            var address in _firstSeenAt
+                .Keys.Where(a => reachable.Contains(a) && now - _firstSeenAt[a] > SettleTime * 2)
+                .ToList()
+        )
+            _firstSeenAt.Remove(address);
+    }
+
+    /// <summary>
+    /// Decides which of two memberships yields. Both sides reach the same result. If only one host lists the other as a
+    /// member, the unlisted host has been removed and rejoins.
+    /// </summary>
+    /// <param name="isReply">The report is a reply. Only then does its sender know this host's instance.</param>
+    public void Compare(Address address, MembershipReport own, MembershipReport other, bool isReply, TimeSpan now)
+    {
+        var isLocalMember = cluster.State.Members.Any(m =>
+            m.UniqueAddress == new UniqueAddress(address, other.InstanceId)
+        );
+        if (!other.IsMember || other.RecipientIsMember)
+        {
+            if (isReply || !other.IsMember)
+                _firstSeenAt.Remove(address.ToString());
+            return;
+        }
+
+        if ((!isLocalMember && !isReply) || !IsSettled(address.ToString(), now, SettleTime))
+            return;
+        if (isLocalMember)
+            supervisor.Tell(RemovedFromCluster.Instance);
+        else if (own.ShouldYieldTo(other))
+            supervisor.Tell(new JoinInstead(address));
+    }
+}

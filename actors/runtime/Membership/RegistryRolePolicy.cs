@@ -1,0 +1,114 @@
+using Akka.Actor;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
+
+namespace IpvlanActors.Runtime.Membership;
+
+/// <summary>
+/// Decides whether a host joins with the SQLite registry. It gives the role up if another machine has taken it over,
+/// and takes it back if the registry last ran on this machine in a term that the host's journal has lost.
+/// </summary>
+internal sealed class RegistryRolePolicy(
+    NodeContext node,
+    MembershipSettings settings,
+    IActorRef supervisor,
+    IActorRef hostActor
+)
+{
+    /// <summary>
+    /// Members keep reporting a lost registry host for about ten seconds, and its replacement may start sooner. During
+    /// this grace period, only a report from that host itself is trusted.
+    /// </summary>
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(30);
+
+    private TimeSpan? _waitingSince;
+    private Promotion? _reclaimed;
+
+    /// <summary>The reported registry host while it is unconfirmed, otherwise null.</summary>
+    public HostId? UnconfirmedHost { get; private set; }
+
+    /// <summary>Returns an identity that survives the loss of the data directory, or an empty string.</summary>
+    public static string GetMachineId(NodeContext node) =>
+        node.Machine.Length > 0 ? $"{node.HostName}@{node.Machine}" : "";
+
+    /// <summary>Returns the member's registry if it belongs to another cluster, or null.</summary>
+    public Promotion? GetSuccessor(MembershipReport member) =>
+        member.Cluster != default
+        && node.View.Current.Host is { HasHadPeers: false } host
+        && host.Cluster?.Id != member.Cluster
+            ? new(member.Registry, member.Term)
+            : null;
+
+    /// <param name="member">The report of the member to join through.</param>
+    /// <returns>Whether this host may join with the registry role, or null if undecided.</returns>
+    public bool? MayJoin(MembershipReport member, ClusterSearch search, TimeSpan now)
+    {
+        UnconfirmedHost = null;
+        if (IsReclaiming(member, search, now))
+            return null;
+        if (!settings.OwnsRegistry || node.View.Current.Host.Cluster is not { } known)
+            return true;
+        // Unless a later term has begun, a promoted host joins and RegistryPlacement decides among the members.
+        if (member.Cluster == known.Id && node.View.Current.Host.Promotion is { } promotion)
+            return member.Term <= Math.Max(known.Term, promotion.Term);
+        if (member.Cluster == known.Id && member.Term > known.Term)
+            return false;
+        if (member.Registry == default || member.Registry == node.Host)
+        {
+            _waitingSince = null;
+            return true;
+        }
+
+        _waitingSince ??= now;
+        if (now - _waitingSince >= GracePeriod || search.HasReportedMembership(member.Registry, now))
+            return false;
+        UnconfirmedHost = member.Registry;
+        return null;
+    }
+
+    /// <summary>
+    /// Journals the lost term, so that the registry recovers in a higher one, and a promotion if the host lacks the
+    /// role. Returns true while the join must wait.
+    /// </summary>
+    private bool IsReclaiming(MembershipReport member, ClusterSearch search, TimeSpan now)
+    {
+        if (_reclaimed is not null && _reclaimed == node.View.Current.Host.Promotion)
+        {
+            supervisor.Tell(new RegistryReclaimed());
+            return true;
+        }
+
+        var reports = search.GetReports(member.Cluster, now);
+        if (!HasLostTerm(member) || reports.Any(r => r.Term > member.Term) || !reports.Any(NamesThisMachine))
+            return false;
+        _waitingSince ??= now;
+        if (now - _waitingSince >= GracePeriod || reports.Any(r => r.Registry == r.Host))
+            return false;
+        UnconfirmedHost = reports.FirstOrDefault(r => r.Registry != default)?.Registry;
+        if (UnconfirmedHost is not null)
+            return true;
+
+        if (!settings.OwnsRegistry)
+        {
+            _reclaimed = new(node.Host, member.Term + 1);
+            hostActor.Tell(new PersistPromotion(new(node.Now(), _reclaimed)), ActorRefs.NoSender);
+        }
+
+        hostActor.Tell(new ClusterDiscovered(member.Cluster, member.Term, GetMachineId(node)));
+        return true;
+
+        bool NamesThisMachine(MembershipReport report) =>
+            report.Term == member.Term
+            && report.RegistryMachine.Length > 0
+            && report.RegistryMachine == GetMachineId(node);
+    }
+
+    /// <summary>A host that knows the current term and lacks the role gave it up deliberately.</summary>
+    private bool HasLostTerm(MembershipReport member) =>
+        !settings.IsShared
+        && (
+            node.View.Current.Host.Cluster is { } known && known.Id == member.Cluster
+                ? member.Term > known.Term
+                : !settings.OwnsRegistry
+        );
+}

@@ -1,0 +1,38 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Cluster;
+using Akka.Cluster.Tools.Client;
+using Akka.Cluster.Tools.Singleton;
+using Akka.Configuration;
+using IpvlanActors.Client.Messages;
+using IpvlanActors.Client.Remoting;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Runtime.Protocol;
+
+/// <summary>The actors in the host system that receive cluster messages.</summary>
+public sealed record ClusterListeners(IActorRef Networks, IActorRef Routes, IActorRef Host)
+{
+    /// <summary>Handles requests from cluster client services. Null if they are not allowed.</summary>
+    public IActorRef? Commands { get; init; }
+
+    /// <summary>Stores the catalogue for the next start.</summary>
+    public IActorRef Catalogue { get; init; } = ActorRefs.Nobody;
+}
+
+/// <summary>Tells the host actor that the membership read model was updated.</summary>
+internal sealed class MembersUpdated : INoSerializationVerificationNeeded
+{
+    public static readonly MembersUpdated Instance = new();
+}
+
+/// <summary>
+/// Signals that this host is a compatible member. Until then it exchanges no feeds and does not contact the registry.
+/// </summary>
+internal sealed class Admitted : INoSerializationVerificationNeeded
+{
+    private Admitted() { }
+
+    public static Admitted Instance { get; } = new();
+}

@@ -1,0 +1,193 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Runtime.Protocol;
+
+/// <summary>A message that is serialized and sent between hosts.</summary>
+public interface IClusterMessage;
+
+/// <summary>A request to the registry.</summary>
+public interface IRegistryRequest : IClusterMessage
+{
+    Stamp Stamp { get; }
+}
+
+/// <summary>A request whose reply is a <typeparamref name="TReply"/> or <see cref="RegistryRefused"/>.</summary>
+public interface IRegistryRequest<TReply> : IRegistryRequest, IRequest<TReply>
+    where TReply : IClusterMessage;
+
+/// <summary>Registers a host. Repeated in case the registry loses state.</summary>
+/// <param name="Incarnation">The host's start count.</param>
+/// <param name="SeenVersion">The highest catalogue version that the host has seen, or 0.</param>
+/// <param name="MustConfirm">The host's journal was copied, moved or restored, and is not confirmed yet.</param>
+/// <param name="InstanceId">Unique per start. Distinguishes journal copies with the same incarnation.</param>
+public sealed record RegisterHostRequest(
+    Stamp Stamp,
+    string Name,
+    long Incarnation = 0,
+    long SeenVersion = 0,
+    bool MustConfirm = false,
+    Guid InstanceId = default
+) : IRegistryRequest<HostKnown>
+{
+    /// <inheritdoc cref="HostRegistered.Machine"/>
+    public string Machine { get; init; } = "";
+
+    /// <summary>The cluster that <see cref="SeenVersion"/> belongs to, or default if it is unknown.</summary>
+    public Guid Cluster { get; init; }
+
+    /// <summary>The host has state that the catalogue lacks. The registry merges its report first.</summary>
+    public bool NeedsMerge { get; init; }
+}
+
+/// <summary>Restores a removed network: see <see cref="RecoverNetwork"/>.</summary>
+public sealed record RecoverNetworkRequest(Stamp Stamp, NetworkId Removed, NetworkId Network)
+    : IRegistryRequest<NetworkGranted>;
+
+/// <summary>Creates a network.</summary>
+public sealed record CreateNetworkRequest(
+    Stamp Stamp,
+    NetworkId Network,
+    NetworkSpec Spec,
+    ImmutableArray<Prefix> Avoid
+) : IRegistryRequest<NetworkGranted>
+{
+    /// <inheritdoc cref="ReserveNetwork.Pools"/>
+    public DefaultPools Pools { get; init; } = DefaultPools.Standard;
+}
+
+/// <summary>Removes a network. Replies once all its blocks are released.</summary>
+public sealed record RemoveNetworkRequest(Stamp Stamp, NetworkId Network) : IRegistryRequest<NetworkGone>;
+
+/// <summary>Requests an address block.</summary>
+/// <param name="SeenEpoch">The highest epoch that the host ever held in this network.</param>
+public sealed record ClaimBlockRequest(
+    Stamp Stamp,
+    NetworkId Network,
+    Prefix Subnet,
+    Ip? RequestedAddress,
+    long SeenEpoch = 0
+) : IRegistryRequest<BlockGranted>;
+
+/// <summary>Releases blocks that the host has durably stopped allocating from.</summary>
+public sealed record ReleaseBlocksRequest(Stamp Stamp, NetworkId Network, ImmutableArray<Claim> Claims)
+    : IRegistryRequest<BlocksReleased>
+{
+    /// <summary>Limits a message to about 30 KB. Much larger ones delay heartbeats or are silently dropped.</summary>
+    public const int MaxClaims = 1_000;
+}
+
+/// <summary>Declares a host permanently lost.</summary>
+public sealed record ForgetHostRequest(Stamp Stamp, HostId Host) : IRegistryRequest<HostGone>;
+
+/// <summary>Removes the sender, which has released everything.</summary>
+public sealed record LeaveClusterRequest(Stamp Stamp) : IRegistryRequest<HostGone>;
+
+/// <summary>Revokes or restores a certificate or token holder's access on all hosts.</summary>
+/// <param name="Holder">See <see cref="AccessRevoked.Holder"/>.</param>
+public sealed record ChangeAccessRequest(Stamp Stamp, string Holder, bool IsRevoked) : IRegistryRequest<AccessChanged>;
+
+/// <param name="Version">The first catalogue version that includes the change.</param>
+public sealed record AccessChanged(long Version) : IClusterMessage;
+
+/// <param name="Version">The catalogue version at the time of the reply.</param>
+/// <param name="LaterIncarnation">
+/// An equal or higher incarnation recorded for another instance of this host, or 0.
+/// </param>
+/// <param name="At">The registry's clock time, or null if not reported. Informational only.</param>
+public sealed record HostKnown(HostId Host, long Version = 0, long LaterIncarnation = 0, DateTimeOffset? At = null)
+    : IClusterMessage
+{
+    /// <summary>The cluster ID, or default if the registry's version assigns none.</summary>
+    public Guid Cluster { get; init; }
+
+    /// <summary>The registry term, incremented at each takeover.</summary>
+    public long Term { get; init; }
+
+    /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
+    public string RegistryMachine { get; init; } = "";
+}
+
+/// <summary>Queries a host outside the sender's membership view. The reply is <see cref="MembershipAnswer"/>.</summary>
+/// <param name="At">The send time on the sender's clock.</param>
+public sealed record MembershipQuestion(MembershipReport Report, TimeSpan At) : IClusterMessage;
+
+/// <param name="At">The time copied from the query.</param>
+public sealed record MembershipAnswer(MembershipReport Report, TimeSpan At) : IClusterMessage;
+
+/// <param name="Spec">The requested specification, with a default subnet filled in if needed.</param>
+/// <param name="Version">The first catalogue version that includes the network.</param>
+public sealed record NetworkGranted(NetworkId Network, NetworkSpec Spec, DateTimeOffset Created, long Version)
+    : IClusterMessage;
+
+public sealed record NetworkGone(NetworkId Network) : IClusterMessage;
+
+public sealed record BlockGranted(NetworkId Network, Prefix Block, long Epoch) : IClusterMessage
+{
+    /// <summary>
+    /// The previous owner, which may still use addresses in the block. Null if there was none, or an older registry
+    /// omits it.
+    /// </summary>
+    public HostId? PreviousOwner { get; init; }
+}
+
+public sealed record BlocksReleased(NetworkId Network) : IClusterMessage;
+
+/// <summary>The host is no longer registered and owns nothing.</summary>
+public sealed record HostGone(HostId Host) : IClusterMessage;
+
+public sealed record RegistryRefused(Refusal Reason) : IClusterMessage, IRefusalReply
+{
+    public static RegistryRefused From(Refusal reason) => new(reason);
+}
+
+/// <summary>
+/// Asks a host to release all its blocks of a network that is being removed. The reply is
+/// <see cref="BlocksSurrendered"/>.
+/// </summary>
+public sealed record SurrenderRequest(NetworkId Network) : IClusterMessage;
+
+/// <param name="Refusal">Why the host keeps the blocks, or null if it has journaled their release.</param>
+public sealed record BlocksSurrendered(NetworkId Network, HostId Host, Refusal? Refusal) : IClusterMessage
+{
+    /// <summary>The claims released by this request. Others may have been released earlier.</summary>
+    public ImmutableArray<Claim> Claims { get; init; } = [];
+}
+
+/// <summary>
+/// Asks the host whose block contains an address to lend that address to another host. The reply is
+/// <see cref="AddressLoan"/>.
+/// </summary>
+public sealed record LendRequest(NetworkId Network, Ip Address, HostId To, long Epoch) : IClusterMessage;
+
+/// <param name="Refusal">Why the loan was refused, or null if the owner has journaled it.</param>
+public sealed record AddressLoan(NetworkId Network, Ip Address, long Epoch, Refusal? Refusal) : IClusterMessage;
+
+/// <summary>
+/// Requests a host's report for recovery: its copy of the catalogue, and the blocks and addresses it holds.
+/// It is sent in parts, because a large message would delay heartbeats on the same connection. The reply is
+/// <see cref="HostReportPart"/>.
+/// </summary>
+/// <param name="Part">The zero-based index of the requested part.</param>
+public sealed record HostReportRequest(int Part) : IClusterMessage
+{
+    /// <summary>False if the caller runs version 0.9 or older, which reads only a catalogue.</summary>
+    public bool IsDetailed { get; init; }
+}
+
+/// <param name="Part">
+/// A part of the delta that encodes the host's full catalogue and its journaled holdings. If the requested part does
+/// not exist, the host starts over and returns part 0.
+/// </param>
+public sealed record HostReportPart(HostId Host, FeedPart Part) : IClusterMessage;
+
+/// <summary>The full catalogue, used within a host and as a reply. Hosts replicate it as a feed.</summary>
+public sealed record CatalogueUpdate(Catalogue Catalogue) : IClusterMessage;
+
+/// <summary>Requests the full catalogue. The reply is <see cref="CatalogueUpdate"/>.</summary>
+public sealed record CatalogueRequest : IClusterMessage;

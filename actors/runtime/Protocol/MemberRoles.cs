@@ -1,0 +1,143 @@
+using System.Globalization;
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Configuration;
+using IpvlanActors.Client.Messages;
+using IpvlanActors.Client.Remoting;
+using IpvlanActors.Client.Security;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
+
+namespace IpvlanActors.Runtime.Protocol;
+
+/// <summary>Encodes a member's host ID and registry eligibility as Akka roles.</summary>
+public static class MemberRoles
+{
+    public const string Registry = "registry";
+
+    public const string SqliteRegistry = "sqlite";
+    public const string PostgresRegistry = "postgresql";
+
+    internal const string ProtocolPrefix = "speaks-";
+    internal const string StorePrefix = "store-";
+
+    /// <summary>Marks a registry host whose version hands the registry over to a promoted member.</summary>
+    internal const string SupportsHandover = "hands-over";
+
+    private const string PromotedPrefix = "promoted-";
+
+    /// <summary>
+    /// The cluster protocol version. Hosts with different versions refuse each other, so increment it only for breaking
+    /// changes, not for additions.
+    /// </summary>
+    // 2: routes and catalogue as feeds; 3: multi-part host reports; 4: claims omit the host's holdings; 5: hosts
+    // advertise only next hops
+    private const int ProtocolVersion = 5;
+
+    /// <summary>The role of members that are not hosts.</summary>
+    internal const string Service = ClientProtocol.ServiceRole;
+
+    private const string HostPrefix = ClientProtocol.HostRole;
+
+    public static string Host(HostId host) => HostPrefix + host;
+
+    /// <summary>Builds the role that must match on all members: protocol version and registry storage type.</summary>
+    public static string ProtocolRole(string registry) => ProtocolPrefix + FormatProtocol(registry);
+
+    public static HostId? GetHostId(Member member)
+    {
+        foreach (var role in member.Roles)
+        {
+            if (
+                role.StartsWith(HostPrefix, StringComparison.Ordinal)
+                && HostId.TryParse(role[HostPrefix.Length..], out var host)
+            )
+            {
+                return host;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the member that represents each host. If several share an ID (a copied data directory, or a stale member
+    /// at a previous address), all hosts pick the oldest reachable one.
+    /// </summary>
+    public static IReadOnlyDictionary<HostId, Member> GetPrimaryMembers(ClusterEvent.CurrentClusterState state)
+    {
+        var primaryMembers = new Dictionary<HostId, Member>();
+        foreach (var member in state.Members)
+        {
+            if (
+                GetHostId(member) is { } host
+                && !state.Unreachable.Contains(member)
+                && (!primaryMembers.TryGetValue(host, out var other) || member.IsOlderThan(other))
+            )
+            {
+                primaryMembers[host] = member;
+            }
+        }
+
+        return primaryMembers;
+    }
+
+    /// <summary>Returns the older member that represents the same host, or null.</summary>
+    public static Member? FindOlderDuplicate(Member member, IReadOnlyDictionary<HostId, Member> primaryMembers) =>
+        GetHostId(member) is { } host
+        && primaryMembers.TryGetValue(host, out var primary)
+        && primary.UniqueAddress != member.UniqueAddress
+        && primary.IsOlderThan(member)
+            ? primary
+            : null;
+
+    /// <summary>
+    /// Returns the registry's member, or null if it is absent or unreachable. This is the oldest candidate that has not
+    /// left, not Akka's role leader, which has the lowest address.
+    /// </summary>
+    public static Member? FindRegistry(ClusterEvent.CurrentClusterState state)
+    {
+        Member? oldest = null;
+        foreach (var member in state.Members)
+        {
+            if (
+                member.HasRole(Registry)
+                && member.Status is MemberStatus.Up or MemberStatus.Leaving
+                && (oldest is null || member.IsOlderThan(oldest))
+            )
+            {
+                oldest = member;
+            }
+        }
+
+        return oldest is null || state.Unreachable.Contains(oldest) ? null : oldest;
+    }
+
+    /// <summary>Adds the role that identifies a registry candidate's database, if it is known.</summary>
+    internal static Config WithDatabaseRole(Config config, string store)
+    {
+        if (store.Length == 0)
+            return config;
+        var roles = config.GetStringList("akka.cluster.roles").Append(StorePrefix + store);
+        return ConfigurationFactory
+            .ParseString($"akka.cluster.roles = [{string.Join(", ", roles.Select(r => $"\"{r}\""))}]")
+            .WithFallback(config);
+    }
+
+    internal static bool MustMatch(string role) =>
+        role.StartsWith(ProtocolPrefix, StringComparison.Ordinal)
+        || role.StartsWith(StorePrefix, StringComparison.Ordinal);
+
+    internal static string PromotionRole(Promotion promotion) =>
+        PromotedPrefix + promotion.Term.ToString(CultureInfo.InvariantCulture);
+
+    /// <summary>Returns the promotion that a member advertises, or null if it has none.</summary>
+    internal static Promotion? GetPromotion(Member member) =>
+        member.Roles.FirstOrDefault(r => r.StartsWith(PromotedPrefix, StringComparison.Ordinal)) is { } role
+        && long.TryParse(role.AsSpan(PromotedPrefix.Length), CultureInfo.InvariantCulture, out var term)
+        && GetHostId(member) is { } host
+            ? new(host, term)
+            : null;
+
+    internal static string FormatProtocol(string registry) => $"{ProtocolVersion}-{registry}";
+}

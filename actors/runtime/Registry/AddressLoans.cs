@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Protocol;
+
+namespace IpvlanActors.Runtime.Registry;
+
+/// <summary>
+/// Lends single addresses from one host's blocks to another host. It reserves the address for the borrower, asks the
+/// owner, and replies only once both steps are journaled. Runs inside <see cref="NetworkActor"/>.
+/// </summary>
+internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IHostDirectory hosts)
+{
+    public async ActorTask<Refusal?> Borrow(ClaimBlock claim)
+    {
+        if (await network.Execute(new OfferAddress(claim.Stamp, claim)) is { } unavailable)
+            return unavailable;
+        node.CrashPoint("loan.offered");
+        network.NotifyRegistry(); // Publish first: the owner uses the catalogue to detect the loan's end.
+
+        var loan = network.State.Loans[claim.RequestedAddress!.Value];
+        if (await network.WaitFor(RequestLoan(loan)) is { Refusal: { } declined })
+        {
+            await network.Execute(new ReturnAddress(node.Now(), loan.Address, loan.Epoch));
+            network.NotifyRegistry();
+            return declined;
+        }
+
+        node.CrashPoint("loan.agreed");
+        var refusal = await network.Execute(
+            new LendAddress(new(node.Now().At, claim.Stamp.Host), loan.Address, loan.Epoch)
+        );
+        node.CrashPoint("loan.lent");
+        return refusal;
+    }
+
+    private async Task<AddressLoan> RequestLoan(Loan loan)
+    {
+        if (hosts.Find(loan.From) is not { } owner)
+            return OwnerUnreachable(loan);
+        try
+        {
+            var request = new LendRequest(network.Id, loan.Address, loan.To, loan.Epoch);
+            return await owner.Ask<AddressLoan>(request, NetworkActor.HostTimeout);
+        }
+        catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
+        {
+            return OwnerUnreachable(loan);
+        }
+    }
+
+    private AddressLoan OwnerUnreachable(Loan loan) =>
+        new(
+            network.Id,
+            loan.Address,
+            loan.Epoch,
+            new(
+                RefusalCodes.HostUnreachable,
+                $"cannot allocate address {loan.Address}: its block belongs to host {loan.From}, which is unreachable. "
+                    + "Bring that host online or choose another address. If the host is permanently gone, run "
+                    + $"'ipvlanctl cluster forget {loan.From}'."
+            )
+        );
+}

@@ -1,0 +1,47 @@
+using Akka.Actor;
+using Akka.Event;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Domain.Registry;
+
+namespace IpvlanActors.Runtime.Registry;
+
+/// <summary>
+/// The view of <see cref="RegistryActor"/> used by its helpers. They run inside the actor, so they call each other
+/// directly and need no locks.
+/// </summary>
+internal interface IRegistry
+{
+    /// <summary>The persisted state.</summary>
+    RegistryState State { get; }
+
+    /// <summary>The state including pending writes. Commands are validated against it.</summary>
+    RegistryState PendingState { get; }
+
+    /// <summary>The current catalogue version.</summary>
+    long Version { get; }
+
+    /// <summary>The state reported by the network actors.</summary>
+    ReportedNetworks Networks { get; }
+
+    RegistrySnapshot Snapshot { get; }
+
+    IActorRef Self { get; }
+
+    ILoggingAdapter Log { get; }
+
+    /// <summary>Returns a network's actor, starting it if necessary.</summary>
+    IActorRef GetNetworkActor(NetworkId network);
+
+    /// <summary>
+    /// Decides a command. <paramref name="then"/> runs once the events are on disk, with null or the refusal.
+    /// </summary>
+    void Decide(RegistryCommand command, Action<Refusal?> then);
+
+    /// <summary>Publishes the catalogue to all hosts if it has changed.</summary>
+    void Publish();
+
+    /// <summary>Publishes the catalogue and handles the requests that were deferred during a merge.</summary>
+    void Resume();
+}

@@ -1,0 +1,33 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Protocol;
+
+namespace IpvlanActors.Runtime.Registry;
+
+/// <summary>Reports a network's state and event count to the registry.</summary>
+internal sealed record NetworkChanged(NetworkId Network, NetworkState State, long EventCount)
+    : INoSerializationVerificationNeeded;
+
+/// <summary>Tells the registry that the network exists, so that it replies to the caller.</summary>
+internal sealed record NetworkReady(NetworkId Network, IActorRef ReplyTo) : INoSerializationVerificationNeeded;
+
+/// <summary>Tells the registry to free a deleted network's name and reply to the caller.</summary>
+internal sealed record NetworkDeleted(NetworkId Network, long EventCount, IActorRef ReplyTo)
+    : INoSerializationVerificationNeeded;
+
+/// <summary>Tells a network to reclaim everything that a host owns. The reply is <see cref="Done"/>.</summary>
+/// <param name="Stamp">Identifies the host itself if it released everything voluntarily.</param>
+internal sealed record ReclaimHostBlocks(Stamp Stamp, HostId Host) : INoSerializationVerificationNeeded, IRequest<Done>;
+
+/// <summary>A host's claim, with the conflicts that the registry currently has.</summary>
+internal sealed record CheckedClaim(ClaimBlockRequest Request, ImmutableArray<Conflict> Conflicts)
+    : INoSerializationVerificationNeeded;
+
+/// <summary>Tells a network to persist its merge events. The reply is <see cref="NetworkMergeWritten"/>.</summary>
+internal sealed record WriteNetworkMerge(ApplyNetworkMerge Command) : INoSerializationVerificationNeeded;
+
+/// <param name="IsAccepted">False if the network changed after the merge was computed.</param>
+internal sealed record NetworkMergeWritten(NetworkId Network, bool IsAccepted) : INoSerializationVerificationNeeded;

@@ -1,0 +1,269 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Event;
+using Akka.Persistence;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Feeds;
+using IpvlanActors.Runtime.Protocol;
+
+namespace IpvlanActors.Runtime.Registry;
+
+/// <summary>
+/// The cluster singleton that owns names, subnets and hosts, and supervises the networks. A duplicate would fail on the
+/// journal's unique key at its first write. It grants nothing until all networks are recovered, or while its journal
+/// may be incomplete. Messages are handled by helpers that run inside the actor (<see cref="IRegistry"/>).
+/// </summary>
+internal sealed class RegistryActor
+    : DeciderActor<RegistryDecider, RegistryCommand, RegistryEvent, RegistryState>,
+        IRegistry
+{
+    private readonly NodeContext _node;
+    private readonly IActorRef _publisher;
+    private readonly NetworkActors _actors;
+
+    private readonly HostRegistration _registration;
+    private readonly HostRemoval _removal;
+    private readonly RegistryRecovery _recovery;
+    private readonly RegisteredNetworks _networks;
+    private readonly ReportedNetworks _reported = new();
+    private long _publishedVersion = -1;
+    private bool _isReady;
+
+    public RegistryActor(NodeContext node, IHostDirectory hosts, IActorRef publisher)
+        : base(PersistenceIds.Registry)
+    {
+        (_node, _publisher) = (node, publisher);
+        _actors = new(Context, node, hosts);
+        _recovery = new(this, node, hosts);
+        _removal = new(this, node, hosts, _recovery);
+        _registration = new(this, node, hosts, _recovery);
+        _networks = new(this, node, _actors, _registration, _recovery, OnNetworksRecovered);
+    }
+
+    /// <summary>
+    /// Restarts the registry after a journal failure, which the singleton manager would not do. Messages from a
+    /// previous instance's networks are dropped, because during recovery they could free the name of an existing
+    /// network.
+    /// </summary>
+    public static Supervised Supervised(NodeContext node, IHostDirectory hosts, IActorRef publisher) =>
+        new(Props.Create<RegistryActor>(node, hosts, publisher))
+        {
+            ShouldRedeliver = static message => message is IRegistryRequest or CatalogueRequest,
+            IsShutdownMessage = static message => message is Stop,
+            ToReply = RegistryRefused.From,
+            RestartingRefusal = new(
+                RefusalCodes.RegistryUnreachable,
+                "the registry is restarting after a failure. No changes were made. Find its host with "
+                    + "'ipvlanctl cluster status', check the log there, then retry."
+            ),
+        };
+
+    RegistryState IRegistry.State => State;
+
+    RegistryState IRegistry.PendingState => PendingState;
+
+    long IRegistry.Version => Version;
+
+    ReportedNetworks IRegistry.Networks => _reported;
+
+    RegistrySnapshot IRegistry.Snapshot => new(State, LastSequenceNr, _reported.Journals);
+
+    IActorRef IRegistry.Self => Self;
+
+    ILoggingAdapter IRegistry.Log => Log;
+
+    IActorRef IRegistry.GetNetworkActor(NetworkId network) => _actors.Get(network);
+
+    void IRegistry.Decide(RegistryCommand command, Action<Refusal?> then) => Decide(command, then);
+
+    void IRegistry.Publish() => Publish();
+
+    void IRegistry.Resume() => Resume();
+
+    private long Version => LastSequenceNr + State.RetiredEvents + _reported.EventCount;
+
+    protected override object ToReply(Refusal reason) => RegistryRefused.From(reason);
+
+    protected override void OnRecover(object message)
+    {
+        base.OnRecover(message);
+        if (message is not RecoveryCompleted)
+            return;
+        _networks.Recover();
+        _node
+            .FindNetworks(State.Networks.ContainsKey)
+            .PipeTo(
+                Self,
+                success: found => new NetworksDiscovered(found, null),
+                failure: e => new NetworksDiscovered([], e)
+            );
+    }
+
+    protected override void OnEventPersisted(RegistryEvent @event)
+    {
+        if (RegistrySnapshot.GetRetiredNetwork(@event) is { } retired)
+        {
+            _reported.Remove(retired);
+            _actors.Stop(retired);
+        }
+
+        if (@event is NetworkNameReserved reserved)
+            _reported.UpdateEntry(reserved.Network);
+        _recovery.OnEventPersisted(@event);
+    }
+
+    protected override void OnCommand(object message)
+    {
+        switch (message)
+        {
+            case NetworksDiscovered found:
+                if (found.Failure is { } failure)
+                    Log.Error(failure, "failed to scan the journal for networks that are missing from the registry");
+                _networks.RecoverUnnamed(found.Networks);
+                break;
+            case NetworkChanged changed:
+                _networks.OnNetworkChanged(changed);
+                break;
+            case NetworkStopped stopped:
+                Log.Error(
+                    "restarting the registry: failed to read or write the journal of network {Network}",
+                    stopped.Network
+                );
+                Context.Stop(Self);
+                break;
+            case Stop:
+                Context.Stop(Self);
+                break;
+            case IClusterMessage when !_isReady || _recovery.Writer.IsBusy:
+                Stash.Stash();
+                break;
+
+            case RegisterHostRequest register:
+                _registration.Register(register, Sender);
+                break;
+            case ForgetHostRequest forget:
+                _removal.Forget(forget, Sender);
+                break;
+            case LeaveClusterRequest leave:
+                _removal.Remove(leave.Stamp, leave.Stamp.Host, Sender);
+                break;
+
+            case ChangeAccessRequest access when !PendingState.IsDoubted:
+                ChangeAccess(access, Sender);
+                break;
+
+            case HostReportPart part:
+                _recovery.Receive(part);
+                break;
+            case NetworkMergeWritten written:
+                _recovery.Writer.OnNetworkWritten(written);
+                break;
+            case CatalogueRequest when PendingState.IsDoubted:
+                break; // an incomplete catalogue is worse than none
+            case IRegistryRequest when PendingState.IsDoubted:
+                Sender.Tell(_recovery.Refuse());
+                break;
+            case CatalogueRequest:
+                Sender.Tell(new CatalogueUpdate(BuildCatalogue()));
+                break;
+
+            case IRegistryRequest request:
+                _networks.Handle(request, Sender);
+                break;
+            case NetworkReady ready:
+                _networks.OnNetworkCreated(ready);
+                break;
+            case NetworkDeleted deleted:
+                _networks.ReleaseName(deleted);
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private void ChangeAccess(ChangeAccessRequest request, IActorRef replyTo) =>
+        Decide(
+            request.IsRevoked
+                ? new RevokeAccess(request.Stamp, request.Holder)
+                : new AllowAccess(request.Stamp, request.Holder),
+            PersistCallback.OnSuccess(replyTo, () =>
+            {
+                Publish();
+                replyTo.Tell(new AccessChanged(Version));
+            })
+        );
+
+    /// <summary>Called once all networks have been recovered.</summary>
+    private void OnNetworksRecovered()
+    {
+        Log.Info(
+            "registry ready: {Networks} networks, {Hosts} hosts, version {Version}",
+            State.Networks.Count,
+            State.Hosts.Count,
+            Version
+        );
+
+        // A journal that is new, or that another registry has superseded, continues the host's cluster in a new term.
+        var known = _node.View.Current.Host.Cluster ?? ClusterMemory.Empty;
+        PersistAsBatch(() =>
+        {
+            _recovery.CheckJournal(isTakeover: known.Id != default && !State.IsCurrentFor(known.Id, known.Term));
+            Decide(
+                new InitializeCluster(_node.Now(), known.Id, known.Term, Guid.NewGuid()),
+                PersistCallback.OnSuccess(StartServing)
+            );
+        });
+    }
+
+    private void StartServing()
+    {
+        _isReady = true;
+        Log.Info("running the registry for cluster {Cluster:N}, term {Term}", State.Cluster, State.Term);
+        _removal.ResumePending();
+        var needsMerge = _reported.Journals.Any(n =>
+            !State.Networks.ContainsKey(n.Key) || !n.Value.State.Contested.IsEmpty
+        );
+        if (needsMerge || !State.Conflicts.IsEmpty)
+            _recovery.Merge();
+        else
+            Resume();
+    }
+
+    private void Resume()
+    {
+        Publish();
+        Stash.UnstashAll();
+    }
+
+    /// <summary>Publishes only complete catalogues: not during startup, a merge or a full recovery.</summary>
+    private void Publish()
+    {
+        if (
+            !_isReady
+            || _recovery.Writer.IsBusy
+            || _publishedVersion == Version
+            || State.IsDoubted
+            || PendingState.IsDoubted
+        )
+            return;
+        _publishedVersion = Version;
+        _publisher.Tell(new PublishCatalogue(BuildCatalogue()));
+    }
+
+    private Catalogue BuildCatalogue() => State.ToCatalogue(Version, _reported.Entries);
+
+    private sealed record NetworksDiscovered(ImmutableArray<NetworkId> Networks, Exception? Failure)
+        : INoSerializationVerificationNeeded;
+
+    /// <summary>Stops the singleton for a handover. A PoisonPill would overtake a pending write.</summary>
+    internal sealed class Stop : INoSerializationVerificationNeeded
+    {
+        public static readonly Stop Instance = new();
+    }
+}

@@ -1,0 +1,107 @@
+using Akka.Actor;
+using Akka.Cluster;
+using IpvlanActors.Runtime.Protocol;
+
+namespace IpvlanActors.Runtime.Registry;
+
+/// <summary>The registry stopped after a request was sent to it. The request may have taken effect.</summary>
+internal sealed class RegistryStopped : INoSerializationVerificationNeeded
+{
+    public static readonly RegistryStopped Instance = new();
+}
+
+/// <summary>
+/// Routes requests to the registry, and buffers them while it starts or moves. Akka's singleton proxy buffers
+/// indefinitely, so a request that had timed out could be executed hours later.
+/// </summary>
+/// <param name="requestTimeout">The caller's timeout, after which a buffered request is dropped.</param>
+internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTimeout) : UntypedActor, IWithTimers
+{
+    private static readonly TimeSpan DiscoveryInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly Queue<PendingRequest> _pending = [];
+
+    /// <summary>Recent repeatable requests. Replies bypass the proxy, so most of these are already complete.</summary>
+    private readonly Queue<PendingRequest> _sent = [];
+    private IActorRef? _registry;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PreStart() => StartDiscovery();
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case IRegistryRequest request when _registry is null:
+                _pending.Enqueue(new(request, Sender, clock.GetTimestamp()));
+                break;
+            case IRegistryRequest request:
+                Send(new(request, Sender, clock.GetTimestamp()));
+                break;
+            case Tick:
+                DropExpired(_pending);
+                if (MemberRoles.FindRegistry(_cluster.State) is { } member)
+                {
+                    Context
+                        .ActorSelection(member.Address + ClusterPaths.Registry)
+                        .Tell(new Identify(member.Address.ToString()));
+                }
+
+                break;
+            case ActorIdentity { Subject: { } registry } when _registry is null:
+                OnRegistryFound(registry);
+                break;
+            case ActorIdentity:
+                break;
+            case Terminated terminated when terminated.ActorRef.Equals(_registry):
+                StartDiscovery();
+                break;
+            case Terminated:
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    /// <summary>Starts looking for the registry after it has moved or its host has gone.</summary>
+    private void StartDiscovery()
+    {
+        _registry = null;
+        while (_sent.TryDequeue(out var sent))
+            sent.ReplyTo.Tell(RegistryStopped.Instance);
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, DiscoveryInterval);
+    }
+
+    private void OnRegistryFound(IActorRef registry)
+    {
+        Timers.Cancel(Tick.Instance);
+        _registry = Context.Watch(registry);
+        DropExpired(_pending);
+        while (_pending.TryDequeue(out var pending))
+            Send(pending);
+    }
+
+    private void Send(PendingRequest pending)
+    {
+        _registry!.Tell(pending.Request, pending.ReplyTo);
+        DropExpired(_sent);
+        if (RetryingRegistryClient.IsIdempotent(pending.Request))
+            _sent.Enqueue(pending);
+    }
+
+    private void DropExpired(Queue<PendingRequest> queue)
+    {
+        while (queue.TryPeek(out var oldest) && clock.GetElapsedTime(oldest.QueuedAt) >= requestTimeout)
+            queue.Dequeue();
+    }
+
+    private sealed record PendingRequest(IRegistryRequest Request, IActorRef ReplyTo, long QueuedAt);
+
+    private sealed class Tick : INoSerializationVerificationNeeded
+    {
+        public static readonly Tick Instance = new();
+    }
+}
