@@ -43,10 +43,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         await Handle<UnplugEndpoint>(kernel);
         if (isRemoved)
         {
-            Assert.Equal(
-                EndpointStage.Removed,
-                Assert.IsType<EndpointState>((await ExpectMsgAsync<EndpointEnded>(WaitTimeout)).Reply).Stage
-            );
+            Assert.Equal(EndpointStage.Removed, (await ExpectMsgAsync<EndpointEnded>(WaitTimeout)).Result.Value.Stage);
         }
         else
         {
@@ -142,7 +139,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
 
         Assert.Equal(
             RefusalCodes.RouteInvalid,
-            Assert.IsType<Refusal>((await ExpectMsgAsync<EndpointEnded>(WaitTimeout)).Reply).Code
+            (await ExpectMsgAsync<EndpointEnded>(WaitTimeout)).Result.Refusal?.Code
         );
         Assert.Equal(RefusalCodes.EndpointUnknown, (await replyTo.ExpectMsgAsync<Refusal>(WaitTimeout)).Code);
         Assert.False((await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout)).Exists);
@@ -178,7 +175,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
                 Link("eth0")
             )
             {
-                Routes = routes,
+                Spec = new() { Routes = routes },
             }
         );
 

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
@@ -97,7 +98,7 @@ public abstract class MergeScenario : IAsyncLifetime
         );
 
     internal static Task<object> Merge(ClusterHost host, ClusterHost? target = null, bool isDryRun = false) =>
-        host.Node.Ask(
+        host.Node.Commands.Ask(
             new MergeClusterCommand(target is null ? null : $"127.0.0.1:{target.Port}", isDryRun),
             TimeSpan.FromSeconds(60)
         );

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
@@ -229,5 +230,5 @@ public sealed class PromotionTests : IAsyncLifetime
         Eventually.True(() => All.All(h => h.View.Host.Cluster?.RegistryMachine == machine), $"all remember {machine}");
 
     private static Task<object> Request(ClusterHost host) =>
-        host.Node.Ask(new PromoteHostCommand(), TimeSpan.FromSeconds(60));
+        host.Node.Commands.Ask(new PromoteHostCommand(), TimeSpan.FromSeconds(60));
 }

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.RegularExpressions;
+using Akka.Actor;
 using IpvlanActors.Client;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
@@ -115,8 +116,12 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
                 var (caller, command) = (new Principal("caller") { Role = role }, row.Command!);
                 var refusal = authorizer.Check(command, caller);
                 Assert.True((refusal is null) == (role >= row.Required), $"{role}: {command.GetType().Name}");
+                var request = new CommandEnvelope(command, default) { Principal = caller };
                 if (refusal is not null)
-                    Assert.Equal(new Refused(refusal), await _host.Host.Node.Ask(caller, command, new(0, 0, 30)));
+                    Assert.Equal(
+                        new Refused(refusal),
+                        await _host.Host.Node.Commands.Ask(request, TimeSpan.FromSeconds(30))
+                    );
             }
         }
     }
