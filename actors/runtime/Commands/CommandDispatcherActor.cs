@@ -107,7 +107,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
         catch (Exception e)
         {
             var isMutating = command is not (CheckEndpointCommand or CheckNetworkCommand or ChooseSubnetCommand);
-            reply = Result.From(Faults.ToRefusal(_log, e, command.GetType().Name, isMutating));
+            reply = Result.From(Faults.ToRefusal(_log, e, "the command", isMutating));
         }
 
         var outcome = reply.Refusal?.Code ?? Instruments.Done;

@@ -57,7 +57,7 @@ public class FaultsTests()
         await using var host = new TestHost();
         var refusal = await (await host.Start()).AssertRefusedWithoutChanges(new UnhandledCommand());
         Assert.Equal(RefusalCodes.InternalError, refusal.Code);
-        Assert.Contains("UnhandledCommand failed with an internal error", refusal.Text, StringComparison.Ordinal);
+        Assert.Contains("the command failed with an internal error", refusal.Text, StringComparison.Ordinal);
     }
 
     private sealed record UnhandledCommand : INodeCommand;
