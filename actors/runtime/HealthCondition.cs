@@ -9,7 +9,9 @@ public enum HealthSeverity
     Error,
 }
 
-/// <summary>A problem that an operator should know about. <see cref="Runtime.Health.NodeHealth"/> lists the current ones.</summary>
+/// <summary>
+/// A problem that an operator should know about. <see cref="Runtime.Health.NodeHealth"/> lists the current ones.
+/// </summary>
 /// <param name="Code">A stable identifier for scripts and alerts: see <see cref="Runtime.Health.HealthCodes"/>.</param>
 /// <param name="Text">What is wrong.</param>
 /// <param name="Advice">How to fix it, or empty if the text already includes the fix.</param>

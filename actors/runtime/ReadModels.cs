@@ -122,7 +122,9 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The clock offset from the registry host, measured at the last registration.</summary>
     public Latest<RegistryClock> Clock { get; } = new(RegistryClock.Unknown);
 
-    /// <summary>Conditions found by the daemon's own checks. <see cref="Runtime.Health.NodeHealth"/> has the full list.</summary>
+    /// <summary>
+    /// Conditions found by the daemon's own checks. <see cref="Runtime.Health.NodeHealth"/> has the full list.
+    /// </summary>
     public ReportedConditions Reported { get; } = new();
 
     /// <summary>

@@ -64,8 +64,8 @@ public static class KernelText
         slave.Spec.Bandwidth is null ? [] : [LimitEgress(slave), AddIngress(slave), LimitIngress(slave)];
 
     public static string LimitEgress(Slave slave) =>
-        $"tc{NetnsOption(slave.Sandbox)} qdisc replace dev {slave.Name} root tbf {Format(slave.Spec.Bandwidth?.Egress)} "
-        + "latency 50ms";
+        $"tc{NetnsOption(slave.Sandbox)} qdisc replace dev {slave.Name} root tbf "
+        + $"{Format(slave.Spec.Bandwidth?.Egress)} latency 50ms";
 
     public static string AddIngress(Slave slave) =>
         $"tc{NetnsOption(slave.Sandbox)} qdisc add dev {slave.Name} ingress";

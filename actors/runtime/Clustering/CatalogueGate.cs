@@ -12,8 +12,8 @@ namespace IpvlanActors.Runtime.Clustering;
 /// the registry has merged the host's report.
 /// </summary>
 /// <remarks>
-/// <see cref="Runtime.Feeds.FeedsActor"/> and <see cref="ClusterNodeActor"/> share it under a lock. An actor would add a hop to the
-/// path of every route.
+/// <see cref="Runtime.Feeds.FeedsActor"/> and <see cref="ClusterNodeActor"/> share it under a lock. An actor would add
+/// a hop to the path of every route.
 /// </remarks>
 internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
 {

@@ -14,7 +14,9 @@ internal interface IEntity<in TCommand, out TState>
 
     ILoggingAdapter Log { get; }
 
-    /// <summary>Decides a command immediately. Completes with null or the refusal once the events are on disk.</summary>
+    /// <summary>
+    /// Decides a command immediately. Completes with null or the refusal once the events are on disk.
+    /// </summary>
     ActorTask<Refusal?> Execute(TCommand command);
 
     /// <inheritdoc cref="Execute(TCommand)"/>

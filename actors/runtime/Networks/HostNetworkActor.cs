@@ -100,7 +100,9 @@ internal sealed class HostNetworkActor
 
     protected override void OnFault() => _hasFailed = true;
 
-    /// <summary>After a failure, triggers a reconciliation, which applies the journal and re-creates this actor.</summary>
+    /// <summary>
+    /// After a failure, triggers a reconciliation, which applies the journal and re-creates this actor.
+    /// </summary>
     protected override void PostStop()
     {
         base.PostStop();

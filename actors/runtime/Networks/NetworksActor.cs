@@ -133,7 +133,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             return;
         node.ReadModels.Catalogue.Current = changes.Filter(catalogue);
         var attached = node.View.Current.Networks;
-        foreach (var id in GetNetworksToCheck(catalogue, attached))
+        foreach (var id in changes.GetNetworksToCheck(_compared, catalogue, attached.Keys.Union(_waiting.Keys)))
         {
             var isAttached = attached.ContainsKey(id);
             if (!catalogue.Networks.TryGetValue(id, out var entry))
@@ -161,23 +161,6 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             changes.Granted.Remove(known.Key);
         node.ReadModels.Compared.Current = new(catalogue.Version) { Cluster = catalogue.Cluster };
         Context.System.EventStream.Publish(node.ReadModels.Compared.Current);
-    }
-
-    /// <summary>
-    /// Returns the networks to recheck: all for the first catalogue, then only changed ones, since every block claim
-    /// produces a catalogue. Newly granted networks are included because they may already have been removed again.
-    /// </summary>
-    private IEnumerable<NetworkId> GetNetworksToCheck(
-        Catalogue catalogue,
-        SortedMap<NetworkId, HostNetworkState> attached
-    )
-    {
-        var changed = catalogue.Networks.ChangedSince(_compared.Networks).Union(changes.Granted.Keys);
-        var isFirst =
-            ReferenceEquals(_compared, Catalogue.Empty)
-            || _compared.Cluster != catalogue.Cluster
-            || !_compared.Conflicts.SequenceEqual(catalogue.Conflicts);
-        return [.. isFirst ? changed.Union(attached.Keys).Union(_waiting.Keys) : changed];
     }
 
     private void TryAttach(Attach attach)

@@ -39,6 +39,20 @@ internal sealed class RecentNetworkChanges
         return ExcludeRemoved(catalogue);
     }
 
+    /// <summary>
+    /// Returns the networks to recheck: all for the first catalogue, then only changed ones, since every block claim
+    /// produces a catalogue. Newly granted networks are included because they may already have been removed again.
+    /// </summary>
+    public List<NetworkId> GetNetworksToCheck(Catalogue previous, Catalogue next, IEnumerable<NetworkId> local)
+    {
+        var changed = next.Networks.ChangedSince(previous.Networks).Union(Granted.Keys);
+        var isFirst =
+            ReferenceEquals(previous, Catalogue.Empty)
+            || previous.Cluster != next.Cluster
+            || !previous.Conflicts.SequenceEqual(next.Conflicts);
+        return [.. isFirst ? changed.Union(local) : changed];
+    }
+
     private Catalogue ExcludeRemoved(Catalogue catalogue) =>
         _stillListed.Any(catalogue.Networks.ContainsKey)
             ? catalogue with

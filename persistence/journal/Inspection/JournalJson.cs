@@ -87,7 +87,9 @@ public static class JournalJson
         }
     }
 
-    /// <summary>Writes the properties of an <see cref="EndpointSpec"/> into its owner, as the released format has them.</summary>
+    /// <summary>
+    /// Writes the properties of an <see cref="EndpointSpec"/> into its owner, as the released format has them.
+    /// </summary>
     private sealed class InlineSpecConverter<T> : JsonConverter<T>
     {
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
