@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Threading.RateLimiting;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Telemetry;
 
@@ -12,7 +14,7 @@ namespace IpvlanActors.Runtime.Load;
 /// <param name="maxConcurrent">The maximum number of concurrent requests.</param>
 /// <param name="maxQueued">The maximum number of queued requests.</param>
 /// <param name="maxMemoryFraction">The fraction of the memory limit above which requests are rejected.</param>
-[SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle has nothing to free.")]
+[SuppressMessage("Design", "CA1001", Justification = "The limiter holds no timers or handles.")]
 public sealed class ConcurrencyLimit(string name, int maxConcurrent, int maxQueued, double maxMemoryFraction)
 {
     /// <summary>List requests are shed first under memory pressure, because they are safe to retry.</summary>
@@ -28,11 +30,12 @@ public sealed class ConcurrencyLimit(string name, int maxConcurrent, int maxQueu
     private const string DisconnectedMessage = "The client disconnected while the request was queued.";
     private const string MemoryAdvice = "If this persists, raise MemoryMax= in its systemd unit.";
 
-    private readonly SemaphoreSlim _slots = new(maxConcurrent);
-    private int _queued;
+    private readonly ConcurrencyLimiter _limiter = new(new() { PermitLimit = maxConcurrent, QueueLimit = maxQueued });
 
-    /// <summary>The number of queued requests.</summary>
-    public int QueuedCount => Volatile.Read(ref _queued);
+    /// <summary>The leases of running requests. Each holds one permit, so they are interchangeable.</summary>
+    private readonly ConcurrentQueue<RateLimitLease> _leases = [];
+
+    internal TimeProvider Clock { get; init; } = TimeProvider.System;
 
     /// <param name="cancellationToken">Cancelled when the client disconnects, which drops a queued request.</param>
     /// <returns>The error, or null if the request may run. It must then call <see cref="Release"/>.</returns>
@@ -43,26 +46,24 @@ public sealed class ConcurrencyLimit(string name, int maxConcurrent, int maxQueu
                 "memory",
                 $"ipvland is using more than {maxMemoryFraction:P0} of its memory limit. {MemoryAdvice}"
             );
-        if (await _slots.WaitAsync(0, CancellationToken.None))
+        if (TryHold(_limiter.AttemptAcquire()))
             return null;
         var busy = $"{maxConcurrent} {name} are in progress on this host";
+        using var timeout = new CancellationTokenSource(QueueTimeout, Clock);
+        using var wait = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            if (Interlocked.Increment(ref _queued) > maxQueued)
+            if (!TryHold(await _limiter.AcquireAsync(1, wait.Token)))
                 return Refuse("full", maxQueued > 0 ? $"{busy}, and {maxQueued} more are queued." : $"{busy}.");
-            if (!await _slots.WaitAsync(QueueTimeout, cancellationToken))
-                return Refuse(
-                    "late",
-                    $"{busy}, and this request timed out after {QueueTimeout.TotalSeconds} s in the queue."
-                );
         }
         catch (OperationCanceledException)
         {
-            return Refuse("gone", DisconnectedMessage);
-        }
-        finally
-        {
-            Interlocked.Decrement(ref _queued);
+            return cancellationToken.IsCancellationRequested
+                ? Refuse("gone", DisconnectedMessage)
+                : Refuse(
+                    "late",
+                    $"{busy}, and this request timed out after {QueueTimeout.TotalSeconds} s in the queue."
+                );
         }
 
         if (!cancellationToken.IsCancellationRequested)
@@ -71,7 +72,18 @@ public sealed class ConcurrencyLimit(string name, int maxConcurrent, int maxQueu
         return Refuse("gone", DisconnectedMessage);
     }
 
-    public void Release() => _slots.Release();
+    public void Release()
+    {
+        if (_leases.TryDequeue(out var lease))
+            lease.Dispose();
+    }
+
+    private bool TryHold(RateLimitLease lease)
+    {
+        if (lease.IsAcquired)
+            _leases.Enqueue(lease);
+        return lease.IsAcquired;
+    }
 
     private Refusal Refuse(string reason, string text)
     {

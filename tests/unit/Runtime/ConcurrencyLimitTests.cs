@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Load;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
@@ -7,7 +8,11 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// <summary>Tests which requests run, are queued or are refused.</summary>
 public class ConcurrencyLimitTests
 {
-    private readonly ConcurrencyLimit _limit = new("tests", maxConcurrent: 2, maxQueued: 2, maxMemoryFraction: 1);
+    private readonly FakeTimeProvider _clock = new();
+    private readonly ConcurrencyLimit _limit;
+
+    public ConcurrencyLimitTests() =>
+        _limit = new("tests", maxConcurrent: 2, maxQueued: 2, maxMemoryFraction: 1) { Clock = _clock };
 
     [Fact]
     public async Task Excess_requests_queue_in_order_and_are_refused_when_the_queue_is_full()
@@ -26,7 +31,7 @@ public class ConcurrencyLimitTests
         Assert.False(fourth.IsCompleted);
         _limit.Release();
         Assert.Null(await fourth);
-        Assert.Equal(0, _limit.QueuedCount);
+        AssertQueueHasRoomForTwo();
     }
 
     [Fact]
@@ -47,9 +52,12 @@ public class ConcurrencyLimitTests
     {
         Assert.Null(await _limit.Enter(CancellationToken.None));
         Assert.Null(await _limit.Enter(CancellationToken.None));
-        var third = await _limit.Enter(CancellationToken.None);
-        Assert.Contains("timed out after 10 s in the queue", third?.Text, StringComparison.Ordinal);
-        Assert.Equal(0, _limit.QueuedCount);
+        var third = _limit.Enter(CancellationToken.None);
+        _clock.Advance(TimeSpan.FromSeconds(9));
+        Assert.False(third.IsCompleted);
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        Assert.Contains("timed out after 10 s in the queue", (await third)?.Text, StringComparison.Ordinal);
+        AssertQueueHasRoomForTwo();
     }
 
     [Fact]
@@ -58,4 +66,10 @@ public class ConcurrencyLimitTests
         var none = new ConcurrencyLimit("lists", 2, 2, maxMemoryFraction: 0);
         Assert.Contains("memory", (await none.Enter(CancellationToken.None))?.Text, StringComparison.Ordinal);
     }
+
+    private void AssertQueueHasRoomForTwo() =>
+        Assert.Equal(
+            [false, false, true],
+            Enumerable.Range(0, 3).Select(_ => _limit.Enter(CancellationToken.None).IsCompleted).ToList()
+        );
 }
