@@ -150,7 +150,7 @@ internal sealed class NodeClient : IDisposable
     public void Dispose() => _http.Dispose();
 
     /// <summary>Connects, retrying while the listen backlog is full. A Unix socket fails instead of waiting.</summary>
-    private static async Task<Stream> Connect(string path, CancellationToken cancel)
+    internal static async Task<Stream> Connect(string path, CancellationToken cancel)
     {
         while (true)
         {

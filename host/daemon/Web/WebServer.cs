@@ -50,7 +50,7 @@ internal static class WebServer
         }
     }
 
-    private static WebApplication Build(DaemonContext daemon, NodeTelemetry telemetry)
+    internal static WebApplication Build(DaemonContext daemon, NodeTelemetry telemetry)
     {
         var builder = MinimalWebHost.CreateBuilder();
         builder.WebHost.UseKestrelHttpsConfiguration();

@@ -1,5 +1,6 @@
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -99,19 +100,22 @@ public class IpTests
 
     [Fact]
     public void Address_round_trips_through_text_bits_and_bytes() =>
-        AnyIp.Sample(ip =>
-        {
-            Assert.Equal(ip, Ip.Parse(ip.ToString()));
-            Assert.Equal(ip, Ip.FromBits(ip.High, ip.Low, ip.Family));
-            Span<byte> bytes = stackalloc byte[16];
-            var length = ip.WriteNetworkBytes(bytes);
-            Assert.Equal(ip.BitWidth / 8, length);
-            Assert.Equal(ip, Ip.FromNetworkBytes(bytes[..length]));
-        });
+        AnyIp
+            .Seeded()
+            .Sample(ip =>
+            {
+                Assert.Equal(ip, Ip.Parse(ip.ToString()));
+                Assert.Equal(ip, Ip.FromBits(ip.High, ip.Low, ip.Family));
+                Span<byte> bytes = stackalloc byte[16];
+                var length = ip.WriteNetworkBytes(bytes);
+                Assert.Equal(ip.BitWidth / 8, length);
+                Assert.Equal(ip, Ip.FromNetworkBytes(bytes[..length]));
+            });
 
     [Fact]
     public void Address_arithmetic_matches_UInt128() =>
         Gen.Select(AnyIp, Gen.ULong, Gen.Int[0, 128], Gen.Int[0, 127])
+            .Seeded()
             .Sample(
                 (ip, offset, count, shift) =>
                 {
@@ -131,6 +135,7 @@ public class IpTests
     [Fact]
     public void Address_comparison_is_a_total_order() =>
         Gen.Select(AnyIp, AnyIp, AnyIp)
+            .Seeded()
             .Sample(
                 (a, b, c) =>
                 {

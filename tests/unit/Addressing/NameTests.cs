@@ -1,5 +1,6 @@
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -34,6 +35,7 @@ public class NameTests
     [Fact]
     public void An_interface_address_round_trips() =>
         Gen.Select(AnyIp, Gen.Int[0, 128])
+            .Seeded()
             .Sample(
                 (ip, length) =>
                 {
@@ -104,10 +106,12 @@ public class NameTests
 
     [Fact]
     public void Ids_round_trip() =>
-        Gen.Guid.Sample(guid =>
-        {
-            Assert.Equal(NetworkId.From(guid), NetworkId.Parse(NetworkId.From(guid).ToString()));
-            Assert.Equal(EndpointId.From(guid), EndpointId.Parse(EndpointId.From(guid).ToString()));
-            Assert.Equal(new HostId(guid), HostId.Parse(new HostId(guid).ToString()));
-        });
+        Gen
+            .Guid.Seeded()
+            .Sample(guid =>
+            {
+                Assert.Equal(NetworkId.From(guid), NetworkId.Parse(NetworkId.From(guid).ToString()));
+                Assert.Equal(EndpointId.From(guid), EndpointId.Parse(EndpointId.From(guid).ToString()));
+                Assert.Equal(new HostId(guid), HostId.Parse(new HostId(guid).ToString()));
+            });
 }

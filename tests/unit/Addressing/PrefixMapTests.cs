@@ -1,5 +1,6 @@
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -25,6 +26,7 @@ public class PrefixMapTests
     public void Map_matches_a_sorted_dictionary_after_random_changes() =>
         AnyChange
             .Array[0, 60]
+            .Seeded()
             .Sample(changes =>
             {
                 var (map, model) = BuildMapAndModel(changes);
@@ -36,6 +38,7 @@ public class PrefixMapTests
     [Fact]
     public void Lookups_find_the_enclosing_prefix_and_the_nested_prefixes() =>
         Gen.Select(AnyChange.Array[0, 60], AnyPrefix)
+            .Seeded()
             .Sample(
                 (changes, prefix) =>
                 {
@@ -56,6 +59,7 @@ public class PrefixMapTests
     [Fact]
     public void FindEndOfRun_returns_the_last_prefix_before_the_first_gap() =>
         Gen.Select(Gen.Int[0, 63].Array[0, 200], Gen.Int[0, 63])
+            .Seeded()
             .Sample(
                 (numbers, first) =>
                 {
@@ -73,6 +77,7 @@ public class PrefixMapTests
     [Fact]
     public void ChangedSince_returns_exactly_the_keys_that_differ() =>
         Gen.Select(AnyChange.Array[0, 20], AnyChange.Array[0, 400], AnyChange.Array[0, 20])
+            .Seeded()
             .Sample(
                 (common, leftChanges, rightChanges) =>
                 {

@@ -1,5 +1,6 @@
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -125,15 +126,18 @@ public class PrefixTests
 
     [Fact]
     public void Prefix_round_trips_through_text() =>
-        AnyPrefix.Sample(prefix =>
-        {
-            Assert.Equal(prefix, Prefix.Parse(prefix.ToString()));
-            Assert.True(Prefix.TryParseExact(prefix.ToString(), out _));
-        });
+        AnyPrefix
+            .Seeded()
+            .Sample(prefix =>
+            {
+                Assert.Equal(prefix, Prefix.Parse(prefix.ToString()));
+                Assert.True(Prefix.TryParseExact(prefix.ToString(), out _));
+            });
 
     [Fact]
     public void Prefix_contains_exactly_the_addresses_that_mask_to_it() =>
         Gen.Select(AnyPrefix, AnyIp)
+            .Seeded()
             .Sample(
                 (prefix, ip) =>
                     Assert.Equal(
@@ -144,11 +148,14 @@ public class PrefixTests
 
     [Fact]
     public void Two_prefixes_overlap_exactly_when_one_contains_the_other() =>
-        Gen.Select(AnyPrefix, AnyPrefix).Sample((a, b) => Assert.Equal(a.Contains(b) || b.Contains(a), a.Overlaps(b)));
+        Gen.Select(AnyPrefix, AnyPrefix)
+            .Seeded()
+            .Sample((a, b) => Assert.Equal(a.Contains(b) || b.Contains(a), a.Overlaps(b)));
 
     [Fact]
     public void Wider_prefix_contains_a_narrower_one_but_not_the_reverse() =>
         Gen.Select(AnyIp, Gen.Int[0, 128], Gen.Int[0, 128])
+            .Seeded()
             .Sample(
                 (ip, a, b) =>
                 {
@@ -162,6 +169,7 @@ public class PrefixTests
     [Fact]
     public void Subprefixes_are_contiguous_and_cover_the_prefix() =>
         Gen.Select(AnyPrefix, Gen.Int[0, 12], Gen.ULong)
+            .Seeded()
             .Sample(
                 (prefix, bits, any) =>
                 {

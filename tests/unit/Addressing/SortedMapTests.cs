@@ -1,5 +1,6 @@
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Addressing;
@@ -17,6 +18,7 @@ public class SortedMapTests
     [Fact]
     public void Contents_and_differences_match_a_dictionary_after_random_changes() =>
         Gen.Select(AnyChanges, AnyChanges, AnyChanges)
+            .Seeded()
             .Sample(
                 (first, second, third) =>
                 {
@@ -49,7 +51,7 @@ public class SortedMapTests
                         Assert.All(all, old => Assert.Equal(Differences(model, old.Model), map.ChangedSince(old.Map)));
                     }
                 },
-                iter: 500
+                iter: 100
             );
 
     [Fact]

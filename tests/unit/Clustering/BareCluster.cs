@@ -6,6 +6,7 @@ using Akka.Actor.Setup;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
 using Akka.DistributedData;
+using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
 using IpvlanActors.Daemon.Config;
@@ -83,6 +84,8 @@ internal sealed class BareCluster : IAsyncDisposable
     /// <summary>The number of attempts to start the cluster connection.</summary>
     public int Starts => Volatile.Read(ref _starts);
 
+    public ReadModels ReadModels => _node.ReadModels;
+
     public ClusterReadModel Cluster => _node.ReadModels.Cluster.Current;
 
     public bool IsUpWith(int members) => Cluster.Members.Count(m => m is { Status: "Up", Reachable: true }) == members;
@@ -152,6 +155,7 @@ internal sealed class BareCluster : IAsyncDisposable
                     akka.remote.dot-netty.tcp.hostname = "127.0.0.1"
                     akka.remote.dot-netty.tcp.port = {{Port}}
                     akka.remote.retry-gate-closed-for = 300 ms
+                    akka.loglevel = WARNING
                     akka.cluster.seed-nodes = ["{{scheme}}://ipvland@127.0.0.1:{{seed}}"]
                     akka.cluster.roles = [{{string.Join(", ", roles.Select(r => $"\"{r}\""))}}]
                     akka.cluster.gossip-interval = 100 ms
@@ -183,6 +187,10 @@ public sealed class KillSwitch : ExtensionIdProvider<KillSwitch.None>
     {
         var port = system.Settings.Config.GetInt("akka.remote.dot-netty.tcp.port");
         Systems[port] = system;
+        system.EventStream.Subscribe(
+            system.SystemActorOf(Props.Create<ClusterLog>(port), "test-log"),
+            typeof(LogEvent)
+        );
         foreach (var other in BlackholedPorts.TryRemove(port, out var silent) ? silent : [])
             _ = DropTraffic(system, other); // takes effect before anything is sent
         return new();

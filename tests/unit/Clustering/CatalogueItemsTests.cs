@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Protocol.Mapping;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
@@ -30,6 +31,7 @@ public class CatalogueItemsTests
         var networks = Gen.Dictionary(Gen.Int[0, 3], Gen.Select(Gen.Bool, blocks))[0, 4];
         var catalogue = Gen.Select(Gen.Long[0, 99], Gen.Dictionary(host, Gen.String)[0, 4], networks).Select(Build);
         Gen.Select(catalogue, catalogue)
+            .Seeded()
             .Sample(
                 (from, to) =>
                 {

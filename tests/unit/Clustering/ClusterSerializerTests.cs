@@ -8,6 +8,7 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using Wire = IpvlanActors.Runtime.Protocol.Wire;
 
@@ -112,6 +113,7 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
                 Gen.Dictionary(AnyHost, Gen.Select(Gen.String, AnyCount).Select((n, i) => new KnownHost(n, i)))[0, 5],
                 networks
             )
+            .Seeded()
             .Sample(
                 (version, hosts, all) =>
                 {

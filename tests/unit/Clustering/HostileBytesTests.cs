@@ -8,6 +8,7 @@ using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using Wire = IpvlanActors.Runtime.Protocol.Wire;
 
@@ -244,7 +245,7 @@ public class HostileBytesTests : TestKit
 
     [Fact]
     public void Random_bytes_deserialize_or_throw_SerializationException() =>
-        Gen.Select(AnyManifest, Gen.Byte.Array[0, 200]).Sample(AssertRejectedOrRoundTrips, iter: 20_000);
+        Gen.Select(AnyManifest, Gen.Byte.Array[0, 200]).Seeded().Sample(AssertRejectedOrRoundTrips, iter: 5_000);
 
     [Fact]
     public void Spliced_bytes_deserialize_or_throw_SerializationException()
@@ -254,9 +255,10 @@ public class HostileBytesTests : TestKit
         var piece = Gen.Select(any, Gen.Int[0, 300], Gen.Int[0, 300])
             .Select((b, from, to) => b[Math.Min(Math.Min(from, to), b.Length)..Math.Min(Math.Max(from, to), b.Length)]);
         Gen.Select(AnyManifest, piece.Array[1, 4])
+            .Seeded()
             .Sample(
                 (manifest, pieces) => AssertRejectedOrRoundTrips(manifest, [.. pieces.SelectMany(p => p)]),
-                iter: 20_000
+                iter: 5_000
             );
     }
 

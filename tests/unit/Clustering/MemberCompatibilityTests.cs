@@ -123,7 +123,7 @@ public sealed class MemberCompatibilityTests
         );
         seed.Stop();
         var starts = host.Starts;
-        await Task.Delay(TimeSpan.FromSeconds(4));
+        await SearchRounds.AssertKeepsSearching(host.ReadModels);
         Assert.InRange(host.Starts, starts, starts + 1); // without a reachable seed, the host waits
     }
 

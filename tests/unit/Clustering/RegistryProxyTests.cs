@@ -6,6 +6,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Registry;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
@@ -25,7 +26,7 @@ public sealed class RegistryProxyTests : TestKit
     );
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
-    private readonly LateClock _clock = new();
+    private readonly FakeTimeProvider _clock = new();
     private readonly IActorRef _proxy;
 
     public RegistryProxyTests()
@@ -40,7 +41,7 @@ public sealed class RegistryProxyTests : TestKit
     {
         _proxy.Tell(Removal('a'));
         WaitUntilProcessed();
-        _clock.Late = WaitTimeout;
+        _clock.Advance(WaitTimeout);
         _proxy.Tell(Removal('b'));
 
         StartRegistry();
@@ -54,12 +55,13 @@ public sealed class RegistryProxyTests : TestKit
     public void Request_is_buffered_while_the_registry_moves()
     {
         var registry = StartRegistry();
-        _proxy.Tell(Removal('a'));
-        ExpectMsg(Removal('a'), WaitTimeout);
-        Watch(registry);
+        var request = new RegisterHostRequest(Removal('a').Stamp, "h1");
+        _proxy.Tell(request);
+        ExpectMsg<RegisterHostRequest>(WaitTimeout);
         Sys.Stop(registry);
+        ExpectMsg<RegistryStopped>(WaitTimeout);
+        Watch(registry);
         ExpectTerminated(registry, WaitTimeout);
-        ExpectNoMsg(TimeSpan.FromMilliseconds(200)); // let the proxy observe the termination too
 
         _proxy.Tell(Removal('b'));
         WaitUntilProcessed();
@@ -94,12 +96,5 @@ public sealed class RegistryProxyTests : TestKit
     private sealed class Singleton(IActorRef test) : UntypedActor
     {
         protected override void OnReceive(object message) => test.Forward(message);
-    }
-
-    private sealed class LateClock : TimeProvider
-    {
-        public TimeSpan Late { get; set; }
-
-        public override long GetTimestamp() => base.GetTimestamp() + (long)(Late.TotalSeconds * TimestampFrequency);
     }
 }

@@ -91,8 +91,12 @@ public sealed class TlsTests : IAsyncLifetime
     {
         var good = Host(0, seed: 0, () => Ours.IssueForRole(CertificateRole.Host, "h1"));
         await Eventually.True(() => good.IsUpWith(1), "the trusted host forms a cluster", seconds: 60);
+        var rejected = ClusterLog.WaitForNext(
+            good.Port,
+            $"as a host with the {role.ToString().ToLowerInvariant()} certificate of ci"
+        );
         var bad = Host(1, seed: 0, () => Ours.IssueForRole(role, "ci"));
-        await Task.Delay(TimeSpan.FromSeconds(5));
+        await rejected;
         Assert.DoesNotContain(good.Cluster.Members, m => !m.IsSelf);
         Assert.False(bad.IsUpWith(2));
 

@@ -7,6 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
+[Trait("run", "first")]
 public sealed class UnresponsiveMemberProbeTests
 {
     private static readonly string[] Roles = [MemberRoles.ProtocolRole(MemberRoles.SqliteRegistry)];

@@ -29,6 +29,8 @@ internal sealed class CniNode : IAsyncDisposable
 
     public string Socket { get; }
 
+    public WebApplication Api => _api!;
+
     /// <summary>The directory passed as CNI_PATH.</summary>
     public string PluginDirectory => _folder;
 

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;
@@ -122,17 +123,17 @@ public sealed class NodeDownTests : IAsyncLifetime
         await _cni.Delete(_cni.Conf(), "c1");
         using var killed = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         using var joining = new ManualResetEventSlim();
-        using var joined = new ManualResetEventSlim();
+        using var resume = new ManualResetEventSlim();
         _cni.Node.KernelGate.BeforeApply = ops =>
         {
             if (!ops.Any(o => o is PlugSlave))
                 return;
             joining.Set();
-            killed.Dispose();
-            joined.Wait(TimeSpan.FromSeconds(5)); // never set: gives the node time to see the disconnect
+            resume.Wait(TimeSpan.FromMinutes(1));
         };
         const string Body =
             """{"network":"pods","netns":"/run/netns/c1","name":"cni.eth0.c1","ip":null,"ip6":null,"ifName":"eth0","mustBeNew":true}""";
+        var request = RequestObserver.WaitForRequest(_cni.Api);
         await killed.ConnectAsync(new UnixDomainSocketEndPoint(_cni.Socket));
         await killed.SendAsync(
             System.Text.Encoding.ASCII.GetBytes(
@@ -142,6 +143,10 @@ public sealed class NodeDownTests : IAsyncLifetime
         );
         await Eventually.True(() => joining.IsSet, "the join reaches the kernel");
         await Eventually.True(() => _cni.Node.View.Endpoints.Count == 1, "the endpoint is created");
+        var aborted = await request;
+        killed.Close();
+        await Eventually.True(() => aborted.IsCancellationRequested, "the node detects the disconnect");
+        resume.Set();
         await Eventually.True(() => _cni.Node.View.Endpoints.IsEmpty, "the abandoned endpoint is removed");
         await _cni.Node.WaitUntilConsistent();
     }

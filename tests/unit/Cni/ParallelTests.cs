@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;
@@ -18,16 +19,18 @@ public sealed class ParallelTests : IAsyncLifetime
     {
         var names = Enumerable.Range(0, Containers).Select(n => _cni.Host.Container($"c{n}")).ToArray();
         var before = _cni.Host.Kernel.ToString();
+        var faults = 0;
         for (var n = 0; n < Containers / 5; n++)
         {
             _cni.Host.Kernel.FailNext(
-                static op => op is PlugSlave or UnplugSlave,
+                op => op is PlugSlave or UnplugSlave && Interlocked.Increment(ref faults) > 0,
                 Errno.Fault(Errno.EBUSY, "injected")
             );
         }
 
         // The first ADD creates the network. Some calls fail partway and are then deleted, as a runtime would do.
         var added = await Task.WhenAll(names.Select(n => _cni.Add(_cni.Conf(), n)));
+        Assert.Equal(Containers / 5, faults);
         var addresses = added.Where(a => a.Exit == 0).Select(a => (string)a.Result()["ips"]![0]!["address"]!).ToList();
         Assert.Equal(addresses.Count, addresses.Distinct().Count());
         Assert.All(added.Where(a => a.Exit != 0), a =>
@@ -47,9 +50,9 @@ public sealed class ParallelTests : IAsyncLifetime
     }
 
     /// <summary>Retries DEL until it succeeds, as a runtime does.</summary>
-    private async Task Delete(string container)
-    {
-        while ((await _cni.Delete(_cni.Conf(), container)).Exit != 0)
-            await Task.Delay(10);
-    }
+    private Task Delete(string container) =>
+        Eventually.True(
+            async () => (await _cni.Delete(_cni.Conf(), container)).Exit == 0,
+            $"DEL succeeds for {container}"
+        );
 }

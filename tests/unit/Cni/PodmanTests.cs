@@ -155,7 +155,8 @@ public sealed class PodmanTests : IAsyncLifetime
         var network = await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
-        await Run(Container(network), "setup", "/run/netns/c1");
+        (await Run(Container(network), "setup", "/run/netns/c1")).Result();
+        Assert.Single(_cni.Node.View.Endpoints);
         (await Run(Container(network), "setup", "/run/netns/c2")).Result();
         Assert.Equal("/run/netns/c2", Assert.Single(_cni.Node.View.Endpoints).Value.Sandbox!.Path);
 
@@ -174,7 +175,8 @@ public sealed class PodmanTests : IAsyncLifetime
     {
         var network = await CreateNetwork("""{"subnet":"10.1.0.0/16"}""");
         _cni.Host.Container("c1");
-        await Run(Container(network), "setup", "/run/netns/c1");
+        (await Run(Container(network), "setup", "/run/netns/c1")).Result();
+        Assert.Single(_cni.Node.View.Endpoints);
         await _cni.KillNode();
         Assert.Contains(
             "Start it",

@@ -1,4 +1,7 @@
+extern alias ctl;
 using System.Net.Sockets;
+
+using ctl::IpvlanActors.Ctl.Node;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
@@ -31,13 +34,17 @@ public class BusyNodeTests
         using var first = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await first.ConnectAsync(new UnixDomainSocketEndPoint(path));
 
-        var run = Tool.Run("network rm web", path);
-        await Task.Delay(200); // let the client hit the full backlog; otherwise the retry goes untested
-        using var accepted = await listener.AcceptAsync();
-        using var next = await listener.AcceptAsync();
-        await next.ReceiveAsync(new byte[4096]);
-        await next.SendAsync("HTTP/1.1 204 No Content\r\n\r\n"u8.ToArray());
-        Assert.Equal(new CtlRunResult(0, "web\n", ""), await run);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+
+        // The first attempt runs synchronously, so it has hit the full backlog when the call returns.
+        var connecting = NodeClient.Connect(path, timeout.Token);
+        Assert.False(connecting.IsCompleted);
+
+        using var accepted = await listener.AcceptAsync(timeout.Token);
+        await using var stream = await connecting;
+        using var next = await listener.AcceptAsync(timeout.Token);
+        await next.SendAsync("x"u8.ToArray());
+        Assert.Equal('x', stream.ReadByte());
         File.Delete(path);
     }
 }

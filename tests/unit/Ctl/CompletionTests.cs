@@ -64,17 +64,22 @@ public sealed class CompletionTests : IAsyncLifetime
     /// Runs the generated script in a real shell against the real executable and checks the candidates.
     /// </summary>
     [Theory]
-    [InlineData("bash", "netw", "network")]
-    [InlineData("bash", "network rm ", "db_net web")]
-    [InlineData("bash", "network rm db_net w", "web")]
-    [InlineData("bash", "network create --gat", "--gateway")]
-    [InlineData("bash", "network create -o parent_in=h", "host")]
-    [InlineData("bash", "network create -o parent_in=", "container host")]
-    [InlineData("bash", "network create --driver=ipvland", "ipvland")]
-    [InlineData("zsh", "network create -o parent_in=h", "parent_in=host")]
-    [InlineData("zsh", "netw", "network")]
-    [InlineData("zsh", "network rm ", "db_net web")]
-    public async Task Completion_script_works_in_the_shell(string shell, string typed, string words)
+    [InlineData("netw", "network")]
+    [InlineData("network rm ", "db_net web")]
+    [InlineData("network rm db_net w", "web")]
+    [InlineData("network create --gat", "--gateway")]
+    [InlineData("network create -o parent_in=h", "host")]
+    [InlineData("network create -o parent_in=", "container host")]
+    [InlineData("network create --driver=ipvland", "ipvland")]
+    public Task Completion_script_works_in_bash(string typed, string words) => AssertCompletes("bash", typed, words);
+
+    [ZshTheory]
+    [InlineData("network create -o parent_in=h", "parent_in=host")]
+    [InlineData("netw", "network")]
+    [InlineData("network rm ", "db_net web")]
+    public Task Completion_script_works_in_zsh(string typed, string words) => AssertCompletes("zsh", typed, words);
+
+    private async Task AssertCompletes(string shell, string typed, string words)
     {
         var tool = Path.Combine(AppContext.BaseDirectory, "ipvlanctl");
         var line = $"{tool} {typed}";
@@ -87,18 +92,16 @@ public sealed class CompletionTests : IAsyncLifetime
             _ipvlanctl
             printf '%s\n' "${"{COMPREPLY[@]}"}"
             """;
-        if (await Run(shell, script) is { } output) // null if the shell is not installed
-        {
-            Assert.Equal(
-                words,
-                string.Join(
-                    ' ',
-                    output
-                        .Split('\n', StringSplitOptions.RemoveEmptyEntries)
-                        .Where(w => typed.Contains('-', StringComparison.Ordinal) || w[0] is not ('-' or '/'))
-                )
-            );
-        }
+        var output = await Run(shell, script);
+        Assert.Equal(
+            words,
+            string.Join(
+                ' ',
+                output
+                    .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                    .Where(w => typed.Contains('-', StringComparison.Ordinal) || w[0] is not ('-' or '/'))
+            )
+        );
     }
 
     /// <summary>Splits a line as Bash does, with each equals sign as a separate word.</summary>
@@ -108,7 +111,7 @@ public sealed class CompletionTests : IAsyncLifetime
         return line.EndsWith('=') ? words[..^1] : words;
     }
 
-    private async Task<string?> Run(string shell, string script)
+    private async Task<string> Run(string shell, string script)
     {
         var start = new ProcessStartInfo(shell)
         {
@@ -125,19 +128,12 @@ public sealed class CompletionTests : IAsyncLifetime
             start.ArgumentList.Add(word);
         }
 
-        try
-        {
-            using var process = Process.Start(start)!;
-            var output = process.StandardOutput.ReadToEndAsync();
-            var error = await process.StandardError.ReadToEndAsync();
-            await process.WaitForExitAsync();
-            Assert.Equal("", error);
-            return await output;
-        }
-        catch (System.ComponentModel.Win32Exception)
-        {
-            return null;
-        }
+        using var process = Process.Start(start)!;
+        var output = process.StandardOutput.ReadToEndAsync();
+        var error = await process.StandardError.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        Assert.Equal("", error);
+        return await output;
     }
 
     private static NetworkSummary Network(string name) => new("2f", name, "l2", "eth0", ["10.1.0.0/16"], 0, "ready");
@@ -146,4 +142,9 @@ public sealed class CompletionTests : IAsyncLifetime
         new("1f", name, "web", ["10.1.0.2/16"], "joined", "/run/netns/c1");
 
     private static MemberDetail Member(string host) => new(host, "2f", "10.0.0.1:4053", "Up", true, true, 1, 2);
+
+    private sealed class ZshTheoryAttribute : TheoryAttribute
+    {
+        public ZshTheoryAttribute() => Skip = File.Exists("/bin/zsh") ? null : "requires the Debian package 'zsh'";
+    }
 }

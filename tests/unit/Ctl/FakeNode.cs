@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.Logging;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
 
@@ -28,8 +27,8 @@ internal sealed class FakeNode : IAsyncDisposable
     public static async Task<FakeNode> Start()
     {
         var socket = Path.Combine(Path.GetTempPath(), $"ctl-{Guid.NewGuid():N}.sock");
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore();
         builder.WebHost.ConfigureKestrel(kestrel =>
             kestrel.ListenUnixSocket(socket, l => l.Protocols = HttpProtocols.Http1)
         );

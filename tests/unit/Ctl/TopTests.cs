@@ -1,6 +1,7 @@
 extern alias ctl;
 using System.Net.ServerSentEvents;
 using ctl::IpvlanActors.Ctl.Commands;
+using ctl::IpvlanActors.Ctl.Node;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
@@ -56,7 +57,13 @@ public class TopTests
         var lines = TopRenderer.Render(model, width, height, colours: false).TrimEnd('\n').Split('\n');
         Assert.All(lines, l => Assert.True(l.TrimEnd().Length <= width, l));
         Assert.Contains(lines, l => l.Contains("more", StringComparison.Ordinal));
-        Assert.True(lines.Length <= height || height < 24, $"{lines.Length} lines");
+        Assert.InRange(lines.Length, 1, Math.Max(height, 24));
+
+        // The tables have a minimum height, so the screen truncates them on a smaller terminal.
+        using var output = new StringWriter();
+        using var screen = new Screen(new(output, TextWriter.Null) { Terminal = () => (width, height) });
+        screen.Show(string.Join('\n', lines));
+        Assert.InRange(output.ToString().Split('\n').Length, 10, height);
     }
 
     private static SseItem<string> State(string data) => new(data, "state");

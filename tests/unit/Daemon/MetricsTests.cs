@@ -104,14 +104,12 @@ public sealed partial class MetricsTests : IAsyncLifetime
         await _host.TryJoin("nowhere", "c2");
         var scraped = await _http.GetStringAsync("/metrics");
         var known = GetExportedNames();
-        foreach (
-            var name in Lines(scraped)
-                .Select(l => Name().Match(l).Value)
-                .Where(n => n.StartsWith("ipvland_", StringComparison.Ordinal))
-        )
-        {
-            Assert.Contains(name, known);
-        }
+        var names = Lines(scraped)
+            .Select(l => Name().Match(l).Value)
+            .Where(n => n.StartsWith("ipvland_", StringComparison.Ordinal))
+            .ToList();
+        Assert.Contains("ipvland_fenced", names);
+        Assert.All(names, name => Assert.Contains(name, known));
 
         Assert.All(_instruments.Values, i =>
             Assert.False(string.IsNullOrEmpty(i.Description) || string.IsNullOrEmpty(i.Unit), i.Name)

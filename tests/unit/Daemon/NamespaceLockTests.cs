@@ -40,12 +40,18 @@ public class NamespaceLockTests
     [Fact]
     public async Task Second_node_waits_for_an_exiting_node()
     {
-        var first = NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _uid);
+        using var first = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        first.Bind(new UnixDomainSocketEndPoint("\0" + _name));
+        first.Listen();
         var second = Task.Run(() => NamespaceLock.Acquire(TimeSpan.FromSeconds(60), _name, root: _uid));
-        await Task.WhenAny(second, Task.Delay(100));
+
+        // Each failed attempt connects once to identify the holder.
+        for (var attempt = 0; attempt < 2; attempt++)
+            (await first.AcceptAsync().WaitAsync(TimeSpan.FromSeconds(30))).Dispose();
         Assert.False(second.IsCompleted);
-        first.Dispose();
-        (await second).Dispose();
+        first.Close();
+        using var acquired = await second;
+        Assert.True(Assert.IsType<Socket>(acquired).IsBound);
     }
 
     [Fact]

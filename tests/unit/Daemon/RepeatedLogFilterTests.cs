@@ -1,5 +1,6 @@
 using Akka.Event;
 using IpvlanActors.Daemon.Logging;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
@@ -12,7 +13,7 @@ public class RepeatedLogFilterTests
     private const string Refused =
         "Tried to associate with unreachable remote address [x]. Reason: [Connection refused]";
 
-    private readonly MinuteClock _clock = new();
+    private readonly FakeTimeProvider _clock = new();
     private readonly RepeatedLogFilter _filter;
 
     public RepeatedLogFilterTests() => _filter = new(_clock);
@@ -47,17 +48,10 @@ public class RepeatedLogFilterTests
 
     private bool IsSuppressed(string source, string text, int minute)
     {
-        _clock.Now = minute;
+        _clock.SetUtcNow(_clock.Start.AddMinutes(minute));
         return _filter.ShouldSuppress(CreateWarning(source, text));
     }
 
     private static Warning CreateWarning(string source, string text) =>
         new(null, source, typeof(RepeatedLogFilterTests), text);
-
-    private sealed class MinuteClock : TimeProvider
-    {
-        public int Now { get; set; }
-
-        public override long GetTimestamp() => Now * TimestampFrequency * 60;
-    }
 }

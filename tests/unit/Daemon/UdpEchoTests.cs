@@ -48,8 +48,8 @@ public sealed class UdpEchoTests : IDisposable
     public void Unanswered_and_unsendable_probes_are_dropped_silently()
     {
         _local.SendProbe(Ip.Parse("127.0.0.3"), 0, 1);
-        _local.SendProbe(Ip.Parse("fe80::1"), 9999, 2);
-        _local.SendProbe(Ip.Parse("255.255.255.255"), 0, 3);
+        _local.SendProbe(Ip.Parse("::1"), 0, 2); // there is no IPv6 socket
+        _local.SendProbe(Ip.Parse("127.255.255.255"), 0, 3); // the loopback broadcast address fails with EACCES
         _local.SendProbe(Ip.Parse("127.0.0.2"), 0, 4);
         Assert.Equal(4UL, ReceiveReply());
     }
@@ -111,8 +111,9 @@ public sealed class UdpEchoTests : IDisposable
     [Fact]
     public void Random_bytes_and_corrupted_headers_are_not_parsed_as_packets()
     {
-        Gen.Byte.Array[0, 40].Sample(bytes => Assert.False(EchoPacket.TryRead(bytes, out _, out _)));
+        Gen.Byte.Array[0, 40].Seeded().Sample(bytes => Assert.False(EchoPacket.TryRead(bytes, out _, out _)));
         Gen.Select(Gen.ULong, Gen.Int[0, 7], Gen.Byte)
+            .Seeded()
             .Sample(
                 (number, at, value) =>
                 {

@@ -10,6 +10,9 @@ using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
@@ -97,7 +100,13 @@ public sealed class WebTlsTests : IDisposable
         _node = await host.Start();
         var daemon = new DaemonContext(_node.DaemonNode, settings, 0, DateTimeOffset.UtcNow);
         using var telemetry = new NodeTelemetry(daemon, enableScraping: true);
-        await using var web = await WebServer.Start(daemon, telemetry);
+        await using var web = WebServer.Build(daemon, telemetry);
+
+        // Only a non-loopback setting enables TLS. Keep the setting, but bind the socket to loopback.
+        web.Services.GetRequiredService<IOptions<SocketTransportOptions>>().Value.CreateBoundListenSocket = _ =>
+            SocketTransportOptions.CreateDefaultBoundListenSocket(new IPEndPoint(IPAddress.Loopback, port));
+        await web.StartAsync();
+        Assert.Equal($"https://127.0.0.1:{port}", Assert.Single(web.Urls));
         await test(new($"https://127.0.0.1:{port}"));
     }
 

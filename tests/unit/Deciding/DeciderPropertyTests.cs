@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Reflection;
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
@@ -7,6 +6,7 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Deciding;
@@ -48,6 +48,7 @@ public class DeciderPropertyTests
     public void No_two_holders_share_an_address() =>
         Any
             .HostNetworkCommand.Array[1, 60]
+            .Seeded()
             .Sample(
                 commands =>
                 {
@@ -94,6 +95,7 @@ public class DeciderPropertyTests
     public void Block_and_epoch_uniquely_identify_a_claim() =>
         Any
             .NetworkCommand.Array[1, 60]
+            .Seeded()
             .Sample(
                 commands =>
                 {
@@ -128,6 +130,7 @@ public class DeciderPropertyTests
     public void Owner_map_equals_the_blocks_plus_the_loans() =>
         Any
             .NetworkCommand.Array[1, 60]
+            .Seeded()
             .Sample(
                 commands =>
                 {
@@ -148,6 +151,7 @@ public class DeciderPropertyTests
     public void Names_and_subnets_are_unique_in_the_cluster() =>
         Any
             .RegistryCommand.Array[1, 40]
+            .Seeded()
             .Sample(
                 commands =>
                 {
@@ -191,6 +195,7 @@ public class DeciderPropertyTests
         where TDecider : IDecider<TCommand, TEvent, TState> =>
         command
             .Array[1, 30]
+            .Seeded()
             .Sample(
                 commands =>
                 {
@@ -209,6 +214,7 @@ public class DeciderPropertyTests
         where TDecider : IDecider<TCommand, TEvent, TState> =>
         @event
             .Array[0, 30]
+            .Seeded()
             .Sample(events => Assert.NotNull(events.Aggregate(TDecider.Initial, TDecider.Evolve)), iter: 1000);
 
     /// <summary>
@@ -222,6 +228,7 @@ public class DeciderPropertyTests
         where TDecider : IDecider<TCommand, TEvent, TState>
     {
         const int Rounds = 50;
+        var cases = Gen.Select(@event.Array[0, 12], command.Array[1, 12], @event).Seeded();
         var (decided, evolved) = (new HashSet<Type>(), new HashSet<Type>());
         for (
             var round = 0;
@@ -232,25 +239,19 @@ public class DeciderPropertyTests
             round++
         )
         {
-            Gen.Select(@event.Array[0, 12], command, @event).Sample(Try, iter: 1000, threads: 1);
+            cases.Sample(Try, iter: 1000);
         }
 
         Assert.Equal(GetSubtypes(typeof(TCommand)), decided.OrderBy(t => t.Name));
         Assert.Equal(GetSubtypes(typeof(TEvent)), evolved.OrderBy(t => t.Name));
 
-        void Try(TEvent[] before, TCommand c, TEvent e)
+        void Try(TEvent[] before, TCommand[] commands, TEvent e)
         {
-            var state = before.Aggregate(TDecider.Initial, TDecider.Evolve);
-            try
-            {
-                TDecider.Decide(c, state);
-            }
-            catch (Exception x) when (x is not UnreachableException)
-            {
-                // An event order that no real journal has can make the decider abbreviate an ID that is still empty.
-            }
+            // Commands run only in reachable states, whereas events must apply in any order.
+            Assert.NotNull(commands.Aggregate(TDecider.Initial, Execute<TDecider, TCommand, TEvent, TState>));
+            decided.UnionWith(commands.Select(c => c!.GetType()));
 
-            decided.Add(c!.GetType());
+            var state = before.Aggregate(TDecider.Initial, TDecider.Evolve);
             if (!ReferenceEquals(state, TDecider.Evolve(state, e)))
                 evolved.Add(e!.GetType());
         }

@@ -1,4 +1,5 @@
 using CsCheck;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Deciding;
@@ -16,33 +17,36 @@ public class OwnershipPropertyTests
 
     [Fact]
     public void No_two_hosts_can_allocate_the_same_address_and_all_hosts_converge() =>
-        Steps.Sample(
-            steps =>
-            {
-                var world = new OwnershipWorld();
-                foreach (var (action, arg) in steps)
-                    world.Step(action, arg);
-                world.Settle();
-            },
-            iter: 300
-        );
+        Steps
+            .Seeded()
+            .Sample(
+                steps =>
+                {
+                    var world = new OwnershipWorld();
+                    foreach (var (action, arg) in steps)
+                        world.Step(action, arg);
+                    world.Settle();
+                },
+                iter: 300
+            );
 
     /// <summary>Guards against the ownership property passing because nothing happens in the simulation.</summary>
     [Fact]
     public void Simulation_exercises_grants_loans_and_fencing()
     {
         var (grants, loans, fences) = (0, 0, 0);
-        Steps.Sample(
-            steps =>
-            {
-                var world = new OwnershipWorld();
-                foreach (var (action, arg) in steps)
-                    world.Step(action, arg);
-                (grants, loans, fences) = (grants + world.Grants, loans + world.Loans, fences + world.Fences);
-            },
-            iter: 300,
-            threads: 1
-        );
+        Steps
+            .Seeded()
+            .Sample(
+                steps =>
+                {
+                    var world = new OwnershipWorld();
+                    foreach (var (action, arg) in steps)
+                        world.Step(action, arg);
+                    (grants, loans, fences) = (grants + world.Grants, loans + world.Loans, fences + world.Fences);
+                },
+                iter: 300
+            );
         Assert.True(
             grants > 300 && loans > 5 && fences > 5,
             $"insufficient coverage: {grants} grants, {loans} loans, {fences} fences"

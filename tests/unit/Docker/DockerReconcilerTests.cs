@@ -24,7 +24,10 @@ public class DockerReconcilerTests
             new(node.Context.ReadModels, api, "ipvland", log),
             log
         );
-        await Eventually.True(() => dockerd.Requests.Count > 1, "dockerd is polled again");
+        await Eventually.True(
+            () => dockerd.Requests.Count(r => r.Request == "GET /networks") > 1,
+            "dockerd is polled again"
+        );
     }
 
     /// <summary>Otherwise every host without Docker would report an error at startup.</summary>

@@ -4,6 +4,7 @@ using IpvlanActors.Daemon.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
@@ -70,8 +71,9 @@ public sealed class PluginRecoveryTests : DockerPluginTestBase
                 },
             }
         );
+        var request = RequestObserver.WaitForRequest(server);
         var response = http.PostAsync("http://plugin/Plugin.Activate", null);
-        await Task.Delay(100);
+        await request;
         Assert.False(response.IsCompleted);
         ready.SetResult(
             new(new(new(Node.DaemonNode), Node.Context.ReadModels, new(null), static () => { }), Node.System.Log)

@@ -92,8 +92,8 @@ public class EndpointDeciderTests
         {
             Spec = new() { Routes = new([new(P("10.9.0.0/16"), null), new(P("2001:db8::/64"), null)]) },
         };
-        Refused(RefusalCodes.RouteInvalid, Decide(join), "route 2001:db8::/64", "has no IPv6 address");
-        Assert.Equal(EndpointDecider.Initial, _state);
+        Refused(RefusalCodes.RouteInvalid, Decide(join), "route 2001:db8::/64", "has no IPv6 source address");
+        Assert.NotEmpty(Accepted(Decide(join with { Spec = new() { Routes = new([new(P("10.9.0.0/16"), null)]) } })));
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using CsCheck;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Feeds.FeedWorld;
 
@@ -18,6 +19,7 @@ public class FeedTests
     public void Content_hash_does_not_depend_on_the_change_history()
     {
         Gen.Select(AnyChanges.Array[0, 12], AnyChanges)
+            .Seeded()
             .Sample(
                 (steps, last) =>
                 {
@@ -58,6 +60,7 @@ public class FeedTests
     [Fact]
     public void Applying_the_difference_transforms_one_content_into_the_other() =>
         Gen.Select(AnyChanges, AnyChanges)
+            .Seeded()
             .Sample(
                 (a, b) =>
                 {
@@ -78,6 +81,7 @@ public class FeedTests
     {
         var step = Gen.Select(Gen.Int[0, 11], Gen.Int[0, 50], Gen.Int[0, 2], AnyChanges);
         step.Array[0, 60]
+            .Seeded()
             .Sample(
                 steps =>
                 {
@@ -130,6 +134,7 @@ public class FeedTests
     {
         var step = Gen.Select(Gen.Int[0, 9], Gen.Int[0, 50], Gen.Int[0, 2], AnyChanges);
         step.Array[0, 60]
+            .Seeded()
             .Sample(
                 steps =>
                 {
@@ -275,6 +280,7 @@ public class FeedTests
     {
         var forge = Gen.Select(Gen.Int[0, 6], Gen.Long[-2, 9], AnyChanges);
         Gen.Select(AnyChanges, AnyChanges, forge.Array[1, 10])
+            .Seeded()
             .Sample(
                 (first, second, forgeries) =>
                 {

@@ -59,16 +59,17 @@ public sealed class ListTests : IAsyncLifetime
             ["c0", "c1", "c2", "c3", "c4", "c5", "c6"],
             (await Get("v1/endpoints", ContractJson.Default.IReadOnlyListEndpointSummary)).Select(e => e.Name)
         );
+        await Eventually.True(() => _node.Node.Context.ReadModels.OwnRoutes.Count() == 2, "both routes are advertised");
         var routes = await Get("v1/routes", ContractJson.Default.IReadOnlyListRouteDetail);
+        Assert.Equal(["db", "web"], routes.Select(r => r.Network));
         Assert.Equal(
             routes.Select(r => r.Prefix).Order(),
             (await Get("v1/routes?limit=1000", ContractJson.Default.IReadOnlyListRouteDetail))
                 .Select(r => r.Prefix)
                 .Order()
         );
-        Assert.All(await Get("v1/routes?network=db", ContractJson.Default.IReadOnlyListRouteDetail), r =>
-            Assert.Equal("10.2.0", r.Prefix[..6])
-        );
+        var filtered = await Get("v1/routes?network=db", ContractJson.Default.IReadOnlyListRouteDetail);
+        Assert.Equal("10.2.0", Assert.Single(filtered).Prefix[..6]);
     }
 
     [Fact]

@@ -9,7 +9,7 @@ public class MinimalWebHostTests
     [Fact]
     public void Environment_variables_and_settings_files_cannot_add_listeners()
     {
-        Environment.SetEnvironmentVariable("ASPNETCORE_URLS", "http://0.0.0.0:7777");
+        Environment.SetEnvironmentVariable("ASPNETCORE_URLS", "http://127.0.0.1:0");
         try
         {
             using var app = MinimalWebHost.CreateBuilder().Build();

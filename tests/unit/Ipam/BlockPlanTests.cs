@@ -1,6 +1,7 @@
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -107,6 +108,7 @@ public class BlockPlanTests
     [Fact]
     public void Blocks_are_distinct_inside_their_subnet_and_have_allocatable_addresses() =>
         Gen.Select(Gen.Int[20, 32], Gen.Int[0, 8], Gen.Int[20, 32], Gen.UInt)
+            .Seeded()
             .Sample(
                 (length, bits, range, any) =>
                 {

@@ -1,6 +1,7 @@
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -48,6 +49,7 @@ public class DefaultPoolsTests
     public void Selected_pool_never_overlaps_a_prefix_in_use() =>
         AnyPrefix
             .Array[0, 30]
+            .Seeded()
             .Sample(taken =>
                 Assert.True(
                     DefaultPools.Standard.FindFirstFree(IpFamily.V4, taken) is not { } pool || !taken.Any(pool.Overlaps)

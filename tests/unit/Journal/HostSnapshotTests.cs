@@ -13,6 +13,7 @@ using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Deciding;
+using IpvlanActors.Tests.Unit.Support;
 using Microsoft.Data.Sqlite;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Journal.SampleJournal;
@@ -29,6 +30,7 @@ public class HostSnapshotTests
     public void Snapshot_preserves_the_entire_state() =>
         Any
             .HostNetworkCommand.Array[1, 60]
+            .Seeded()
             .Sample(
                 commands =>
                 {

@@ -10,6 +10,7 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Sqlite;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Journal.SampleJournal;
 
@@ -54,10 +55,10 @@ public class JournalInspectionTests
     public void View_of_thousands_of_events_loads_quickly(int endpoints)
     {
         using var file = new JournalFile(CreateEvents(endpoints));
-        var clock = System.Diagnostics.Stopwatch.StartNew();
+        var started = ThreadCpuTime.GetSeconds();
         var view = HostJournal.LoadView(file.Path);
         Assert.Equal(endpoints, view.Endpoints.Count);
-        Assert.InRange(clock.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(10));
+        Assert.InRange(ThreadCpuTime.GetSeconds() - started, 0, 10);
     }
 
     [Fact]

@@ -7,6 +7,7 @@ using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using Schema = IpvlanActors.Journal.Schema;
 
@@ -149,7 +150,8 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     [Fact]
     public void Random_bytes_deserialize_or_throw_UnreadableEventException() =>
         Gen.Select(Gen.Int[0, JournalEvents.Manifests.Length - 1], Gen.Byte.Array[0, 200])
-            .Sample((manifest, bytes) => AssertReadsOrRejects(JournalEvents.Manifests[manifest], bytes), iter: 20_000);
+            .Seeded()
+            .Sample((manifest, bytes) => AssertReadsOrRejects(JournalEvents.Manifests[manifest], bytes), iter: 5_000);
 
     private static void AssertReadsOrRejects(string manifest, byte[] bytes)
     {

@@ -2,6 +2,7 @@ using Akka.Event;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Journal.SampleJournal;
 
@@ -66,12 +67,12 @@ public sealed class ProgressTests : IDisposable
     [Fact]
     public void Long_replay_logs_progress_once_per_second()
     {
-        var (clock, log) = (new StoppedClock(), new CapturingLogAdapter());
+        var (clock, log) = (new FakeTimeProvider(), new CapturingLogAdapter());
         var replay = new ReplayLog(log, clock);
         for (var n = 0; n < 30; n++)
         {
             replay.Report(new("replaying the journal", n, 30));
-            clock.Now += TimeSpan.FromMilliseconds(100);
+            clock.Advance(TimeSpan.FromMilliseconds(100));
         }
 
         Assert.Equal(
@@ -83,15 +84,6 @@ public sealed class ProgressTests : IDisposable
     private sealed class CallbackProgress(Action<JournalProgress> callback) : IProgress<JournalProgress>
     {
         public void Report(JournalProgress value) => callback(value);
-    }
-
-    private sealed class StoppedClock : TimeProvider
-    {
-        public TimeSpan Now { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Now.Ticks;
     }
 
     private sealed class CapturingLogAdapter() : LoggingAdapterBase(SemanticLogMessageFormatter.Instance)

@@ -160,9 +160,15 @@ public class SqliteJournalFileTests : SqliteTestBase
         await Delete(database, "a", 20);
         var destination = Path.Combine(Folder, "backup.db");
 
-        var writing = Write(database, "b", 1, 500);
-        SqliteJournalFile.Backup(Database, destination);
-        await writing;
+        // The backup runs while the transaction that inserts "b" is still open.
+        await Task.WhenAll(
+            await WriteAsGroup(database, () =>
+                [
+                    Events("b", 1, 50),
+                    new(null, 1, 0, _ => SqliteJournalFile.Backup(Database, destination), CancellationToken.None),
+                ]
+            )
+        );
 
         using (var restored = SqliteDatabase.Open(destination))
         {
@@ -171,7 +177,7 @@ public class SqliteJournalFileTests : SqliteTestBase
         }
 
         await SqliteDatabase.WhenClosed(destination);
-        Assert.Equal(new("a", 21, 101, 81), SqliteJournalFile.PersistenceIds(destination)[0]);
+        Assert.Equal(new("a", 21, 101, 81), Assert.Single(SqliteJournalFile.PersistenceIds(destination)));
         Assert.Equal(21, SqliteJournalFile.Read(destination).First().Ordering);
     }
 

@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -189,6 +190,7 @@ public class ConvergenceTests
         Action<KernelScene>[] all = [.. Attach, .. Join, .. Undo];
         Gen.Int[0, externalChanges.Length - 1]
             .Array[1, 12]
+            .Seeded()
             .Sample(
                 steps =>
                 {
@@ -202,8 +204,7 @@ public class ConvergenceTests
                     Assert.Empty(scene.Delta().Ops);
                     Assert.Equal(WithoutForeignRoute(ExpectedState), WithoutForeignRoute(scene.Kernel.ToString()));
                 },
-                iter: 150,
-                threads: 1
+                iter: 150
             );
     }
 

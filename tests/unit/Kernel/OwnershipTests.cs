@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -61,6 +62,7 @@ public class OwnershipTests
     [Fact]
     public void Slave_alias_round_trips_the_network_and_endpoint_ids() =>
         Gen.Select(Gen.Guid, Gen.Guid)
+            .Seeded()
             .Sample(
                 (a, b) =>
                 {

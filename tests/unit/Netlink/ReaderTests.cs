@@ -10,6 +10,7 @@ using IpvlanActors.Netlink.Routes;
 using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Uapi;
 using IpvlanActors.Netlink.Wire;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Netlink;
@@ -172,6 +173,7 @@ public class ReaderTests
     [Fact]
     public void Corrupted_messages_do_not_throw() =>
         Gen.Select(Golden, Gen.Select(Gen.Int[0, 200], Gen.Byte).Array[1, 8])
+            .Seeded()
             .Sample(
                 (golden, changes) =>
                 {
@@ -183,11 +185,12 @@ public class ReaderTests
             );
 
     [Fact]
-    public void Random_bytes_do_not_throw() => Gen.Byte.Array[0, 400].Sample(ReadAll);
+    public void Random_bytes_do_not_throw() => Gen.Byte.Array[0, 400].Seeded().Sample(ReadAll);
 
     [Fact]
     public void Random_bytes_after_a_valid_header_do_not_throw() =>
         Gen.Select(Types, Gen.UShort, Gen.Byte.Array[0, 300])
+            .Seeded()
             .Sample(
                 (type, flags, body) =>
                 {

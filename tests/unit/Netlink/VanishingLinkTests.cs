@@ -8,15 +8,13 @@ using static Tmds.Linux.LibC;
 
 namespace IpvlanActors.Tests.Unit.Netlink;
 
-/// <summary>
-/// Runs in a private network namespace. Without root and iproute2, the test passes without checking anything.
-/// </summary>
+/// <summary>Runs in a private network namespace.</summary>
 public class VanishingLinkTests
 {
-    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(2);
+    private const int Rounds = 10;
     private static readonly NetworkId Network = NetworkId.Parse(new string('a', 32));
 
-    [Fact]
+    [NamespaceFact]
     public void Namespace_is_not_reported_as_gone_when_links_are_deleted_during_a_scan()
     {
         var scans = InNewNamespace(() =>
@@ -26,23 +24,22 @@ public class VanishingLinkTests
             var sandbox = kernel
                 .ResolveSandbox($"/proc/{new DirectoryInfo("/proc/thread-self").LinkTarget}/ns/net")
                 .Sandbox!;
-            using var cancellation = new CancellationTokenSource(Duration);
-            var changes = new Thread(() => ChurnLinks(other, sandbox, cancellation.Token));
+
+            var changes = new Thread(() => ChurnLinks(other, sandbox));
             changes.Start();
             var observations = new List<ObservedSandbox>();
-            while (!cancellation.IsCancellationRequested)
+            while (changes.IsAlive)
                 observations.Add(kernel.ObserveSandbox(sandbox));
             changes.Join();
             return observations;
         });
 
-        if (scans is null)
-            return;
+        Assert.NotNull(scans);
         Assert.True(scans.Exists(l => !l.Slaves.IsEmpty), "no scan observed an ipvlan link");
         Assert.DoesNotContain(scans, l => !l.Exists);
     }
 
-    private static void ChurnLinks(LinuxKernel kernel, Sandbox sandbox, CancellationToken cancellation)
+    private static void ChurnLinks(LinuxKernel kernel, Sandbox sandbox)
     {
         List<Slave> slaves =
         [
@@ -61,7 +58,7 @@ public class VanishingLinkTests
                     []
                 )),
         ];
-        while (!cancellation.IsCancellationRequested)
+        for (var round = 0; round < Rounds; round++)
         {
             kernel.Apply([.. slaves.Select(s => new PlugSlave(s))]);
             foreach (var slave in slaves)
@@ -103,5 +100,11 @@ public class VanishingLinkTests
         using var process = Process.Start(Tool, "link add veth0 type veth peer name veth1");
         process.WaitForExit();
         return process.ExitCode == 0;
+    }
+
+    private sealed class NamespaceFactAttribute : FactAttribute
+    {
+        public NamespaceFactAttribute() =>
+            Skip = InNewNamespace(() => "") is null ? "requires root, iproute2 and veth links" : null;
     }
 }

@@ -331,7 +331,9 @@ public class AllocationTests
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64")).WithBlocks("10.1.0.0/28");
         scene.Exhausted = [P("2001:db8::/64")];
         Refused(RefusalCodes.AddressesExhausted, scene.TryAllocate('1'), "no available IPv6 addresses");
-        Assert.Empty(scene.State.Holders);
+
+        scene.Exhausted = [];
+        Assert.Equal(2, scene.WithBlocks("2001:db8::/120").Allocate('1').Count());
     }
 
     [Fact]

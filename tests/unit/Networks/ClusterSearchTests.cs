@@ -21,9 +21,17 @@ public sealed class ClusterSearchTests
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
-    public void Hosts_converge_and_never_form_a_membership_while_a_majority_exists(int hosts)
+    public void Hosts_converge_and_never_form_a_membership_while_a_majority_exists(int hosts) =>
+        AssertConverges(hosts, Enumerable.Range(0, 30));
+
+    [Fact]
+    [Trait("run", "full")]
+    public void Hosts_converge_in_many_more_histories() =>
+        Assert.All([2, 3, 4, 5], hosts => AssertConverges(hosts, Enumerable.Range(30, 270)));
+
+    private static void AssertConverges(int hosts, IEnumerable<int> seeds)
     {
-        for (var seed = 0; seed < 300; seed++)
+        foreach (var seed in seeds)
         {
             var world = new SearchWorld(hosts, seed) { Loss = 0.3 };
             world.Run(TimeSpan.FromMinutes(2), churnRate: 0.02);

@@ -1,8 +1,8 @@
-using System.Diagnostics;
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -21,7 +21,7 @@ public class DisjointPrefixSetTests
 
     [Fact]
     public void Lookups_match_a_linear_scan() =>
-        Gen.Select(NearbyPrefix.Array[0, 30], NearbyPrefix.Array[0, 10], AnyIp).Sample(Compare, iter: 3000);
+        Gen.Select(NearbyPrefix.Array[0, 30], NearbyPrefix.Array[0, 10], AnyIp).Seeded().Sample(Compare, iter: 3000);
 
     private static void Compare(Prefix[] prefixes, Prefix[] others, Ip ip)
     {
@@ -50,12 +50,12 @@ public class DisjointPrefixSetTests
     [Fact]
     public void Fifty_thousand_subnets_are_parsed_within_ten_seconds()
     {
-        var started = Stopwatch.GetTimestamp();
+        var started = ThreadCpuTime.GetSeconds();
         var refusals = new List<Refusal>();
         var texts = Enumerable.Range(0, 50_000).Select(n => $"10.{n / 250}.{n % 250}.0/24");
         var subnets = SubnetReader.ReadPrefixes([.. texts], refusals);
         Assert.Equal((50_000, 0), (subnets.All.Count, refusals.Count));
-        Assert.InRange(Stopwatch.GetElapsedTime(started).TotalSeconds, 0, 10);
+        Assert.InRange(ThreadCpuTime.GetSeconds() - started, 0, 10);
     }
 
     private static Prefix? First(List<Prefix> prefixes, Predicate<Prefix> predicate) =>

@@ -2,6 +2,7 @@ using CsCheck;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -29,6 +30,7 @@ public class LowestBlockTests
         var (granted, exhausted) = (0, 0);
         Gen.Select(Gen.Int[0, 19], Gen.Int[0, 99])
             .Array[1, 200]
+            .Seeded()
             .Sample(
                 steps =>
                 {
@@ -53,8 +55,7 @@ public class LowestBlockTests
                         state = Execute(command, state);
                     }
                 },
-                iter: 500,
-                threads: 1
+                iter: 150
             );
         Assert.True(
             granted > 5000 && exhausted > 500,

@@ -50,41 +50,44 @@ public class ManyNetworksTests
 
     [Fact]
     public void Registry_decisions_match_a_scan_of_all_networks() =>
-        AnyRequests.Sample(
-            requests =>
-            {
-                var state = RegistryDecider.Initial;
-                foreach (var (id, name, subnet, options) in requests)
+        AnyRequests
+            .Seeded()
+            .Sample(
+                requests =>
                 {
-                    var network = Id(id);
-                    if (name < 0)
+                    var state = RegistryDecider.Initial;
+                    foreach (var (id, name, subnet, options) in requests)
                     {
-                        state = Execute(state, new FreeNetworkName(At(), network, 2));
-                        Assert.False(state.Networks.ContainsKey(network));
-                        continue;
-                    }
+                        var network = Id(id);
+                        if (name < 0)
+                        {
+                            state = Execute(state, new FreeNetworkName(At(), network, 2));
+                            Assert.False(state.Networks.ContainsKey(network));
+                            continue;
+                        }
 
-                    var spec = Spec(subnet, options, name: $"n{name}");
-                    var isFree =
-                        state.Networks.ContainsKey(network)
-                        || (
-                            !state.RemovedNetworks.Contains(network)
-                            && !state.Networks.Values.Any(n => Conflicts(n, spec))
-                        );
-                    var decision = RegistryDecider.Decide(new ReserveNetwork(At(), network, spec, []), state);
-                    Assert.Equal(isFree, decision is Decision<RegistryEvent>.Accepted);
-                    if (decision is Decision<RegistryEvent>.Accepted accepted)
-                        state = accepted.Events.Aggregate(state, RegistryDecider.Evolve);
-                    Assert.All(state.Networks, n => Assert.Equal(n.Key, state.FindByName(n.Value.Name)));
-                }
-            },
-            iter: 500
-        );
+                        var spec = Spec(subnet, options, name: $"n{name}");
+                        var isFree =
+                            state.Networks.ContainsKey(network)
+                            || (
+                                !state.RemovedNetworks.Contains(network)
+                                && !state.Networks.Values.Any(n => Conflicts(n, spec))
+                            );
+                        var decision = RegistryDecider.Decide(new ReserveNetwork(At(), network, spec, []), state);
+                        Assert.Equal(isFree, decision is Decision<RegistryEvent>.Accepted);
+                        if (decision is Decision<RegistryEvent>.Accepted accepted)
+                            state = accepted.Events.Aggregate(state, RegistryDecider.Evolve);
+                        Assert.All(state.Networks, n => Assert.Equal(n.Key, state.FindByName(n.Value.Name)));
+                    }
+                },
+                iter: 500
+            );
 
     [Fact]
     public void Aggregated_network_reports_match_a_full_scan() =>
         Gen.Select(Gen.Int[1, 6], Gen.Int[0, 3], Gen.Int[1, 9])
             .Array[0, 30]
+            .Seeded()
             .Sample(
                 reports =>
                 {
@@ -124,6 +127,7 @@ public class ManyNetworksTests
     public void Parent_mode_conflicts_include_attaching_networks_and_exclude_detached_ones() =>
         Gen.Select(Gen.Int[1, 5], Gen.Int[0, 2], OneOf("parent=eth0", "parent=eth0 ipvlan_mode=l3", "parent=eth0.10"))
             .Array[0, 25]
+            .Seeded()
             .Sample(
                 steps =>
                 {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using CsCheck;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -189,8 +190,16 @@ public class NetworkSpecReaderTests
                 "parent_in"
             )
         );
-        var texts = text.Array[0, 3];
-        Gen.Select(texts, texts, texts, texts, Gen.Select(key, text).Array[0, 3], Gen.Bool)
+        var (withGateway, withRange, withReserved) = (0, 0, 0);
+        Gen.Select(
+                Mostly("10.1.0.0/16"),
+                Mostly("10.1.0.9"),
+                Mostly("10.1.4.0/24"),
+                Mostly("10.1.0.7"),
+                Gen.Select(key, text).Array[0, 3],
+                Gen.Bool
+            )
+            .Seeded()
             .Sample(
                 (subnets, gateways, ranges, aux, options, ipv4) =>
                 {
@@ -215,10 +224,16 @@ public class NetworkSpecReaderTests
                         Assert.True(subnet.Gateway is not { } gateway || subnet.IsUsable(gateway));
                         Assert.True(subnet.Range is not { } range || subnet.Prefix.Contains(range));
                         Assert.All(subnet.Reserved.Values, r => Assert.True(subnet.IsUsable(r) && r != subnet.Gateway));
+                        withGateway += subnet.Gateway is null ? 0 : 1;
+                        withRange += subnet.Range is null ? 0 : 1;
+                        withReserved += subnet.Reserved.Count;
                     }
                 },
                 iter: 3000
             );
+        Assert.All([withGateway, withRange, withReserved], count => Assert.InRange(count, 10, int.MaxValue));
+
+        Gen<string[]> Mostly(string valid) => Gen.OneOf(text.Array[0, 3], OneOf(valid).Array[1]);
     }
 
     private static ImmutableArray<KeyValuePair<string, string>> Aux(params (string Name, string Address)[] pairs) =>

@@ -11,7 +11,8 @@ public class RecoverySimulationTests(ITestOutputHelper output)
     [Fact]
     public void Generated_histories_keep_every_invariant()
     {
-        var (first, count) = (Setting("IPVLAND_SEED", 0), Setting("IPVLAND_HISTORIES", DefaultHistories));
+        // Fewer histories than the default would not reach every case that is checked below.
+        var (first, count) = (Setting("IPVLAND_SEED"), Math.Max(Setting("IPVLAND_HISTORIES"), DefaultHistories));
         var counts = new Dictionary<string, int>();
         var failures = Enumerable
             .Range(first, count)
@@ -92,6 +93,6 @@ public class RecoverySimulationTests(ITestOutputHelper output)
         }
     }
 
-    private static int Setting(string name, int defaultValue) =>
-        int.TryParse(Environment.GetEnvironmentVariable(name), out var value) ? value : defaultValue;
+    private static int Setting(string name) =>
+        int.TryParse(Environment.GetEnvironmentVariable(name), out var value) ? value : 0;
 }

@@ -1,5 +1,6 @@
 using CsCheck;
 using IpvlanActors.Domain.Routes;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Routes;
@@ -31,6 +32,7 @@ public class HashMapTests
     public void Changes_match_a_dictionary_and_leave_earlier_versions_intact() =>
         AnyChanges
             .Array[0, 4]
+            .Seeded()
             .Sample(
                 steps =>
                 {

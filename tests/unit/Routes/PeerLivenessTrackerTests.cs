@@ -2,6 +2,7 @@ using CsCheck;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Routes;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -165,6 +166,7 @@ public class PeerLivenessTrackerTests
     public void Hop_is_dead_only_if_daemon_and_kernel_are_both_silent_regardless_of_membership() =>
         Gen.Select(Gen.Bool, Gen.Bool, Gen.Int[0, 12], OneOf<bool?>(true, false, null))
             .Array[1, 30]
+            .Seeded()
             .Sample(phases =>
             {
                 var scene = new Scene();

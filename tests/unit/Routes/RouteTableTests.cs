@@ -6,6 +6,7 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -223,6 +224,7 @@ public class RouteTableTests
         );
         var step = Gen.Select(Gen.Int[0, 11], OneOf(HostA, HostB, Host('c')), ad.Array[0, 4], block, Gen.Long[1, 3]);
         step.Array[0, 25]
+            .Seeded()
             .Sample(
                 steps =>
                 {

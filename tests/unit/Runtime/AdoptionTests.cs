@@ -55,10 +55,7 @@ public sealed class AdoptionTests : IAsyncLifetime
         await _node.WaitUntilConsistent();
         Assert.Equal(before, _host.Kernel.ToString());
         await Eventually.True(
-            () =>
-                !NodeProblems
-                    .List(_node.Context.ReadModels)
-                    .Any(p => p.Contains("missing from this node's journal", StringComparison.Ordinal)),
+            () => NodeHealth.Evaluate(_node.Context.ReadModels).All(c => c.Code != HealthCodes.ContainerUnknown),
             "no unknown container is reported"
         );
         Assert.Equal(

@@ -2,6 +2,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
+[Trait("run", "first")]
 public sealed class AutomaticMergeTests : MergeScenario
 {
     [Fact]
@@ -74,6 +75,7 @@ public sealed class AutomaticMergeTests : MergeScenario
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Joiner_without_networks_gives_up_the_registry_and_is_healthy()
     {
         await Task.WhenAll(FormCluster(H1), H2.Start());
@@ -84,6 +86,7 @@ public sealed class AutomaticMergeTests : MergeScenario
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Joiner_keeps_the_registry_if_the_target_has_none()
     {
         await Task.WhenAll(FormCluster(H1), FormCluster(H2));
@@ -98,6 +101,7 @@ public sealed class AutomaticMergeTests : MergeScenario
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Reinstalled_first_seed_that_formed_its_own_cluster_merges_back()
     {
         await FormCluster(H1, H2, H3);

@@ -12,6 +12,7 @@ using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Membership;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Protocol;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
@@ -29,17 +30,17 @@ public sealed class AwaitedConfirmationTests()
 {
     private static readonly HostId Self = HostId.Parse(new string('1', 32));
 
-    private TestScheduler Time => (TestScheduler)Sys.Scheduler;
+    private readonly FakeTimeProvider _clock = new();
 
     [Fact]
     public async Task Host_that_finds_its_cluster_stays_fenced_until_the_registry_replies()
     {
         var (node, host) = await Reboot();
-        Time.Advance(TimeSpan.FromSeconds(6));
+        Advance(TimeSpan.FromSeconds(6));
         host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1));
         await Eventually.True(() => node.View.Current.Host.Cluster is not null, "the cluster is journaled");
 
-        Time.Advance(TimeSpan.FromSeconds(4));
+        Advance(TimeSpan.FromSeconds(4));
         await Eventually.True(() => node.ReadModels.Confirmation.Current.IsCompleted, "the confirmation wait ends");
         Assert.Equal(RefusalCodes.Fenced, node.ReadModels.Fence?.Code);
 
@@ -86,7 +87,7 @@ public sealed class AwaitedConfirmationTests()
     {
         for (var second = 0; second < after; second++)
         {
-            Time.Advance(TimeSpan.FromSeconds(1));
+            Advance(TimeSpan.FromSeconds(1));
             await host.Ask<ActorIdentity>(new Identify(null), TimeSpan.FromSeconds(15)); // wait until processed
         }
 
@@ -107,17 +108,15 @@ public sealed class AwaitedConfirmationTests()
     private async Task<(NodeContext Node, IActorRef Host)> Start(string boot)
     {
         var view = new HostViewStore(HostView.Empty);
-        var node = new NodeContext(Self, "h1", boot, new SchedulersClock(Time), new(view), TimeSpan.Zero, static _ =>
-        { });
+        var node = new NodeContext(Self, "h1", boot, _clock, new(view), TimeSpan.Zero, static _ => { });
         var host = Sys.ActorOf(Props.Create<HostActor>(node));
         Assert.IsType<HostState>(await host.Ask<object>(HostActor.Start.Instance));
         return (node, host);
     }
 
-    private sealed class SchedulersClock(TestScheduler time) : TimeProvider
+    private void Advance(TimeSpan time)
     {
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => time.Now.UtcTicks;
+        _clock.Advance(time);
+        ((TestScheduler)Sys.Scheduler).Advance(time);
     }
 }

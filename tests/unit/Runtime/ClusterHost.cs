@@ -243,6 +243,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
                     )}}]
                     ipvland.membership.is-single = {{(Seeds.Length == 0 ? "on" : "off")}}
                     ipvland.membership.auto-merge = {{(AutoMerge ? "on" : "off")}}
+                    akka.loglevel = WARNING
                     akka.cluster.seed-node-timeout = 500 ms
                     akka.cluster.allow-weakly-up-members = 200 ms
                     akka.cluster.roles = [{{roles}}"{{MemberRoles.ProtocolRole(registry.Kind)}}", "{{MemberRoles.Host(

@@ -10,6 +10,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// <summary>Tests a two-host cluster with the registry on the first host.</summary>
 public sealed class ClusterTests : IAsyncLifetime
 {
+    private static readonly TimeSpan Skew = TimeSpan.FromHours(3);
     private readonly ClusterHost _one;
     private readonly ClusterHost _two;
 
@@ -17,7 +18,7 @@ public sealed class ClusterTests : IAsyncLifetime
     {
         var (first, second) = (FreePort.Next(), FreePort.Next());
         _one = new("h1", "10.0.0.1", first, first, second);
-        _two = new("h2", "10.0.0.2", second, first, second) { Clock = new FastClock() };
+        _two = new("h2", "10.0.0.2", second, first, second) { Clock = new OffsetClock { WallOffset = Skew } };
     }
 
     public async Task InitializeAsync()
@@ -43,10 +44,7 @@ public sealed class ClusterTests : IAsyncLifetime
         );
         Assert.False(_one.ReadModels.Clock.Current.Offset!.Exceeds(TimeSpan.FromSeconds(1)));
         var offset = _two.ReadModels.Clock.Current.Offset!;
-        Assert.False(
-            (offset with { Ahead = offset.Ahead + FastClock.Skew }).Exceeds(TimeSpan.FromSeconds(1)),
-            offset.ToString()
-        );
+        Assert.False((offset with { Ahead = offset.Ahead + Skew }).Exceeds(TimeSpan.FromSeconds(1)), offset.ToString());
     }
 
     [Fact]
@@ -210,11 +208,4 @@ public sealed class ClusterTests : IAsyncLifetime
             () => host.Kernel.ToString().Contains(RouteTo(block, via), StringComparison.Ordinal),
             $"a route to {block} via {via}"
         );
-
-    private sealed class FastClock : TimeProvider
-    {
-        public static readonly TimeSpan Skew = TimeSpan.FromHours(3);
-
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Skew;
-    }
 }

@@ -141,6 +141,7 @@ public sealed class FaultTests : IAsyncLifetime
     public async Task Fault_during_concurrent_creation_loses_no_acknowledged_network(string point, int occurrence)
     {
         var node = await _host.Start();
+        var earlier = await node.Create("earlier", "10.101.0.0/24", ("parent", "eth0"));
         node.FailAt(point, occurrence);
 
         var replies = await CreateMany();
@@ -155,7 +156,7 @@ public sealed class FaultTests : IAsyncLifetime
         );
         for (var restarts = 0; restarts < 2; restarts++)
         {
-            Assert.Empty(created.Select(n => n.Network).Except((await node.Catalogue()).Networks.Keys));
+            Assert.Empty(created.Select(n => n.Network).Append(earlier).Except((await node.Catalogue()).Networks.Keys));
             await node.WaitUntilConsistent();
             await node.Create($"later{restarts}", $"10.100.{restarts}.0/24", ("parent", "eth0"));
             node = await _host.Start();
@@ -164,7 +165,7 @@ public sealed class FaultTests : IAsyncLifetime
         Assert.All((await CreateMany()).OfType<Refused>(), r =>
             Assert.Equal(RefusalCodes.NetworkExists, r.Reasons[0].Code)
         );
-        Assert.Equal(62, (await node.Catalogue()).Networks.Count);
+        Assert.Equal(63, (await node.Catalogue()).Networks.Count);
         await AssertJournalValid();
 
         Task<object[]> CreateMany() =>

@@ -1,8 +1,8 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
@@ -12,6 +12,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 public sealed class FirstSeedTests
 {
     private readonly int[] _ports = FreePort.Take(2);
+    private readonly OffsetClock _clock = new();
 
     [Fact]
     public async Task First_seed_forms_the_cluster_only_after_an_unresponsive_seed_refuses_connections()
@@ -22,7 +23,7 @@ public sealed class FirstSeedTests
         using var queued = new TcpClient();
         await queued.ConnectAsync(IPAddress.Loopback, _ports[1]);
 
-        await using var host = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports[0]);
+        await using var host = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports[0]) { Clock = _clock };
         await RestartWithSeeds(host);
         await AssertWaits(host, "'ipvlanctl cluster form' to create it now");
 
@@ -33,7 +34,7 @@ public sealed class FirstSeedTests
     [Fact]
     public async Task Second_seed_waits_until_an_operator_forms_the_cluster()
     {
-        await using var host = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports[1]);
+        await using var host = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports[1]) { Clock = _clock };
         await RestartWithSeeds(host);
         await AssertWaits(host, "start ipvland on the first host");
 
@@ -41,15 +42,14 @@ public sealed class FirstSeedTests
         await Eventually.True(() => host.ReadModels.Cluster.Current.Members.Length == 1, "the host is a member");
     }
 
-    private static async Task AssertWaits(ClusterHost host, string advice)
+    private async Task AssertWaits(ClusterHost host, string advice)
     {
-        await Eventually.True(() => host.ReadModels.Cluster.Current.Problem is not null, "the cluster search starts");
-        for (
-            var waited = Stopwatch.StartNew();
-            waited.Elapsed < ClusterSearch.ResponseTimeout * 1.6;
-            await Task.Delay(50)
-        )
-            Assert.Empty(host.ReadModels.Cluster.Current.Members);
+        await Eventually.True(
+            () => host.ReadModels.Cluster.Current.Problem?.Contains(advice, StringComparison.Ordinal) == true,
+            "the cluster search starts"
+        );
+        _clock.MonotonicOffset += 2 * ClusterSearch.ResponseTimeout;
+        await SearchRounds.AssertKeepsSearching(host.ReadModels);
         Assert.Contains(advice, host.ReadModels.Cluster.Current.Problem, StringComparison.Ordinal);
     }
 

@@ -35,6 +35,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Another_host_takes_over_the_registry_and_recovers_block_ownership_from_its_peers()
     {
         var network = Assert

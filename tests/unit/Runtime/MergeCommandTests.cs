@@ -35,6 +35,7 @@ public sealed class MergeCommandTests : MergeScenario
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Hosts_that_were_down_or_restored_from_an_older_backup_join_the_merged_cluster()
     {
         H3.AutoMerge = H4.AutoMerge = false;
@@ -57,6 +58,7 @@ public sealed class MergeCommandTests : MergeScenario
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Host_without_seeds_stays_merged_and_can_be_promoted()
     {
         H1.Seeds = [H1.Port];

@@ -117,11 +117,16 @@ public sealed class NetworksActorTests : TestKit
         await AttachNetwork();
         Journal.FailBeforeWrite = typeof(NetworkDetached);
         await Detach();
-        Journal.FailBeforeWrite = null;
+        var replayFailed = false;
+        Journal.BeforeReplay = _ =>
+        {
+            Volatile.Write(ref replayFailed, true);
+            return Task.FromException(new IOException("I/O error"));
+        };
         SendCatalogue();
-        Journal.BeforeReplay = static _ => Task.FromException(new IOException("I/O error"));
         var reply = Detach();
-        await Task.WhenAny(reply, Task.Delay(200));
+        await ReconcileUntil(() => Volatile.Read(ref replayFailed), "the network actor fails to start");
+        Journal.FailBeforeWrite = null;
         Journal.BeforeReplay = static _ => Task.CompletedTask;
         await ReconcileUntil(() => reply.IsCompletedSuccessfully, "the detach request completes");
         Assert.Empty(_node.View.Current.Networks);

@@ -1,19 +1,21 @@
-using System.Diagnostics;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Kills and restarts hosts of a three-host cluster and verifies that no second cluster forms.</summary>
+[Trait("run", "first")]
 public sealed class OneClusterTests : IAsyncLifetime
 {
     private readonly ClusterHost[] _hosts;
     private readonly HashSet<string> _alone = [];
+    private readonly OffsetClock _clock = new();
 
     public OneClusterTests()
     {
@@ -22,7 +24,11 @@ public sealed class OneClusterTests : IAsyncLifetime
         [
             .. Enumerable
                 .Range(0, 3)
-                .Select(n => new ClusterHost($"h{n + 1}", $"10.0.0.{n + 1}", ports[n], ports) { BlackholedPorts = [] }),
+                .Select(n => new ClusterHost($"h{n + 1}", $"10.0.0.{n + 1}", ports[n], ports)
+                {
+                    BlackholedPorts = [],
+                    Clock = _clock,
+                }),
         ];
     }
 
@@ -53,8 +59,9 @@ public sealed class OneClusterTests : IAsyncLifetime
     {
         for (var round = 0; round < 3; round++)
         {
+            var lost = Task.WhenAll(_hosts[1..].Select(peer => ClusterLog.WaitForNext(peer.Port, "Disassociated")));
             await _hosts[0].Kill();
-            await Task.Delay(TimeSpan.FromMilliseconds(700)); // let the peers try to reconnect
+            await lost;
             await _hosts[0].Start();
             await WaitForCluster(_hosts);
         }
@@ -81,6 +88,7 @@ public sealed class OneClusterTests : IAsyncLifetime
     /// removed.
     /// </summary>
     [Fact]
+    [Trait("run", "full")]
     public async Task Restarted_host_rejoins_while_another_is_still_down()
     {
         await Task.WhenAll(_hosts[1].Kill(), _hosts[2].Kill());
@@ -132,13 +140,8 @@ public sealed class OneClusterTests : IAsyncLifetime
             "h1 reports that it is waiting to rejoin"
         );
         Assert.True(Problems(_hosts[0]).Contains("h2 at 127.0.0.1:", StringComparison.Ordinal), Problems(_hosts[0]));
-        for (
-            var waited = Stopwatch.StartNew();
-            waited.Elapsed < ClusterSearch.ResponseTimeout * 2;
-            await Task.Delay(50)
-        )
-            RecordIsolatedHosts();
-        Assert.Empty(_alone);
+        _clock.MonotonicOffset += 2 * ClusterSearch.ResponseTimeout;
+        await SearchRounds.AssertKeepsSearching(_hosts[0].ReadModels);
 
         var refused = Assert.IsType<Refused>(await _hosts[0].Ask(new ForgetHostCommand("h2")));
         Assert.Equal(RefusalCodes.RegistryUnreachable, Assert.Single(refused.Reasons).Code);
@@ -176,8 +179,9 @@ public sealed class OneClusterTests : IAsyncLifetime
     {
         _alone.UnionWith(
             _hosts
-                .Where(h => h.ReadModels.Cluster.Current.Members is [{ IsSelf: true }])
-                .Select(h => h.ReadModels.Cluster.Current.Members[0].Address)
+                .Select(h => h.ReadModels.Cluster.Current.Members)
+                .Where(members => members is [{ IsSelf: true }])
+                .Select(members => members[0].Address)
         );
         return null;
     }

@@ -197,8 +197,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     {
         await Eventually.True(IsUp, "the other host is a full member");
         var stopped = _two.Stop();
-        while (IsUp())
-            await Task.Delay(1);
+        await Eventually.True(() => !IsUp(), "the other host starts to leave");
         var reply = await _one.Ask(new ForgetHostCommand("h2"));
         Assert.True(reply is HostReply, (reply as Refused)?.Reasons[0].ToString());
         await stopped;

@@ -10,6 +10,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Moves a SQLite registry among three hosts. The configuration always names the first.</summary>
+[Trait("run", "first")]
 public sealed class PromotionTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;
@@ -79,6 +80,7 @@ public sealed class PromotionTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Only_surviving_host_can_be_promoted_without_a_quorum()
     {
         await Task.WhenAll(_one.Kill(), _three.Kill());
@@ -88,6 +90,7 @@ public sealed class PromotionTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Previous_registry_host_stays_demoted_after_losing_its_data()
     {
         await Promote(_two);
@@ -98,6 +101,7 @@ public sealed class PromotionTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Promoted_host_can_be_promoted_again_after_losing_its_data()
     {
         await Promote(_two);
@@ -113,6 +117,7 @@ public sealed class PromotionTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("run", "full")]
     public async Task Promoted_host_reclaims_the_registry_after_a_restore_or_data_loss(bool isRestored)
     {
         var backup = _two.Backup();
@@ -131,6 +136,7 @@ public sealed class PromotionTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Registry_host_reclaims_the_registry_when_restored_after_starting_empty()
     {
         var block = await _two.Join("web", "c2");
@@ -149,6 +155,7 @@ public sealed class PromotionTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Replaced_host_stays_demoted_when_restored_while_the_registry_is_down()
     {
         var backup = _one.Backup();
@@ -162,6 +169,7 @@ public sealed class PromotionTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Wiped_host_stays_demoted_while_its_successor_is_recovering()
     {
         await Promote(_two);

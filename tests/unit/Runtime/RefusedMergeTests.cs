@@ -4,6 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
+[Trait("run", "first")]
 public sealed class RefusedMergeTests : MergeScenario
 {
     [Fact]
@@ -26,6 +27,7 @@ public sealed class RefusedMergeTests : MergeScenario
     }
 
     [Fact]
+    [Trait("run", "full")]
     public async Task Waiting_host_removes_an_unused_network_without_a_registry()
     {
         await Task.WhenAll(FormCluster(H1), FormCluster(H2));

@@ -99,20 +99,18 @@ public sealed partial class RegistryActorTests
     /// </summary>
     private static async Task<IClusterMessage> RetryTransient(Func<Task<IClusterMessage>> ask)
     {
-        var reply = await ask();
-        while (
-            reply
-                is RegistryRefused
-                {
-                    Reason.Code: RefusalCodes.JournalFailed
-                        or RefusalCodes.OutcomeUnknown
-                        or RefusalCodes.RegistryUnreachable
-                }
-        )
-        {
-            reply = await ask();
-        }
-
+        IClusterMessage reply = null!;
+        await Eventually.True(
+            async () =>
+                (reply = await ask())
+                    is not RegistryRefused
+                    {
+                        Reason.Code: RefusalCodes.JournalFailed
+                            or RefusalCodes.OutcomeUnknown
+                            or RefusalCodes.RegistryUnreachable
+                    },
+            "the registry has restarted"
+        );
         return reply;
     }
 

@@ -53,12 +53,16 @@ public class SleepingSchedulerTests()
     {
         var runCount = 0;
         var scheduler = Sys.Scheduler;
-        scheduler.Advanced.ScheduleRepeatedly(Later, Soon, () => runCount++);
+        scheduler.Advanced.ScheduleRepeatedly(TimeSpan.Zero, Soon, () => Interlocked.Increment(ref runCount));
+        await Eventually.True(() => Volatile.Read(ref runCount) > 1, "the action repeats");
         await Sys.Terminate();
+        var before = Volatile.Read(ref runCount);
 
-        var before = runCount;
-        await Task.Delay(2 * Later);
-        Assert.Equal(before, runCount);
+        using var control = new PeriodicTimer(Soon);
+        for (var tick = 0; tick < 10; tick++)
+            await control.WaitForNextTickAsync();
+
+        Assert.InRange(runCount, before, before + 1); // one invocation may have been in progress
         Assert.Throws<SchedulerException>(() => scheduler.Advanced.ScheduleOnce(Soon, () => runCount++));
     }
 }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Persistence;
 using Akka.Persistence.Journal;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Hosting;
@@ -25,13 +26,15 @@ public sealed class WatchdogActorTests : IAsyncLifetime
         """
     );
 
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private readonly ActorSystem _system = ActorSystem.Create("pulse", Config);
+    private IActorRef _watchdog = ActorRefs.Nobody;
     private int _beats;
 
     public Task InitializeAsync()
     {
-        _system.ActorOf(Props.Create<WatchdogActor>((Action)(() => Interlocked.Increment(ref _beats))));
-        return Task.CompletedTask;
+        _watchdog = _system.ActorOf(Props.Create<WatchdogActor>((Action)(() => Interlocked.Increment(ref _beats))));
+        return WaitUntilProcessed();
     }
 
     public Task DisposeAsync() => _system.Terminate();
@@ -39,39 +42,49 @@ public sealed class WatchdogActorTests : IAsyncLifetime
     [Fact]
     public async Task Heartbeat_follows_each_reconciler_pass_while_the_journal_responds()
     {
-        await Task.Delay(100);
         Assert.Equal(0, _beats);
-        await WaitForHeartbeats(1);
-        await WaitForHeartbeats(2);
+        await CompletePass(expectedBeats: 1);
+        await CompletePass(expectedBeats: 2);
 
         SlowJournal.OnDelete = static () => Task.FromException(new IOException("No space left on device"));
-        await WaitForHeartbeats(3); // a restart would not fix a full disk
+        await CompletePass(expectedBeats: 3); // a restart would not fix a full disk
     }
 
     [Fact]
     public async Task Heartbeat_stops_when_the_journal_hangs()
     {
-        await WaitForHeartbeats(1);
-        SlowJournal.OnDelete = static () => Task.Delay(Timeout.Infinite);
+        await CompletePass(expectedBeats: 1);
+        var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        SlowJournal.OnDelete = () =>
+        {
+            called.TrySetResult();
+            return Task.Delay(Timeout.Infinite);
+        };
         _system.EventStream.Publish(KernelReport.Empty);
-        await Task.Delay(600);
+        await called.Task.WaitAsync(WaitTimeout);
+
+        // The watchdog's own timeout is not observable, so obtain an identical reply and deliver that too.
+        var journal = Persistence.Instance.Apply(_system).JournalFor("");
+        _watchdog.Tell(
+            await journal.Ask<DeleteMessagesFailure>(
+                replyTo => new DeleteMessagesTo("test", 0, replyTo),
+                WaitTimeout,
+                CancellationToken.None
+            )
+        );
+        await WaitUntilProcessed();
         Assert.Equal(1, _beats);
     }
 
-    private async Task WaitForHeartbeats(int times)
+    private async Task CompletePass(int expectedBeats)
     {
-        await Eventually.True(
-            () =>
-            {
-                if (_beats < times)
-                    _system.EventStream.Publish(KernelReport.Empty); // the actor may not be subscribed yet
-                return _beats >= times;
-            },
-            "a heartbeat is sent"
-        );
-        await Task.Delay(100);
-        _beats = times;
+        _system.EventStream.Publish(KernelReport.Empty);
+        await Eventually.True(() => Volatile.Read(ref _beats) >= expectedBeats, "a heartbeat is sent");
+        await WaitUntilProcessed();
+        Assert.Equal(expectedBeats, _beats);
     }
+
+    private Task<ActorIdentity> WaitUntilProcessed() => _watchdog.Ask<ActorIdentity>(new Identify(null), WaitTimeout);
 
     private sealed class SlowJournal : MemoryJournal
     {

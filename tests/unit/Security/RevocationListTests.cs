@@ -13,6 +13,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Security;
 
 /// <summary>Two hosts, with the registry on the first. The certificate of "eve" is revoked.</summary>
+[Trait("run", "first")]
 public sealed class RevocationListTests : IAsyncLifetime
 {
     private readonly SecuredHost _first = new();
@@ -52,18 +53,16 @@ public sealed class RevocationListTests : IAsyncLifetime
         var watch = RevocationListMonitor.Run(_second.Context, CancellationToken.None);
         var conditions = _second.Host.ReadModels.Reported;
 
-        await using (
-            var client = _second.Client(
-                SecuredHost.Authority.IssueForRole(CertificateRole.Client, "eve").Certificate,
-                8
-            )
-        )
-        {
-            var request = client.Networks();
-            var statuses = await Task.WhenAll(GetStatusCode(_second, "eve"), GetStatusCode(_second, "ops"));
-            Assert.All(statuses, s => Assert.Equal(HttpStatusCode.ServiceUnavailable, s));
-            await Assert.ThrowsAsync<TimeoutException>(() => request);
-        }
+        await using var eve = _second.Client(
+            SecuredHost.Authority.IssueForRole(CertificateRole.Client, "eve").Certificate
+        );
+        await using var ops = _second.Client(
+            SecuredHost.Authority.IssueForRole(CertificateRole.Client, "ops").Certificate
+        );
+        var (revoked, valid) = (eve.Networks(), ops.Networks());
+        var statuses = await Task.WhenAll(GetStatusCode(_second, "eve"), GetStatusCode(_second, "ops"));
+        Assert.All(statuses, s => Assert.Equal(HttpStatusCode.ServiceUnavailable, s));
+        Assert.False(valid.IsCompleted);
 
         Assert.Single(conditions.Get(HealthCodes.RevocationListMissing));
 
@@ -71,6 +70,8 @@ public sealed class RevocationListTests : IAsyncLifetime
         await watch.WaitAsync(TimeSpan.FromSeconds(90));
         Assert.Empty(conditions.Get(HealthCodes.RevocationListMissing));
         await AssertRevocationEnforced(_second);
+        Assert.Empty(await valid);
+        Assert.False(revoked.IsCompletedSuccessfully);
     }
 
     [Fact]

@@ -18,7 +18,7 @@ namespace IpvlanActors.Tests.Unit.Security;
 internal sealed class SecuredHost : IAsyncDisposable
 {
     private readonly HostCredentials _credentials;
-    private readonly ShiftedClock _clock = new();
+    private readonly OffsetClock _clock = new();
     private TcpApi? _api;
 
     /// <param name="seed">The host that runs the registry, or null for this host.</param>
@@ -56,7 +56,7 @@ internal sealed class SecuredHost : IAsyncDisposable
         _api = await TcpApi.Open(Context);
     }
 
-    public void AdvanceClock(TimeSpan time) => _clock.Offset += time;
+    public void AdvanceClock(TimeSpan time) => _clock.WallOffset += time;
 
     public Task WaitUntilRegistered() =>
         Eventually.True(
@@ -83,14 +83,9 @@ internal sealed class SecuredHost : IAsyncDisposable
         return new(handler) { BaseAddress = new(App.Urls.Single()) };
     }
 
-    public IpvlanClient Client(X509Certificate2 certificate, int timeoutSeconds = 60) =>
+    public IpvlanClient Client(X509Certificate2 certificate) =>
         IpvlanClient.Connect(
-            new()
-            {
-                Contacts = [$"127.0.0.1:{Host.Port}"],
-                Credentials = new(certificate, [Authority.Certificate]),
-                Timeout = TimeSpan.FromSeconds(timeoutSeconds),
-            }
+            new() { Contacts = [$"127.0.0.1:{Host.Port}"], Credentials = new(certificate, [Authority.Certificate]) }
         );
 
     public async Task Stop()
@@ -104,12 +99,5 @@ internal sealed class SecuredHost : IAsyncDisposable
         if (_api is not null)
             await _api.DisposeAsync();
         await Host.DisposeAsync();
-    }
-
-    private sealed class ShiftedClock : TimeProvider
-    {
-        public TimeSpan Offset { get; set; }
-
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Offset;
     }
 }

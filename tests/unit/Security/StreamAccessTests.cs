@@ -2,7 +2,9 @@ using System.Net;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Services;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Security;
@@ -65,19 +67,18 @@ public sealed class StreamAccessTests : IAsyncLifetime
             SecuredHost.Authority.IssueForRole(CertificateRole.Reader, "eve").Certificate
         );
         await CreateNetwork("before", "10.2.0.0/24");
-        using var cancellation = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        await using var updates = client
-            .Follow(new() { Kinds = [Client.ItemKind.Endpoint] }, cancellation.Token)
-            .GetAsyncEnumerator(cancellation.Token);
-        Assert.True(await updates.MoveNextAsync());
-        var pending = updates.MoveNextAsync().AsTask();
+        await using var follower = new Follower(client, new() { Kinds = [Client.ItemKind.Endpoint] });
+        await Eventually.True(() => !follower.News.IsEmpty, "the client receives the initial state");
+        await _host.Host.Join("before", "c0");
+        await Eventually.True(() => follower.State.Count == 1, "the client receives updates while it has access");
+        var rejected = ClusterLog.WaitForNext(_host.Host.Port, cause);
         await client.Cluster(); // Sent after the long poll, so the host has received that too.
 
         await Invalidate(cause);
         await _host.Host.Join("before", "c1");
 
-        cancellation.CancelAfter(TimeSpan.FromSeconds(3));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => pending);
+        await rejected;
+        Assert.Single(follower.State);
     }
 
     private async Task CreateNetwork(string name = "afterwards", string subnet = "10.1.0.0/24") =>

@@ -43,7 +43,8 @@ public sealed class ClientApiActorTests : IAsyncLifetime
             if (reply.AnswerCase != Wire.Reply.AnswerOneofCase.Refused)
                 continue;
             refused++;
-            Assert.All(reply.Refused.Reasons, r => Assert.NotEqual(("", ""), (r.Code, r.Text)));
+            Assert.NotEmpty(reply.Refused.Reasons);
+            Assert.DoesNotContain(reply.Refused.Reasons, r => r.Code.Length == 0 || r.Text.Length == 0);
             Assert.DoesNotContain(reply.Refused.Reasons, r => r.Code == "internal-error");
             Assert.Equal(before, (_node.View.Events, _host.Kernel.ToString()));
         }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
@@ -17,13 +16,11 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Verifies that only clients with a certificate from the cluster's CA are served.</summary>
+[Trait("run", "first")]
 public sealed class ClientTlsTests
 {
     private static readonly TestAuthority TrustedCa = new("our CA");
     private static readonly TestAuthority UntrustedCa = new("their CA");
-
-    /// <summary>The number of seconds to wait before concluding that no reply will arrive.</summary>
-    private const int NoReplySeconds = 4;
 
     [Fact]
     public async Task Only_clients_with_a_trusted_certificate_are_served()
@@ -35,12 +32,11 @@ public sealed class ClientTlsTests
         };
         await host.Start();
 
-        await using var good = Client(port, ToMeshCredentials(TrustedCa.Host("service")), 60);
+        await using var good = Client(port, ToMeshCredentials(TrustedCa.Host("service")));
         Assert.Equal("h1", (await good.Cluster()).Self.Name);
-        await using var foreign = Client(port, ToMeshCredentials(UntrustedCa.Host("service")), 2);
-        await Assert.ThrowsAsync<TimeoutException>(() => foreign.Cluster());
-        await using var plain = Client(port, null, 2);
-        await Assert.ThrowsAsync<TimeoutException>(() => plain.Cluster());
+        await AssertRejected(port, null, "TLS handshake failed");
+        var foreign = new MeshCredentials(UntrustedCa.Host("service").Certificate, [TrustedCa.Certificate]);
+        await AssertRejected(port, foreign, "rejected the certificate");
 
         Assert.Equal("web", (await good.CreateNetwork(new("web") { Subnets = ["10.1.0.0/24"] })).Name);
     }
@@ -56,27 +52,18 @@ public sealed class ClientTlsTests
         };
         await host.Start();
 
-        await using var client = Client(
-            port,
-            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "ci")),
-            60
-        );
+        await using var client = Client(port, ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "ci")));
         Assert.Equal("web", (await client.CreateNetwork(new("web") { Subnets = ["10.1.0.0/24"] })).Name);
         var created = JournalReader.Read(host.Backup()).Single(e => e.Event is NetworkCreated);
         Assert.Equal("certificate ci", created.Principal);
 
-        await using var reader = Client(
-            port,
-            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Reader, "eve")),
-            60
-        );
+        await using var reader = Client(port, ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Reader, "eve")));
         Assert.Equal("web", Assert.Single(await reader.Networks()).Name);
         await AssertForbidden(() => reader.RemoveNetwork("web"), "certificate eve has read-only access");
 
         await using var limited = Client(
             port,
-            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "lab", "lab-*")),
-            60
+            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "lab", "lab-*"))
         );
         await AssertForbidden(() => limited.RemoveNetwork("web"), "lab-*");
         Assert.Equal("lab-1", (await limited.CreateNetwork(new("lab-1") { Subnets = ["10.2.0.0/24"] })).Name);
@@ -93,29 +80,45 @@ public sealed class ClientTlsTests
                 ActorSystemSetup.Create(TrustedCa.IssueForRole(CertificateRole.Host, "h1").ForRemoting()),
         };
         await host.Start();
+        Assert.True(await host.ReadModels.RevocationList.Wait(TimeSpan.FromMinutes(1), CancellationToken.None));
         var (client, roleless) = (TrustedCa.IssueForRole(CertificateRole.Client, "ci"), TrustedCa.Host("old"));
 
-        foreach (
-            var path in (string[])
-                ["/user/client", "/user/node", "/system/cluster/core/daemon", "/system/receptionist/x"]
-        )
+        await WithRemoting(roleless, port, select => WaitForActor(select("/user/client")));
+        await WithRemoting(client, port, async select =>
         {
-            Assert.False(await GetsReply(client, port, path, new Identify(path), NoReplySeconds), path);
-        }
+            var receptionist = select("/system/receptionist");
+            await WaitForActor(receptionist);
+            string[] paths = ["/user/client", "/user/node", "/system/cluster/core/daemon", "/system/receptionist/x"];
+            foreach (var path in paths)
+                await AssertIgnored(select(path), new Identify(path));
+            await AssertIgnored(receptionist, PoisonPill.Instance);
 
-        Assert.True(await GetsReply(client, port, "/system/receptionist", new Identify("r")));
-        Assert.True(await GetsReply(roleless, port, "/user/client", new Identify("c")));
-        Assert.False(await GetsReply(client, port, "/system/receptionist", PoisonPill.Instance, NoReplySeconds));
-        Assert.True(await GetsReply(client, port, "/system/receptionist", new Identify("it is still there")));
+            async Task AssertIgnored(ActorSelection target, object message)
+            {
+                var ignored = ClusterLog.WaitForNext(port, "ignoring a host-only message");
+                var reply = target.Ask<object>(message);
+                await ignored;
+                await WaitForActor(receptionist);
+                Assert.False(reply.IsCompleted, target.PathString);
+            }
+        });
     }
 
-    /// <param name="timeoutSeconds">The timeout in seconds. The default allows for a busy machine.</param>
-    private static async Task<bool> GetsReply(
+    private static Task<IActorRef> WaitForActor(ActorSelection target) => target.ResolveOne(TimeSpan.FromMinutes(1));
+
+    private static async Task AssertRejected(int port, MeshCredentials? credentials, string logMessage)
+    {
+        var rejected = ClusterLog.WaitForNext(port, logMessage);
+        await using var client = Client(port, credentials);
+        var request = client.Cluster();
+        await rejected;
+        Assert.False(request.IsCompletedSuccessfully);
+    }
+
+    private static async Task WithRemoting(
         HostCredentials credentials,
         int port,
-        string path,
-        object message,
-        int timeoutSeconds = 60
+        Func<Func<string, ActorSelection>, Task> test
     )
     {
         var config = ConfigurationFactory
@@ -131,23 +134,7 @@ public sealed class ClientTlsTests
         );
         try
         {
-            var (stopwatch, target) = (
-                Stopwatch.StartNew(),
-                system.ActorSelection($"akka.ssl.tcp://ipvland@127.0.0.1:{port}{path}")
-            );
-            // An undeliverable Identify gets a local reply with a null subject, so retry.
-            while (await target.Ask<object>(message, GetRemainingTime()) is ActorIdentity { Subject: null })
-                await Task.Delay(100);
-            return true;
-
-            TimeSpan GetRemainingTime() =>
-                TimeSpan.FromSeconds(timeoutSeconds) - stopwatch.Elapsed is var remaining && remaining > TimeSpan.Zero
-                    ? remaining
-                    : throw new AskTimeoutException("Timed out waiting for a reply.");
-        }
-        catch (AskTimeoutException)
-        {
-            return false;
+            await test(path => system.ActorSelection($"akka.ssl.tcp://ipvland@127.0.0.1:{port}{path}"));
         }
         finally
         {
@@ -172,23 +159,19 @@ public sealed class ClientTlsTests
         await first.Start();
         await second.Start();
         await Eventually.True(() => first.ReadModels.Catalogue.Current.Hosts.Count == 2, "both hosts registered", 60);
-        await using var client = Client(
-            port2,
-            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "ci")),
-            12
-        );
+        await using var client = Client(port2, ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "ci")));
         Assert.NotEmpty((await client.Cluster()).Self.Name);
 
+        var rejected = ClusterLog.WaitForNext(port2, "revoked");
         Assert.IsType<AccessReply>(await first.Ask(new ChangeAccessCommand("ci", IsRevoked: true)));
         await Eventually.True(() => second.ReadModels.IsRevoked("ci", ""), "h2 receives the revocation");
-        await Assert.ThrowsAsync<TimeoutException>(() => client.Cluster());
+        var request = client.Cluster();
+        await rejected;
+        Assert.False(request.IsCompletedSuccessfully);
 
         Assert.IsType<AccessReply>(await first.Ask(new ChangeAccessCommand("ci", IsRevoked: false)));
-        await using var again = Client(
-            port2,
-            ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "ci")),
-            60
-        );
+        await Eventually.True(() => !second.ReadModels.IsRevoked("ci", ""), "h2 lifts the revocation");
+        await using var again = Client(port2, ToMeshCredentials(TrustedCa.IssueForRole(CertificateRole.Client, "ci")));
         Assert.NotEmpty((await again.Cluster()).Self.Name);
     }
 
@@ -239,13 +222,6 @@ public sealed class ClientTlsTests
 
     private static MeshCredentials ToMeshCredentials(HostCredentials c) => new(c.Certificate, c.Authorities);
 
-    private static IpvlanClient Client(int port, MeshCredentials? credentials, int seconds) =>
-        IpvlanClient.Connect(
-            new()
-            {
-                Contacts = [$"127.0.0.1:{port}"],
-                Credentials = credentials,
-                Timeout = TimeSpan.FromSeconds(seconds),
-            }
-        );
+    private static IpvlanClient Client(int port, MeshCredentials? credentials) =>
+        IpvlanClient.Connect(new() { Contacts = [$"127.0.0.1:{port}"], Credentials = credentials });
 }

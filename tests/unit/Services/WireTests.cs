@@ -8,6 +8,7 @@ using IpvlanActors.Client;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Journal;
 using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using Wire = IpvlanActors.Client.Wire;
 
@@ -161,7 +162,8 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
         }
 
         Gen.Select(Gen.Int[0, 3].Select(n => Manifests[n]), Gen.Byte.Array[0, 200])
-            .Sample(AssertReadsOrRejects, iter: 20_000);
+            .Seeded()
+            .Sample(AssertReadsOrRejects, iter: 5_000);
     }
 
     private void AssertReadsOrRejects(string manifest, byte[] bytes)

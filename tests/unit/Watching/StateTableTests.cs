@@ -1,6 +1,7 @@
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Watching;
@@ -20,6 +21,7 @@ public class StateTableTests
                 Gen.Int[1, 4], // page size
                 Gen.Int[0, 3]
             ) // number of tombstones retained
+            .Seeded()
             .Sample(
                 (states, polls, limit, maxTombstones) =>
                 {

@@ -345,6 +345,7 @@ public sealed class SqliteJournalSpec(SqlitePluginFixture plugin)
     : JournalSpec(plugin),
         IClassFixture<SqlitePluginFixture>;
 
+[Trait("run", "full")]
 public sealed class AkkaSqlJournalSpec(AkkaSqlPluginFixture plugin)
     : JournalSpec(plugin),
         IClassFixture<AkkaSqlPluginFixture>

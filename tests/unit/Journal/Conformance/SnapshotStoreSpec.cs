@@ -191,6 +191,7 @@ public sealed class SqliteSnapshotStoreSpec(SqlitePluginFixture plugin)
     : SnapshotStoreSpec(plugin),
         IClassFixture<SqlitePluginFixture>;
 
+[Trait("run", "full")]
 public sealed class AkkaSqlSnapshotStoreSpec(AkkaSqlPluginFixture plugin)
     : SnapshotStoreSpec(plugin),
         IClassFixture<AkkaSqlPluginFixture>;

@@ -82,6 +82,7 @@ public sealed class DatabaseOutageTests : IAsyncLifetime
     }
 
     [PostgresFact]
+    [Trait("run", "full")]
     public async Task No_host_is_ready_when_the_registry_restarts_while_its_database_is_down()
     {
         await Eventually.NoProblems(() => _hosts.SelectMany(h => NodeProblems.List(h.ReadModels)));
@@ -105,6 +106,7 @@ public sealed class DatabaseOutageTests : IAsyncLifetime
 
     /// <summary>The registry is idle during the restart, so its pooled connections are stale.</summary>
     [PostgresFact]
+    [Trait("run", "full")]
     public async Task Database_restart_causes_no_refusals()
     {
         await Eventually.True(

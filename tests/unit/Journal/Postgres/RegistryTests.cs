@@ -96,6 +96,7 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
     }
 
     [PostgresFact]
+    [Trait("run", "full")]
     public async Task Database_outage_causes_only_temporary_refusals()
     {
         var ports = FreePort.Take(1);

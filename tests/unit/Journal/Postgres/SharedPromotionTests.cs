@@ -9,6 +9,7 @@ namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 public sealed class SharedPromotionTests(TestPostgres postgres)
 {
     [PostgresFact]
+    [Trait("run", "full")]
     public async Task Registry_moves_to_the_promoted_host_and_the_others_remain_candidates()
     {
         var (database, ports) = (postgres.CreateDatabase(), FreePort.Take(3));

@@ -1,4 +1,5 @@
 using IpvlanActors.Tests.Unit.Journal.Conformance;
+using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
@@ -108,33 +109,36 @@ public sealed class TermTests : IAsyncLifetime
     [PostgresFact]
     public async Task Server_restart_during_concurrent_writes_neither_loses_nor_duplicates_events()
     {
-        const int Writers = 8,
-            EventsPerWriter = 60;
+        const int Writers = 8;
+        var (acknowledged, isDone) = (0L, false);
         var host1 = await Start("h1");
         await host1.BeginTerm();
         var writing = Enumerable
             .Range(0, Writers)
             .Select(async w =>
             {
-                for (var nr = 1; nr <= EventsPerWriter; nr++)
+                for (var nr = 1; !Volatile.Read(ref isDone); nr++)
                 {
                     await host1.Write($"w{w}", nr);
-                    await Task.Delay(20);
+                    Interlocked.Increment(ref acknowledged);
                 }
             })
             .ToList();
         for (var n = 0; n < 3; n++)
         {
-            await Task.Delay(200);
+            var target = Volatile.Read(ref acknowledged) + (5 * Writers);
+            await Eventually.True(() => Volatile.Read(ref acknowledged) >= target, "writes succeed");
             await _server.Stop();
+            await Eventually.True(
+                () => _plugins[0].StatusChanges.LastOrDefault() is { UnavailableSince: not null },
+                "a write is interrupted"
+            );
             await _server.Start();
         }
 
+        Volatile.Write(ref isDone, true);
         await Task.WhenAll(writing);
-        Assert.Equal(
-            (long)(Writers * EventsPerWriter),
-            TestPostgres.ExecuteScalar(_database, "SELECT count(*) FROM journal")
-        );
+        Assert.Equal(acknowledged, TestPostgres.ExecuteScalar(_database, "SELECT count(*) FROM journal"));
         Assert.Empty(_plugins[0].LostCommits);
         Assert.Null(_plugins[0].StatusChanges.Last().UnavailableSince);
     }
