@@ -34,6 +34,9 @@ internal sealed class BlockOwnership(
 
     private CatalogueEntry? _comparedEntry;
 
+    /// <summary>Makes the next <see cref="CompareIfChanged"/> run even if the catalogue is unchanged.</summary>
+    public void Invalidate() => _comparedEntry = null;
+
     /// <summary>Catches up with a catalogue whose notification is still in the mailbox.</summary>
     public void CompareIfChanged()
     {

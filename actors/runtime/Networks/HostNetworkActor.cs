@@ -95,6 +95,8 @@ internal sealed class HostNetworkActor
         _node.View.Update(view => view.With(_network, State));
         if (State.Spec?.IsRouted != false)
             _services.Routes.Tell(OwnRoutesChanged.Instance);
+        if (@event is BlockReceived)
+            _ownership.Invalidate(); // The block may have been revoked while it was being claimed.
         _hostAccess.OnEventPersisted(@event);
     }
 
