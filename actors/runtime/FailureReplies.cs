@@ -36,6 +36,13 @@ public static class FailureReplies
                 + "is safe to retry."
         );
 
+    /// <summary>
+    /// Recognizes <see cref="NotStarted"/> from a host of any version. Disk failures have the same code, and only the
+    /// start of the text is the same in all versions.
+    /// </summary>
+    public static bool IsNotStarted(Refusal reason) =>
+        reason.Code == NotStarted.Code && reason.Text.StartsWith("the node stopped", StringComparison.Ordinal);
+
     /// <summary>Wraps a refusal as a failure for local callers, which each expect a specific reply type.</summary>
     public static object ToLocalReply(Refusal reason) => new Status.Failure(new RequestAbortedException(reason));
 

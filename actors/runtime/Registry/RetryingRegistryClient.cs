@@ -44,7 +44,7 @@ internal sealed class RetryingRegistryClient(IActorRef registry)
         {
             RefusalCodes.RegistryUnreachable => true,
             RefusalCodes.NotReady or RefusalCodes.OutcomeUnknown => request is ClaimBlockRequest,
-            _ => reply is RegistryRefused refused && refused.Reason == FailureReplies.NotStarted,
+            _ => reply is RegistryRefused refused && FailureReplies.IsNotStarted(refused.Reason),
         };
 
     private static RegistryRefused TimedOut(TimeSpan timeout) =>

@@ -60,5 +60,14 @@ public class FaultsTests()
         Assert.Contains("the command failed with an internal error", refusal.Text, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Request_that_never_started_is_recognized_in_the_current_and_the_released_wording()
+    {
+        Assert.True(FailureReplies.IsNotStarted(FailureReplies.NotStarted));
+        Assert.True(FailureReplies.IsNotStarted(new(RefusalCodes.JournalFailed, "the node stopped, or failed")));
+        Assert.False(FailureReplies.IsNotStarted(new(RefusalCodes.JournalFailed, "failed to write to the journal")));
+        Assert.False(FailureReplies.IsNotStarted(FailureReplies.Interrupted));
+    }
+
     private sealed record UnhandledCommand : INodeCommand;
 }
