@@ -53,8 +53,9 @@ internal sealed record CniInvocation(
             );
         }
 
-        if (requiredVariables.Length > 0)
-            call.Validate();
+        if (requiredVariables.Length == 0)
+            return call with { ContainerId = "" }; // Unvalidated, and it would be sent in an HTTP header.
+        call.Validate();
         return call;
 
         string Get(string name) => getVariable(name) ?? "";

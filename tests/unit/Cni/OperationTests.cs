@@ -88,6 +88,10 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task STATUS_ignores_a_container_ID_that_would_break_the_HTTP_request() =>
+        Assert.Equal(Success, await _cni.Run("STATUS", _cni.Conf(), container: "c1\r\nnot a header"));
+
+    [Fact]
     public async Task STATUS_succeeds_before_and_after_the_network_is_created()
     {
         Assert.Equal(Success, await _cni.Run("STATUS", _cni.Conf()));
