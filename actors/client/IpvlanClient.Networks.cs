@@ -45,7 +45,7 @@ public sealed partial class IpvlanClient
     public Task<IReadOnlyList<NetworkInfo>> Networks(CancellationToken cancel = default) =>
         List<NetworkInfo>(ItemKind.Network, "", cancel);
 
-    /// <summary>Lists the items known to one host.</summary>
+    /// <summary>Lists all items of this kind that the responding host knows.</summary>
     /// <param name="network">The network to filter by, or empty for all networks.</param>
     public Task<IReadOnlyList<EndpointInfo>> Endpoints(string network = "", CancellationToken cancel = default) =>
         List<EndpointInfo>(ItemKind.Endpoint, network, cancel);
@@ -99,7 +99,7 @@ public sealed partial class IpvlanClient
         [EnumeratorCancellation] CancellationToken cancel
     )
     {
-        var hadMore = false; // After a batch with More set, yield the final batch even if it is empty.
+        var hadMore = false; // If the previous batch had More set, yield the final batch even if it is empty.
         while (true)
         {
             cancel.ThrowIfCancellationRequested();

@@ -11,7 +11,8 @@ public sealed partial class IpvlanClient
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// The timeout for one command attempt, which may involve the kernel, the registry and several disks.
+    /// The timeout for one command attempt, which may involve the kernel, the cluster's registry and disk writes on
+    /// several hosts.
     /// </summary>
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(12);
 

@@ -18,7 +18,8 @@ public sealed record IpvlanClientOptions
     public bool InsecureRemoting { get; init; }
 
     /// <summary>
-    /// The local address that identifies the client to hosts, or null to use the one that routes to the first contact.
+    /// The local address that identifies the client to hosts, or null to use the one that routes to the first host in
+    /// <c>Contacts</c>.
     /// </summary>
     public IPAddress? Bind { get; init; }
 

@@ -59,7 +59,7 @@ public sealed record HostInfo() : ItemInfo(ItemKind.Host)
 
     public bool Reachable { get; init; }
 
-    /// <summary>Whether the host is eligible to run the registry.</summary>
+    /// <summary>Whether the host is eligible to run the registry, which assigns address blocks to hosts.</summary>
     public bool Registry { get; init; }
 
     public int Blocks { get; init; }
@@ -67,8 +67,8 @@ public sealed record HostInfo() : ItemInfo(ItemKind.Host)
     public int Routes { get; init; }
 
     /// <summary>
-    /// If this host runs on a copy of another member's data directory, the address of that member, which takes
-    /// precedence. Otherwise empty.
+    /// The address of the cluster member whose data directory was copied to this host, or empty if there is none. The
+    /// original member takes precedence.
     /// </summary>
     public string CopyOf { get; init; } = "";
 
@@ -107,7 +107,9 @@ public sealed record NetworkInfo() : ItemInfo(ItemKind.Network)
     public string Reason { get; init; } = "";
 }
 
-/// <summary>A part of a subnet from which one host allocates addresses, or a single borrowed address.</summary>
+/// <summary>
+/// A part of a subnet from which one host allocates addresses, or a single address borrowed from another host.
+/// </summary>
 public sealed record BlockInfo() : ItemInfo(ItemKind.Block)
 {
     public string NetworkId { get; init; } = "";
@@ -120,7 +122,7 @@ public sealed record BlockInfo() : ItemInfo(ItemKind.Block)
 
     public string Host { get; init; } = "";
 
-    /// <summary>The claim's sequence number, which is never reused for this block.</summary>
+    /// <summary>The sequence number of the block's assignment to its host. Never reused for this block.</summary>
     public long Epoch { get; init; }
 
     /// <summary>The number of addresses in use, or null unless the responding host owns the block.</summary>

@@ -9,7 +9,7 @@ public sealed record NetworkDetail
 
     public DateTimeOffset Created { get; init; }
 
-    /// <summary><c>bridge</c>, <c>private</c> or <c>vepa</c>.</summary>
+    /// <summary>The ipvlan flag: <c>bridge</c>, <c>private</c> or <c>vepa</c>.</summary>
     public string Flag { get; init; } = "";
 
     public bool Internal { get; init; }
@@ -17,7 +17,10 @@ public sealed record NetworkDetail
     /// <summary>The MTU, or null if it is inherited from the parent link.</summary>
     public int? Mtu { get; init; }
 
-    /// <summary><c>given</c>, <c>vlan</c>, <c>dummy</c>, or <c>container</c>: a link of each container.</summary>
+    /// <summary>
+    /// The kind of parent link: <c>given</c> (an existing host link), <c>vlan</c>, <c>dummy</c>, or <c>container</c> (a
+    /// link inside each container).
+    /// </summary>
     public string ParentKind { get; init; } = "";
 
     /// <summary>

@@ -25,7 +25,9 @@ public sealed record CreateNetwork(string Name)
     /// <summary>Whether IPv4 is enabled. If false, no subnet is taken from a default IPv4 pool either.</summary>
     public bool Ipv4 { get; init; } = true;
 
-    /// <summary><c>parent</c>, <c>parent_in</c>, <c>ipvlan_mode</c>, <c>ipvlan_flag</c>, <c>mtu</c>, ...</summary>
+    /// <summary>
+    /// Driver options, such as <c>parent</c>, <c>parent_in</c>, <c>ipvlan_mode</c>, <c>ipvlan_flag</c> and <c>mtu</c>.
+    /// </summary>
     public IReadOnlyDictionary<string, string> Options { get; init; } = new Dictionary<string, string>();
 
     public IReadOnlyDictionary<string, string> Labels { get; init; } = new Dictionary<string, string>();

@@ -9,7 +9,10 @@ public sealed record FollowFrom
     /// <summary>The cursor for the start of the journal.</summary>
     public const string Beginning = "0";
 
-    /// <summary>The cursor that selects future events only, or the complete current state.</summary>
+    /// <summary>
+    /// The cursor for the present. An event stream starts with the next event; a state stream starts with the complete
+    /// current state.
+    /// </summary>
     public const string Now = "";
 
     /// <summary>
@@ -42,8 +45,8 @@ public sealed record News
     public string HostId { get; init; } = "";
 
     /// <summary>
-    /// Events from the host's journal, in order and without duplicates. Includes registry events if they are stored
-    /// there.
+    /// Events from the host's journal, in order and without duplicates. Includes the cluster-wide registry's events if
+    /// this host stores them.
     /// </summary>
     public IReadOnlyList<EventInfo> Events { get; init; } = [];
 
@@ -73,7 +76,7 @@ public sealed record News
 /// <summary>An immutable event from the host's journal.</summary>
 public sealed record EventInfo
 {
-    /// <summary>The event's position with a check value. Valid as a cursor only for this journal.</summary>
+    /// <summary>The event's position and a checksum. Valid as a cursor only for the journal it came from.</summary>
     public string Cursor { get; init; } = "";
 
     public DateTimeOffset At { get; init; }

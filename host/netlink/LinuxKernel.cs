@@ -109,7 +109,7 @@ public sealed class LinuxKernel : IKernel
 
     public ObservedKernel ObserveLinks()
     {
-        var addresses = KernelTables.Addresses(_connection.Host); // links last, as above
+        var addresses = KernelTables.Addresses(_connection.Host); // before links, so that deleted links are noticed
         var links = KernelTables.Links(_connection.Host).ConvertAll(l => l.Link);
         var indexes = links.Select(l => l.Index).ToHashSet();
         return new([.. links], [.. addresses.Where(a => indexes.Contains(a.LinkIndex))], [], []);

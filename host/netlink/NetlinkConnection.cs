@@ -13,7 +13,7 @@ namespace IpvlanActors.Netlink;
 /// </summary>
 internal sealed class NetlinkConnection : IDisposable
 {
-    /// <summary>Large enough for a dump-sized burst of errors. This is only a limit; nothing is preallocated.</summary>
+    /// <summary>The socket buffer limit, enough for a large burst of error replies. Nothing is preallocated.</summary>
     private const int ReceiveBuffer = 16 * 1024 * 1024;
 
     private readonly NetworkNamespace _host;

@@ -10,7 +10,7 @@ namespace IpvlanActors.Journal;
 
 /// <summary>
 /// Loads a node's state at startup without an actor system. It reads only live data: each network from its latest
-/// snapshot, and the endpoints that hold an address, which all existing endpoints do.
+/// snapshot, and the existing endpoints, which are found through their allocated addresses.
 /// </summary>
 public static class HostJournal
 {
@@ -33,7 +33,8 @@ public static class HostJournal
     }
 
     /// <summary>
-    /// Replays an endpoint separately and adds its final state, which avoids creating a new view for each event.
+    /// Replays an endpoint separately and adds its final state, which avoids creating a new <c>HostView</c> for each
+    /// event.
     /// </summary>
     private static HostView LoadEndpoint(EndpointId endpoint, SqliteJournalView journal, HostView view)
     {

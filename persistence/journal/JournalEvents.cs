@@ -110,7 +110,7 @@ public static class JournalEvents
         StringComparer.Ordinal
     );
 
-    /// <summary>All manifests that this version can read.</summary>
+    /// <summary>All stored event type names (manifests) that this version can read.</summary>
     public static ImmutableArray<string> Manifests { get; } = [.. Codecs.Select(f => f.Manifest)];
 
     public static string Manifest(object @event) => GetCodec(@event).Manifest;

@@ -7,7 +7,8 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Journal;
 
 /// <summary>
-/// Finds existing networks from their own event streams, independently of the registry. Reads only each last event.
+/// Finds existing networks from their own event streams, without using the registry's network list. Reads only the last
+/// event of each stream.
 /// </summary>
 public static class JournaledNetworks
 {
@@ -33,7 +34,7 @@ public static class JournaledNetworks
         );
     }
 
-    /// <param name="lastEvents">The manifest of the last event of each id.</param>
+    /// <param name="lastEvents">Each persistence ID with the type name of its last event.</param>
     public static ImmutableArray<NetworkId> FromLastEvents(
         IEnumerable<(string Id, string Last)> lastEvents,
         Func<NetworkId, bool> isKnown

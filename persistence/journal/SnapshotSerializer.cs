@@ -8,9 +8,9 @@ using IpvlanActors.Journal.Mapping;
 namespace IpvlanActors.Journal;
 
 /// <summary>
-/// Serializes the snapshots that speed up startup: the latest catalogue, which avoids waiting for other hosts, and each
-/// network's local state, which avoids a long replay. Unlike an event, an unreadable snapshot (newer or corrupt) is
-/// ignored and does not prevent startup.
+/// Serializes the snapshots that speed up startup: the cluster's latest list of networks and hosts (the catalogue),
+/// which avoids waiting for other hosts, and each network's local state, which avoids a long replay. Unlike an event,
+/// an unreadable snapshot (newer or corrupt) is ignored and does not prevent startup.
 /// </summary>
 public sealed class SnapshotSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
@@ -20,7 +20,8 @@ public sealed class SnapshotSerializer(ExtendedActorSystem system) : SerializerW
     private const string CatalogueManifest = "Catalogue";
 
     /// <summary>
-    /// Increment this version when the state gains a field. Older snapshots lack it, so all events must be replayed.
+    /// Increment this version when <c>HostNetworkState</c> gains a field. Older snapshots lack it, so all events must
+    /// be replayed.
     /// </summary>
     private const string HostNetworkManifest = "HostNetwork.1";
 

@@ -5,7 +5,9 @@ namespace IpvlanActors.Postgres;
 /// <summary>Lists the persistence IDs in a database.</summary>
 public static class PostgresIds
 {
-    /// <summary>Takes two index lookups per ID, regardless of its number of events.</summary>
+    /// <summary>
+    /// Selects each persistence ID's last event type with two index lookups, however long its history.
+    /// </summary>
     private const string LastEventsSql = """
         WITH RECURSIVE ids (id) AS (
             (SELECT MIN(persistence_id) FROM journal)
@@ -15,7 +17,7 @@ public static class PostgresIds
         FROM ids WHERE id IS NOT NULL
         """;
 
-    /// <returns>Each id, with the manifest of its last event.</returns>
+    /// <returns>Each persistence ID with the type name of its last event.</returns>
     public static async Task<IReadOnlyList<(string Id, string Last)>> GetLastEvents(string connectionString)
     {
         await using var source = Database.CreateDataSource(connectionString);

@@ -43,7 +43,10 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Recovery calls this first, so the new term begins here, before any event is read.</summary>
+    /// <summary>
+    /// Returns the highest sequence number. Akka calls this before replaying events, so the registry's new leadership
+    /// term begins here and locks out earlier writers.
+    /// </summary>
     public override async Task<long> ReadHighestSequenceNrAsync(
         string persistenceId,
         long fromSequenceNr,
@@ -145,7 +148,8 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
     }
 
     /// <summary>
-    /// Records a trailing gap for the next write. Rejected writes use up sequence numbers but store no rows.
+    /// Remembers the sequence numbers that rejected writes used up at the end of a batch, so that the next write does
+    /// not mistake them for lost rows.
     /// </summary>
     private void RecordGap(List<AtomicWrite> writes, IImmutableList<Exception?> rejections, long predecessor)
     {

@@ -38,10 +38,14 @@ public sealed class PostgresMonitor(Action<DatabaseStatus> onStatusChanged, Acti
     internal static PostgresMonitor Get(ActorSystem system) =>
         system.Settings.Setup.Get<PostgresMonitor>() is { HasValue: true } setup ? setup.Value : NoOp;
 
-    /// <summary>Creates a no-op monitor. Instances cannot be shared, because each tracks a term.</summary>
+    /// <summary>
+    /// Creates a no-op monitor. Instances cannot be shared, because each tracks one writer's commits.
+    /// </summary>
     internal static PostgresMonitor NoOp => new(static _ => { }, static _ => { });
 
-    /// <summary>The term as last written by this process.</summary>
+    /// <summary>
+    /// The leadership term and commit count that this process last wrote, used to detect lost commits.
+    /// </summary>
     internal Term? Term { get; set; }
 
     internal void OnStatusChanged(DatabaseStatus status) => onStatusChanged(status);

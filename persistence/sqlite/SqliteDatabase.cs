@@ -72,15 +72,15 @@ public sealed class SqliteDatabase : IDisposable
     public Task ProbeAfterFailure() => _file.ProbeAfterFailure();
 
     /// <summary>
-    /// Reads up to max events of all IDs after the given ordering. A single writer assigns orderings, so once one is
-    /// visible, no lower one can appear.
+    /// Reads up to max events after a position in the file's write order. A single writer assigns positions, so once
+    /// one is visible, no lower one can appear.
     /// </summary>
     public Task<List<JournalRow>> ReadAfter(long ordering, int max) => _file.Read(c => c.ReadAfter(ordering, max));
 
-    /// <summary>Returns the highest ordering ever assigned, including deleted events, or 0 if none.</summary>
+    /// <summary>Returns the highest journal position ever assigned, including deleted events, or 0 if none.</summary>
     public Task<long> MaxOrdering() => _file.Read(c => c.MaxOrdering());
 
-    /// <summary>Reads up to max events of one ID in order, starting at a sequence number.</summary>
+    /// <summary>Reads up to max events of one persistence ID in order, starting at a sequence number.</summary>
     public Task<List<JournalRow>> ReadStream(string persistenceId, long fromSequenceNr, int max) =>
         _file.Read(c => c.ReadStream(persistenceId, fromSequenceNr, max));
 

@@ -29,7 +29,7 @@ public static class SqliteJournalFile
         return (long)connection.Scalar("SELECT COUNT(*) FROM sqlite_schema WHERE name = 'event_journal'")! > 0;
     }
 
-    /// <summary>Reads all events in order from the given ordering, including those written during the read.</summary>
+    /// <summary>Reads all events in order from the given position, including those written during the read.</summary>
     public static IEnumerable<JournalRow> Read(string path, long fromOrdering = 0)
     {
         using var connection = Open(path);
@@ -50,7 +50,7 @@ public static class SqliteJournalFile
         }
     }
 
-    /// <summary>Reads all events of one ID in order, starting at a sequence number.</summary>
+    /// <summary>Reads all events of one persistence ID in order, starting at a sequence number.</summary>
     public static IEnumerable<JournalRow> ReadStream(string path, string persistenceId, long fromSequenceNr = 0)
     {
         using var connection = Open(path);
@@ -71,7 +71,7 @@ public static class SqliteJournalFile
         }
     }
 
-    /// <summary>Returns the highest ordering ever assigned, including deleted events, or 0 if none.</summary>
+    /// <summary>Returns the highest journal position ever assigned, including deleted events, or 0 if none.</summary>
     public static long MaxOrdering(string path)
     {
         using var connection = Open(path);

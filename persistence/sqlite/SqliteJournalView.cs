@@ -24,7 +24,7 @@ public sealed class SqliteJournalView : IDisposable
     /// <summary>Returns the sorted persistence IDs with the given prefix, without reading their events.</summary>
     public IReadOnlyList<string> ListIds(string prefix) => _connection.ListIds(prefix);
 
-    /// <summary>Reads all events of one ID in order, starting at a sequence number.</summary>
+    /// <summary>Reads all events of one persistence ID in order, starting at a sequence number.</summary>
     public IEnumerable<JournalRow> ReadEvents(string persistenceId, long fromSequenceNr = 0)
     {
         for (

@@ -112,7 +112,9 @@ internal static class ClientSystem
         return ActorSystem.Create("ipvland-client", setup.And(BootstrapSetup.Create().WithConfig(config)));
     }
 
-    /// <summary>Returns the local address used to reach a contact. Hosts identify the client by this address.</summary>
+    /// <summary>
+    /// Returns the local address used to reach a cluster host. Hosts identify the client by this address.
+    /// </summary>
     private static IPAddress GetLocalAddress(string contact)
     {
         if (!IPEndPoint.TryParse(contact, out var host))

@@ -6,8 +6,9 @@ using IpvlanActors.Client.Messages;
 namespace IpvlanActors.Client.Connections;
 
 /// <summary>
-/// A connection for a service that is not a cluster member. Uses one host's receptionist and fails over to another.
-/// Requests are dropped while disconnected, because a buffered command could run long after its caller timed out.
+/// A connection for a service outside the cluster. Uses one host's receptionist (Akka's gateway actor for external
+/// clients) and fails over to another host. Requests are dropped while disconnected, because a buffered command could
+/// run long after its caller timed out.
 /// </summary>
 /// <param name="ownsSystem">Whether disposing the connection terminates the actor system.</param>
 internal sealed class ReceptionistConnection(ActorSystem system, IActorRef client, bool ownsSystem) : IConnection

@@ -1,6 +1,6 @@
 namespace IpvlanActors.Client.Messages;
 
-/// <summary>Protocol constants shared by clients and hosts, in addition to the schema.</summary>
+/// <summary>Protocol constants shared by clients and hosts, in addition to the protobuf schema.</summary>
 internal static class ClientProtocol
 {
     public const string ActorName = "client";
@@ -14,7 +14,7 @@ internal static class ClientProtocol
     /// <summary>The prefix of the cluster role that only hosts have. The host ID follows it.</summary>
     public const string HostRole = "host-";
 
-    /// <summary>The cluster role that distinguishes member services from hosts.</summary>
+    /// <summary>The cluster role of an application that joins the cluster only to use the API.</summary>
     public const string ServiceRole = "service";
 
     /// <summary>
@@ -23,13 +23,13 @@ internal static class ClientProtocol
     /// </summary>
     public const int NodeLevel = 4;
 
-    /// <summary>The level that added multiple addresses per family.</summary>
+    /// <summary>The protocol level that added multiple IPv4 or IPv6 addresses per endpoint.</summary>
     public const uint AddressesLevel = 2;
 
-    /// <summary>The level that added the per-endpoint default route option.</summary>
+    /// <summary>The protocol level that added the per-endpoint default route option.</summary>
     public const uint DefaultRouteLevel = 3;
 
-    /// <summary>The level that added bandwidth limits.</summary>
+    /// <summary>The protocol level that added bandwidth limits.</summary>
     public const uint BandwidthLevel = 4;
 
     /// <summary>The maximum message size. Larger frames would delay cluster heartbeats.</summary>

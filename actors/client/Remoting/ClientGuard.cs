@@ -6,8 +6,8 @@ using IpvlanActors.Client.Security;
 namespace IpvlanActors.Client.Remoting;
 
 /// <summary>
-/// Restricts a client to API requests and receptionist discovery. Adds the name and permissions from the connection's
-/// certificate to each request.
+/// Restricts a client to API requests and to discovering the receptionist (Akka's gateway actor for external clients).
+/// Adds the name and permissions from the connection's certificate to each request.
 /// </summary>
 internal sealed class ClientGuard(PeerCertificate peer)
 {
@@ -91,7 +91,8 @@ internal sealed class ClientGuard(PeerCertificate peer)
         message is not null && message.Serializer == serializer && message.Manifest.ToStringUtf8() == manifest;
 
     /// <summary>
-    /// Matches the receptionist's path, which starts with the host address and may end in an actor UID.
+    /// Matches the path of Akka's client gateway actor (the receptionist), which starts with the host address and may
+    /// end in an actor UID.
     /// </summary>
     private static bool IsReceptionist(string? path) =>
         path?.Split('#')[0].EndsWith(ReceptionistPath, StringComparison.Ordinal) == true

@@ -45,13 +45,16 @@ internal sealed class GuardedConnection : AssociationHandle
 
     private bool HasClientExpired => _client is { } client && _peers.Clock.GetUtcNow() > client.NotAfter;
 
-    /// <summary>Checks the client again, because a long poll may have started before it lost access.</summary>
+    /// <summary>
+    /// Rechecks the client's certificate before sending, because it may have expired or been revoked during a long
+    /// poll.
+    /// </summary>
     public override bool Write(ByteString payload)
     {
         if (_client is not { } client || !(HasClientExpired || _peers.IsRevoked(client)))
             return _wrapped.Write(payload);
         Disassociate($"the certificate of {client.Name} was revoked or has expired", _log);
-        return true; // Akka.Remote would retry after false.
+        return true; // Akka.Remote would retry the write if this returned false.
     }
 
 #pragma warning disable CS0672, CS0618 // The overload that takes a reason calls this one.
@@ -143,7 +146,7 @@ internal sealed class GuardedConnection : AssociationHandle
 
         /// <summary>
         /// Drops all client messages except transport heartbeats until the host has the revocation list. The client
-        /// retries, or uses another contact.
+        /// retries, or uses another host.
         /// </summary>
         private bool MustDrop(ByteString bytes) =>
             !_peers.HasRevocationList() && !Frame.Parser.ParseFrom(bytes).Payload.IsEmpty;
@@ -169,7 +172,7 @@ internal sealed class GuardedConnection : AssociationHandle
     }
 }
 
-/// <summary>Wraps each inbound connection in a guard before passing it to Akka.Remote.</summary>
+/// <summary>Adds certificate checks to each inbound connection before passing it to Akka.Remote.</summary>
 internal sealed class GuardedListener(IAssociationEventListener listener, PeerCertificates peers, ILoggingAdapter log)
     : IAssociationEventListener
 {

@@ -26,7 +26,7 @@ internal sealed class PeerCertificates(PeerCertificate local)
     /// <summary>Checks whether a certificate has been revoked.</summary>
     public Func<PeerCertificate, bool> IsRevoked { get; set; } = static _ => false;
 
-    /// <summary>Whether <see cref="IsRevoked"/> is reliable yet. Until then, only hosts are served.</summary>
+    /// <summary>Whether <see cref="IsRevoked"/> is reliable yet. Until then, API clients are ignored.</summary>
     public Func<bool> HasRevocationList { get; set; } = static () => true;
 
     public TimeProvider Clock { get; set; } = TimeProvider.System;
@@ -80,7 +80,7 @@ internal sealed class PeerCertificates(PeerCertificate local)
     /// </summary>
     public static bool IsOutbound(string peer) => peer.Contains("://", StringComparison.Ordinal);
 
-    /// <returns>Null if there has been no connection with that host yet.</returns>
+    /// <returns>The host's certificate, or null if there has been no connection with the host yet.</returns>
     public PeerCertificate? FindHost(Address address) => _hosts.GetValueOrDefault($"{address.Host}:{address.Port}");
 
     private static string StripPort(string socket) => socket[..socket.LastIndexOf(':')];

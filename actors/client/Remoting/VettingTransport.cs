@@ -19,8 +19,8 @@ internal sealed class VettingTransportProvider : ITransportAdapterProvider
 /// <summary>
 /// Validates a peer's certificate on a separate connection before the real transport connects. Akka.Remote terminates
 /// the actor system when an outbound handshake fails, so one expired certificate would repeatedly disconnect every host
-/// that contacts it. With this check only the association fails, and it is retried as usual. Inbound handshakes need no
-/// check, because a failure closes only that connection.
+/// that contacts it. With this check only the connection attempt fails, and it is retried as usual. Inbound handshakes
+/// need no check, because a failure closes only that connection.
 /// </summary>
 internal sealed class VettingTransport : Transport
 {

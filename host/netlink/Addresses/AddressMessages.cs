@@ -27,7 +27,7 @@ internal static class AddressMessages
         writer.End();
     }
 
-    /// <param name="index">The link to filter by (requires strict checking), or 0 for all links.</param>
+    /// <param name="index">The link to filter by (needs NETLINK_GET_STRICT_CHK), or 0 for all links.</param>
     public static void Dump(ref NetlinkWriter writer, uint sequence, int index)
     {
         writer.Begin(Rtnetlink.RTM_GETADDR, Nl.NLM_F_DUMP, sequence);
@@ -50,7 +50,7 @@ internal static class AddressMessages
                 peer = attribute.Address;
         }
 
-        // IFA_ADDRESS is the other end on a point-to-point link; IPv6 without one sends no IFA_LOCAL
+        // IFA_ADDRESS is the peer on a point-to-point link. An IPv6 address without a peer has no IFA_LOCAL.
         if ((local ?? peer) is not { } ip || header.ifa_prefixlen > ip.BitWidth)
             return false;
         address = new((int)header.ifa_index, new(ip, header.ifa_prefixlen))

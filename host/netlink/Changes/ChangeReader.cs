@@ -13,7 +13,7 @@ internal sealed class ChangeReader
 {
     private readonly Dictionary<int, LinkReply> _links = [];
 
-    /// <summary>Notifications were lost.</summary>
+    /// <summary>Handles lost notifications by clearing the link cache and reporting every kind of change.</summary>
     public KernelChanges OnOverrun()
     {
         _links.Clear();
@@ -57,7 +57,9 @@ internal sealed class ChangeReader
         return KernelChanges.Links;
     }
 
-    /// <summary>Matches our routes and default routes, which <c>parent=auto</c> waits for.</summary>
+    /// <summary>
+    /// Matches routes that ipvland installed, and default routes, from which <c>parent=auto</c> picks the parent link.
+    /// </summary>
     private static bool IsRelevantRoute(NetlinkMessage message) =>
         message.TryReadHeader(out rtmsg route, out _)
         && (

@@ -35,7 +35,7 @@ internal sealed class NetlinkMonitor : IDisposable
         _open = open;
         _onChanged = onChanged;
         _stopEventFd = eventfd(0, EFD_CLOEXEC);
-        // Subscribe before the caller's first Observe, so that no change is missed.
+        // Subscribe before the caller first reads the kernel's state, so that no change is missed.
         _socket = OpenAndSubscribe();
         _thread = new(Run) { IsBackground = true, Name = "netlink-monitor" };
         _thread.Start();

@@ -4,7 +4,7 @@ using IpvlanActors.Netlink.Sockets;
 
 namespace IpvlanActors.Netlink.Links;
 
-/// <summary>Dummies and 802.1q sub-interfaces in the host's own namespace.</summary>
+/// <summary>Manages dummy, 802.1q and ipvlan links in the host's namespace.</summary>
 internal sealed class HostLinks(NetlinkConnection connection)
 {
     /// <summary>
@@ -35,8 +35,9 @@ internal sealed class HostLinks(NetlinkConnection connection)
     }
 
     /// <summary>
-    /// Creates the link and sets its alias in one system call. The second request uses the name, which proves ownership
-    /// as well as the alias does. An explicit index is avoided because it would be visible in the container.
+    /// Creates the link and sets its alias in one system call. The alias request can address the link by name, because
+    /// the name itself identifies it as ipvland's. An explicit interface index is avoided because it would be visible
+    /// in the container.
     /// </summary>
     public KernelFault? Create(CreateRuntimeLink op)
     {
@@ -56,7 +57,7 @@ internal sealed class HostLinks(NetlinkConnection connection)
     /// <summary>
     /// Creates a link and sets its alias, which the kernel does not accept at creation. Both requests share one system
     /// call, so SIGKILL cannot separate them. The second uses an index that we chose: if the name were already taken,
-    /// using the name would mark and bring up a foreign link.
+    /// using the name would set our alias on another program's link and bring it up.
     /// </summary>
     /// <param name="index">The <see cref="NewIndex"/> that <paramref name="create"/> requests.</param>
     public KernelFault? Create(

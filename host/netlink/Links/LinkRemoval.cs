@@ -13,7 +13,7 @@ internal sealed class LinkRemoval(NetlinkSocket socket)
 
     public void Add(int slot, int index, string command) => _links.Add((slot, index, command));
 
-    /// <summary>Puts a failure into the slot of each link that was not deleted.</summary>
+    /// <summary>Deletes the queued links and stores each failure at that link's position in the results.</summary>
     public void Run(Span<KernelFault?> results)
     {
         if (_links.Count > 1 && TryDeleteAsGroup())

@@ -30,7 +30,7 @@ internal static class LinkReplies
 
     private struct LinkAttributes
     {
-        /// <summary>ETH_ALEN; other kinds of links cannot be parents.</summary>
+        /// <summary>ETH_ALEN. Only Ethernet links can be ipvlan parents, so other lengths are ignored.</summary>
         private const int MacBytes = 6;
 
         private string? _alias;
@@ -128,7 +128,7 @@ internal static class LinkReplies
                     bytes[n].TryFormat(text[(3 * n)..], out _, "x2");
             });
 
-        // the kernel sends the kind before the data that it explains (rtnl_link_info_fill)
+        // The kernel sends IFLA_INFO_KIND before IFLA_INFO_DATA (rtnl_link_info_fill), so one pass is enough.
         private void ReadLinkInfo(AttributeReader info)
         {
             while (info.Next(out var attribute))
@@ -177,7 +177,7 @@ internal static class LinkReplies
             : IpvlanFlag.Bridge;
 
         /// <summary>
-        /// IFLA_AF_SPEC { AF_INET6 { IFLA_INET6_CONF: an array of ints, by the DEVCONF_* numbers } }.
+        /// Reads disable_ipv6 from IFLA_AF_SPEC / AF_INET6 / IFLA_INET6_CONF, an int array indexed by DEVCONF_* values.
         /// </summary>
         private static bool HasIpv6(AttributeReader families)
         {

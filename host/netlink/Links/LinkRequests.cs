@@ -146,7 +146,9 @@ internal static class LinkRequests
         writer.End();
     }
 
-    /// <summary>Deletes all links of a group under one RCU grace period (400 in 79 ms, one by one 7 s).</summary>
+    /// <summary>
+    /// Deletes all links of a group in one RCU grace period. For 400 links this takes 79 ms instead of 7 s.
+    /// </summary>
     public static void DeleteGroup(ref NetlinkWriter writer, uint sequence, uint group)
     {
         Begin(ref writer, Rtnetlink.RTM_DELLINK, 0, sequence, Header(0));

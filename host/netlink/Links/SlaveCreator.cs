@@ -5,13 +5,15 @@ using IpvlanActors.Netlink.Sockets;
 namespace IpvlanActors.Netlink.Links;
 
 /// <summary>
-/// Creates ipvlan slaves. One system call in the host namespace creates a whole batch directly in the sandboxes, then
-/// one call in each sandbox configures the link. A link that cannot be configured is deleted. A slave whose parent is
-/// in the sandbox is also created from there.
+/// Creates containers' ipvlan links. One system call in the host namespace creates a whole batch directly in the
+/// containers' namespaces, then one call in each configures the link. A link that cannot be configured is deleted. If
+/// the parent link is inside the container, the create request is also sent from there.
 /// </summary>
 internal sealed class SlaveCreator(NetlinkConnection connection)
 {
-    /// <summary>See <see cref="LinkRequests.CreateMacvlan"/>.</summary>
+    /// <summary>
+    /// Whether to create macvlan links, for benchmarks. See <see cref="LinkRequests.CreateMacvlan"/>.
+    /// </summary>
     public bool AsMacvlan { get; init; }
 
     /// <summary>The batch size. Each pending creation holds two file descriptors.</summary>
@@ -58,7 +60,8 @@ internal sealed class SlaveCreator(NetlinkConnection connection)
     }
 
     /// <summary>
-    /// Runs the checks that need no rollback, and opens the sandbox's socket up front so that rollback is possible.
+    /// Checks that the container's namespace and the parent link exist. Opens a socket in the namespace before the link
+    /// is created, so that a failed link can always be deleted.
     /// </summary>
     private KernelFault? Prepare(int slot, Slave slave, List<PendingSlave> creations)
     {

@@ -7,12 +7,12 @@ using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Links;
 
-/// <summary>Reads, repairs and deletes existing slaves, identified by alias or temporary name.</summary>
+/// <summary>Reads, repairs and deletes containers' ipvlan links, found by alias or temporary name.</summary>
 internal sealed class SlaveMaintainer(NetlinkConnection connection)
 {
     /// <summary>
-    /// Reads a sandbox. It is reported as gone, which removes its endpoints, only if the namespace itself is not found.
-    /// Individual links may disappear during the scan.
+    /// Reads the links in a container's network namespace. It is reported as gone, which removes its endpoints, only if
+    /// the namespace itself is not found. Individual links may disappear during the scan.
     /// </summary>
     public ObservedSandbox Observe(Sandbox sandbox)
     {
@@ -89,7 +89,7 @@ internal sealed class SlaveMaintainer(NetlinkConnection connection)
         }
     }
 
-    /// <summary>Deletes slaves in one batch per sandbox.</summary>
+    /// <summary>Deletes containers' ipvlan links in one batch per network namespace.</summary>
     public void Unplug(ReadOnlySpan<KernelOp> ops, Span<KernelFault?> results)
     {
         var bySandbox = new Dictionary<Sandbox, List<(int Slot, UnplugSlave Op)>>();
@@ -150,7 +150,7 @@ internal sealed class SlaveMaintainer(NetlinkConnection connection)
             link.Alias == slave.Alias ? null : slave.Alias,
             slave.Mtu is { } mtu && mtu != link.Mtu ? mtu : null,
             ArpNotify: link.Alias != slave.Alias && slave.HasNeighbours
-        ); // creation was interrupted
+        ); // A missing alias means that the link's creation was interrupted.
         if (change == default)
             return null;
         var steps = new SlaveSteps(slave, link.Index, socket);

@@ -8,8 +8,9 @@ using IpvlanActors.Netlink.Wire;
 namespace IpvlanActors.Netlink.Links;
 
 /// <summary>
-/// Scans all namespaces on the machine for our slaves. Another ipvland may run in a different namespace, as in tests,
-/// so a slave is ours only if its parent is in this host's namespace or in the container itself.
+/// Scans all namespaces on the machine for the ipvlan slaves that this daemon created. Another ipvland may run in a
+/// different namespace, as in tests, so a slave is ours only if its parent is in this host's namespace or in the
+/// container itself.
 /// </summary>
 internal sealed class SlaveScanner(NetlinkConnection connection, SlaveMaintainer slaves)
 {

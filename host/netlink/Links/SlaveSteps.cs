@@ -8,7 +8,7 @@ using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Links;
 
-/// <summary>Collects the requests that configure a slave in its sandbox and sends them in one system call.</summary>
+/// <summary>Collects the requests that configure a container's ipvlan link and sends them in one system call.</summary>
 internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
 {
     private readonly List<(Request Request, string Words)> _steps = [];
@@ -86,7 +86,7 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
         );
     }
 
-    /// <summary>Deletes the routes through other links that this slave's routes replace, if they exist.</summary>
+    /// <summary>Deletes any routes on the container's other links that this link's routes replace.</summary>
     public void DeleteDisplacedRoutes()
     {
         if (slave.DisplacedRoutes.IsEmpty)

@@ -56,8 +56,8 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
 
     /// <summary>
     /// Like <see cref="Open(Sandbox, string)"/>, but falls back to other paths, because the process in the recorded
-    /// path may have exited while others remain. The result may be a newer namespace that reuses the inode, so callers
-    /// must only touch links marked as the expected endpoint's.
+    /// /proc/PID path may have exited while others remain. The result may be a newer namespace that reuses the inode,
+    /// so callers must only touch links marked as the expected endpoint's.
     /// </summary>
     public static NetworkNamespace Find(Sandbox sandbox, string operation)
     {
@@ -77,7 +77,9 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
-    /// <summary>Opens a sandbox and verifies that its path still refers to the recorded namespace.</summary>
+    /// <summary>
+    /// Opens a container's namespace and verifies that its boot ID and inode match the recorded ones.
+    /// </summary>
     public static NetworkNamespace Open(Sandbox sandbox, string operation)
     {
         if (sandbox.BootId != BootId)

@@ -49,7 +49,7 @@ internal sealed partial class Sysctls : IDisposable
         }
         catch (NetlinkException)
         {
-            // Best effort: this must not fail the join.
+            // Best effort: this must not prevent the container from joining the network.
         }
     }
 

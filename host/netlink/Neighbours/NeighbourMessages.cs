@@ -34,7 +34,7 @@ internal static class NeighbourMessages
 {
     private const int MacBytes = 6;
 
-    /// <summary>One entry, by address and link.</summary>
+    /// <summary>Requests one neighbour entry by address and link.</summary>
     public static void Get(ref NetlinkWriter writer, uint sequence, int index, Ip address) =>
         Write(ref writer, (Rtnetlink.RTM_GETNEIGH, sequence), index, address, 0);
 
@@ -66,7 +66,7 @@ internal static class NeighbourMessages
     public static void Delete(ref NetlinkWriter writer, uint sequence, int index, Ip address) =>
         Write(ref writer, (Rtnetlink.RTM_DELNEIGH, sequence), index, address, 0);
 
-    /// <summary>All entries of all links, of both families.</summary>
+    /// <summary>Requests the IPv4 and IPv6 neighbour entries of all links.</summary>
     public static void Dump(ref NetlinkWriter writer, uint sequence)
     {
         writer.Begin(Rtnetlink.RTM_GETNEIGH, Nl.NLM_F_DUMP, sequence);

@@ -47,8 +47,8 @@ internal sealed class OccupancyProbe(NetlinkConnection connection)
             if (family == IpFamily.V6)
                 throw new IOException($"{link} has no usable global or link-local IPv6 address");
 
-            // An unnumbered parent, such as a VLAN created for the network. The peer has no route to the source through
-            // its own parent, so it assumes that the source is on-link and queues its replies until ARP resolves it.
+            // The parent has no IP address (a VLAN created for the network, say), so use a temporary source address.
+            // The probed host has no route to it, assumes that it is on-link, and holds replies until ARP resolves it.
             source = TemporarySources.Offset((ulong)RandomNumberGenerator.GetInt32(1, byte.MaxValue));
             announcement = ProbeFrames.Announce(mac, source.Value);
         }

@@ -6,7 +6,7 @@ namespace IpvlanActors.Netlink.Routes;
 /// <summary>Queries which route the kernel selects, like <c>ip route get fibmatch</c>.</summary>
 internal sealed class RouteLookup(NetlinkConnection connection)
 {
-    /// <summary>Returns each of our routes that is shadowed, with the foreign route that the kernel prefers.</summary>
+    /// <summary>Finds ipvland routes over which the kernel prefers another program's route, and returns both.</summary>
     public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes)
     {
         var found = new List<(Route Ours, RouteReply Chosen)>();
@@ -30,7 +30,7 @@ internal sealed class RouteLookup(NetlinkConnection connection)
 
     /// <summary>
     /// Looks up the destination on the route's output link, as ipvlan does for container traffic. Returns null if there
-    /// is no route or it is an unreachable route, such as those for local blocks.
+    /// is no route or it is an unreachable route, such as those for this host's own address blocks.
     /// </summary>
     private RouteReply? GetSelectedRoute(Route route)
     {

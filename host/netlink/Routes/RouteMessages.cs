@@ -62,7 +62,8 @@ internal static class RouteMessages
     }
 
     /// <summary>
-    /// Routes of one family; strict checking filters by protocol (0: any), link (0: any), and table.
+    /// Requests the IPv4 or IPv6 routes. With NETLINK_GET_STRICT_CHK, the kernel filters them by table, protocol and
+    /// link. A protocol or link of 0 matches any.
     /// </summary>
     public static void Dump(
         ref NetlinkWriter writer,

@@ -24,7 +24,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     /// <summary>Larger batches are no faster and hold the host's RTNL lock longer.</summary>
     private const int MaxBatch = 512;
 
-    /// <summary>The kernel fills at most 32 KiB at a time in a dump; a batch of 512 routes is half of this.</summary>
+    /// <summary>The I/O buffer size. A dump datagram is at most 32 KiB, and a batch of 512 routes is similar.</summary>
     private const int BufferLength = 64 * 1024;
 
     /// <summary>An upper bound on the size of one request.</summary>
@@ -297,7 +297,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
 
     private unsafe void Configure(int receiveBuffer)
     {
-        // These options are optional, as older kernels may lack them. Dumps are also filtered in user space.
+        // Ignore failures, as older kernels may lack these options. Dumps are also filtered in user space.
         TrySetOption(SOL_NETLINK, Nl.NETLINK_CAP_ACK, 1);
         TrySetOption(SOL_NETLINK, Nl.NETLINK_EXT_ACK, 1);
         TrySetOption(SOL_NETLINK, Nl.NETLINK_GET_STRICT_CHK, 1);

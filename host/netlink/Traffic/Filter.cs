@@ -10,10 +10,10 @@ namespace IpvlanActors.Netlink.Traffic;
 /// <param name="Handle">The handle, or 0 for all filters of this priority.</param>
 internal readonly record struct Filter(int Link, uint Parent, uint Chain, ushort Priority, ushort Protocol, uint Handle)
 {
-    /// <summary>The parent for incoming traffic, on both <c>ingress</c> and <c>clsact</c>.</summary>
+    /// <summary>The tc parent handle for incoming traffic, on both <c>ingress</c> and <c>clsact</c>.</summary>
     public const uint Ingress = (TC_H_INGRESS & TC_H_MAJ_MASK) | TC_H_MIN_INGRESS;
 
-    /// <summary>The parent for outgoing traffic, on <c>clsact</c> only.</summary>
+    /// <summary>The tc parent handle for outgoing traffic, on <c>clsact</c> only.</summary>
     public const uint Egress = (TC_H_INGRESS & TC_H_MAJ_MASK) | TC_H_MIN_EGRESS;
 
     public tcmsg Header =>

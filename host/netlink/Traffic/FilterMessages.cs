@@ -4,7 +4,7 @@ using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Traffic;
 
-/// <summary>RTM_*TFILTER, and the queueing disciplines that hold filters: <c>ingress</c> and <c>clsact</c>.</summary>
+/// <summary>Encodes requests for tc filters and the qdiscs that hold them (ingress and clsact).</summary>
 internal static class FilterMessages
 {
     /// <summary>Begins a filter request, which replaces any filter with the same handle.</summary>

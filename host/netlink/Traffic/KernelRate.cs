@@ -10,7 +10,9 @@ internal readonly record struct KernelRate(ulong BytesPerSecond, uint BurstTicks
 {
     private const int BitsPerByte = 8;
 
-    /// <summary>PSCHED_TICKS2NS(1), and the third number of /proc/net/psched, since Linux 2.6.31.</summary>
+    /// <summary>
+    /// The length of a packet scheduler tick since Linux 2.6.31: PSCHED_TICKS2NS(1), as shown in /proc/net/psched.
+    /// </summary>
     private const int TickNanoseconds = 64;
 
     private const decimal TicksPerSecond = 1_000_000_000m / TickNanoseconds;

@@ -50,7 +50,7 @@ internal static class PoliceMessages
     public static void Delete(ref NetlinkWriter writer, uint sequence, int index) =>
         FilterMessages.Delete(ref writer, sequence, GetFilter(index));
 
-    /// <summary>The filters of one link that have our preference.</summary>
+    /// <summary>Requests a link's ingress filters at the tc priority that ipvland uses.</summary>
     public static void Dump(ref NetlinkWriter writer, uint sequence, int index) =>
         FilterMessages.Dump(ref writer, sequence, GetFilter(index));
 

@@ -6,13 +6,13 @@ using IpvlanActors.Netlink.Wire;
 namespace IpvlanActors.Netlink.Traffic;
 
 /// <summary>A link's queueing discipline (qdisc).</summary>
-/// <param name="Egress">The limit that it enforces, if we created it.</param>
+/// <param name="Egress">The qdisc's rate limit, or null unless ipvland created the qdisc.</param>
 internal sealed record QdiscReply(int LinkIndex, uint Parent, RateLimit? Egress)
 {
     /// <summary>Whether it can hold ingress filters: an <c>ingress</c> or <c>clsact</c> qdisc.</summary>
     public bool IsIngress => Parent == TrafficControl.TC_H_INGRESS;
 
-    /// <summary>Whether it can also hold egress filters.</summary>
+    /// <summary>Whether this is a <c>clsact</c> qdisc, which holds both ingress and egress filters.</summary>
     public bool IsClsact { get; init; }
 }
 

@@ -16,13 +16,13 @@ namespace IpvlanActors.Netlink.Tunnels;
 internal static class TunnelFilters
 {
     /// <summary>
-    /// The VXLAN network identifier. All networks share it, because the address identifies the network.
+    /// The VXLAN network identifier. All networks share it, because a packet's destination IP identifies the network.
     /// </summary>
     private const uint Vni = Ownership.RouteProtocol;
 
     /// <summary>
-    /// The priority on parent links. It precedes kernel-assigned priorities (49152 downwards) and is unlikely to be in
-    /// use.
+    /// The tc priority of the tunnel filter on parent links. It precedes kernel-assigned priorities (49152 downwards)
+    /// and is unlikely to be in use.
     /// </summary>
     private const ushort ParentPriority = 213;
 
@@ -30,7 +30,8 @@ internal static class TunnelFilters
     private const ushort DropPriority = 9;
 
     /// <summary>
-    /// The handle of our filter on a parent records whether its clsact qdisc already existed or we created it.
+    /// The handle of the tunnel filter on a parent link whose clsact qdisc already existed. The handle tells cleanup
+    /// whether ipvland created the qdisc and may delete it.
     /// </summary>
     private const uint ForeignQdiscHandle = 1;
     private const uint OwnedQdiscHandle = 2;
@@ -49,7 +50,10 @@ internal static class TunnelFilters
     public static Filter FromHost(int tunnel, Ip host) =>
         new(tunnel, Filter.Ingress, 0, MatchPriority, ETH_P_ALL, TunnelHop.GetHostNumber(host));
 
-    /// <summary>The handle is derived from the subnet, so the filter can be replaced when the parent changes.</summary>
+    /// <summary>
+    /// Identifies the filter that redirects a subnet's tunnelled packets to its parent link. The handle is derived from
+    /// the subnet, so the filter can be replaced when the parent changes.
+    /// </summary>
     public static Filter ToSubnet(int tunnel, Prefix subnet) =>
         subnet.Family == IpFamily.V4
             ? new(tunnel, Filter.Ingress, 1, MatchPriority, ETH_P_IP, TunnelHop.GetHostNumber(subnet.First))

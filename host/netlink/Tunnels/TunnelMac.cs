@@ -23,6 +23,6 @@ internal static class TunnelMac
     }
 
     /// <param name="mac">The MAC address as a 48-bit number.</param>
-    /// <returns>The host number, or null if this is not a tunnel MAC address.</returns>
+    /// <returns>The last four bytes, which identify the host, or null if this is not a tunnel MAC address.</returns>
     public static uint? GetHostNumber(ulong mac) => mac >> 32 == 0x4A76 ? (uint)mac : null;
 }

@@ -7,7 +7,7 @@ using IpvlanActors.Netlink.Uapi;
 namespace IpvlanActors.Netlink.Tunnels;
 
 /// <summary>A neighbour table entry for a host behind a router.</summary>
-/// <param name="Number">The host number from <see cref="TunnelHop.GetHostNumber"/>.</param>
+/// <param name="Number">The remote host's 32-bit identifier, from <see cref="TunnelHop.GetHostNumber"/>.</param>
 internal readonly record struct TunnelNeighbour(int Link, Ip Gateway, uint Number)
 {
     public static IEnumerable<TunnelNeighbour> ReadAll(NetlinkSocket socket) =>

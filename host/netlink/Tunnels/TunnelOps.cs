@@ -55,7 +55,7 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
         AddHostFilters(hosts, desired.Self, actual);
         ReconcileNextHops(desired, actual);
 
-        // No traffic is steered to these hosts any more.
+        // Delete the filters of hosts that no longer need a tunnel. Their next hops are already removed.
         foreach (var host in actual.Senders.Where(h => !hosts.Contains(h)))
         {
             DeleteFilter(TunnelFilters.FromHost(actual.Link, host));
@@ -96,7 +96,10 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
         }
     }
 
-    /// <summary>Steers traffic into the tunnels. A parent gets next hops only if its filter is installed.</summary>
+    /// <summary>
+    /// Updates the neighbour entries that steer traffic into the tunnels. A parent link gets them only once its tc
+    /// redirect filter is installed.
+    /// </summary>
     private void ReconcileNextHops(HostTunnels desired, TunnelState actual)
     {
         var parents = desired
@@ -117,13 +120,15 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
             );
         }
 
-        // Entries that now map to a different host were replaced above.
+        // Remove the neighbour entries of unused gateways. Entries whose host changed are already overwritten.
         RemoveNeighbours(actual.Neighbours.Where(n => !gateways.Contains((n.Link, n.Gateway))));
         foreach (var (parent, (filter, _)) in actual.Parents.Where(p => !parents.Contains(p.Key)))
             RemoveFromParent(parent, filter);
     }
 
-    /// <summary>Creates the links. The drop filters are installed before the VXLAN link comes up.</summary>
+    /// <summary>
+    /// Creates the bridge and the VXLAN link, which comes up only after its drop filters are installed.
+    /// </summary>
     private void Create(TunnelEndpoint self)
     {
         var (bridge, link) = (HostLinks.NewIndex(), HostLinks.NewIndex());
@@ -193,7 +198,7 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
     /// <returns>False if the filter could not be added to the parent.</returns>
     private bool TryAddParentFilter(int parent, TunnelState actual)
     {
-        // Reuse the handle of a filter that points to a deleted link, because it records who owns the clsact.
+        // A stale filter may point to a deleted VXLAN link. Keep its handle, which records who created the qdisc.
         var ownsClsact = actual.Parents.TryGetValue(parent, out var old) && TunnelFilters.OwnsClsact(old.Filter);
         if (old.Filter == default)
         {

@@ -9,12 +9,12 @@ namespace IpvlanActors.Netlink.Tunnels;
 
 /// <summary>The tunnel components in the kernel. After a crash, any subset may exist.</summary>
 /// <param name="Link">The index of our VXLAN link, or 0 if there is none.</param>
-/// <param name="Bridge">The index of its bridge, or 0 if there is none.</param>
+/// <param name="Bridge">The index of the VXLAN link's bridge, or 0 if there is none.</param>
 /// <param name="Self">The local tunnel endpoint, or null if the link is incomplete or lacks the drop filters.</param>
 /// <param name="Senders">The hosts whose packets are accepted.</param>
-/// <param name="Receivers">The numbers of the hosts that have an egress filter.</param>
+/// <param name="Receivers">The 32-bit identifiers of the remote hosts that have an egress tunnel filter.</param>
 /// <param name="Subnets">Maps each subnet to the index of the parent that receives its packets.</param>
-/// <param name="Parents">Maps each parent index to our filter on it and the index of its redirect target.</param>
+/// <param name="Parents">Maps each parent link's index to its tc redirect filter and the target link's index.</param>
 internal sealed record TunnelState(
     int Link,
     int Bridge,

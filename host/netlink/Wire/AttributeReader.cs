@@ -43,7 +43,7 @@ internal readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> va
 
     public ushort U16 => MemoryMarshal.TryRead(Value, out ushort number) ? number : (ushort)0;
 
-    /// <summary>The value as a string. The NUL terminator is optional: names have one, kinds may not.</summary>
+    /// <summary>The value as a string. The NUL terminator is optional, as IFLA_INFO_KIND may lack it.</summary>
     public string Text
     {
         get
@@ -55,6 +55,6 @@ internal readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> va
 
     public Ip? Address => Value.Length is 4 or 16 ? Ip.FromNetworkBytes(Value) : null;
 
-    /// <summary>RTA_VIA.</summary>
+    /// <summary>The next hop in an RTA_VIA value, which follows a two-byte address family.</summary>
     public Ip? Via => Value.Length is 6 or 18 ? Ip.FromNetworkBytes(Value[2..]) : null;
 }

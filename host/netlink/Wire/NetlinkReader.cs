@@ -28,7 +28,7 @@ internal ref struct NetlinkReader(ReadOnlySpan<byte> datagram)
     internal static int Align(int length) => (length + 3) & ~3;
 }
 
-/// <summary>One message: its header, and what follows it.</summary>
+/// <summary>A netlink message's header and payload.</summary>
 internal readonly ref struct NetlinkMessage(nlmsghdr header, ReadOnlySpan<byte> body)
 {
     public ushort Type => header.nlmsg_type;
@@ -39,7 +39,7 @@ internal readonly ref struct NetlinkMessage(nlmsghdr header, ReadOnlySpan<byte> 
 
     public ReadOnlySpan<byte> Body { get; } = body;
 
-    /// <summary>Reads the family's fixed header and returns the attributes after it.</summary>
+    /// <summary>Reads the fixed header, such as ifinfomsg, and returns the attributes after it.</summary>
     public bool TryReadHeader<T>(out T header, out AttributeReader attributes)
         where T : unmanaged
     {

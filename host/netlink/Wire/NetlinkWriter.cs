@@ -73,7 +73,7 @@ internal ref struct NetlinkWriter(Span<byte> buffer)
 
     public void Address(ushort type, Ip address) => address.WriteNetworkBytes(Reserve(type, address.BitWidth / 8));
 
-    /// <summary>RTA_VIA: the family of the next hop, in host byte order, and its bytes.</summary>
+    /// <summary>Writes an RTA_VIA value: the next hop's address family in host byte order, then its address.</summary>
     public void Via(ushort type, Ip address)
     {
         var target = Reserve(type, 2 + (address.BitWidth / 8));

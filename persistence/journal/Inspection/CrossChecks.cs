@@ -9,8 +9,8 @@ namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>
 /// Checks the invariants between the event streams in one file, which hold even during a join or after a crash. An
-/// address is allocated before its endpoint is created and released after it is removed. A block is claimed before it
-/// is received and surrendered before it is released.
+/// address is allocated before its endpoint is created and released after it is removed. The registry assigns an
+/// address block before the host records it, and frees it only after the host has given it up.
 /// </summary>
 internal sealed class CrossChecks
 {
@@ -121,10 +121,12 @@ internal sealed class CrossChecks
         }
     }
 
-    /// <summary>Checks block ownership if the registry's journal is in the same file.</summary>
+    /// <summary>
+    /// Checks that the host and the registry agree on who owns each address block, if this file has the events of both.
+    /// </summary>
     private IEnumerable<string> CheckBlocks()
     {
-        // After a merge or a takeover the registry runs elsewhere, and its journal in this file is only history.
+        // After a cluster merge or a registry move to another host, this file's registry events are out of date.
         if (
             _host.Cluster is { } cluster
             && cluster.Id != default
@@ -149,7 +151,7 @@ internal sealed class CrossChecks
                     yield return $"this host holds block {block} of network {network.Short} (epoch "
                         + $"{localBlock.Epoch}), but the registry records no owner";
                 }
-                else if (owner.Host != _host.Id || owner.Epoch < localBlock.Epoch) // higher: the reply is still pending
+                else if (owner.Host != _host.Id || owner.Epoch < localBlock.Epoch) // the registry may be ahead
                 {
                     yield return $"this host holds block {block} of network {network.Short} (epoch "
                         + $"{localBlock.Epoch}), but the registry assigns it to host {owner.Host} (epoch "

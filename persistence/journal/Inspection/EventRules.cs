@@ -8,7 +8,7 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>
-/// Validates each event against the preceding state. Deciders never violate these rules, so a violation indicates a
+/// Validates each event against the preceding state. The daemon never violates these rules, so a violation indicates a
 /// second writer, a restored copy or a manual edit.
 /// </summary>
 internal static class EventRules
@@ -108,7 +108,7 @@ internal static class EventRules
             yield return $"block {e.Block} is outside the network's subnets";
         if (ValidateEpoch(state, e.Epoch) is { } error)
             yield return error;
-        // A block released in the same write is inherited together with its loans.
+        // A block released and reassigned in one write may overlap addresses that were lent from it to other hosts.
         var isInherited = state.CoolingDown.TryGetValue(e.Block, out var cooldown) && cooldown.Since == e.Stamp.At;
         var others = state.Owners.Where(b => b.Key != e.Block ? !isInherited : b.Value.Host != e.Owner);
         foreach (var (block, owner) in others.Where(b => b.Key.Overlaps(e.Block)))

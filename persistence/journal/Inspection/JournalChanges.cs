@@ -1,6 +1,6 @@
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>The events requested by matching callers, in journal order.</summary>
+/// <summary>The events caused by callers whose name contains a search text, in journal order.</summary>
 /// <param name="By">The text searched for in caller names.</param>
 public sealed record JournalChanges(string By, IReadOnlyList<JournalChanges.Change> Events)
 {

@@ -111,8 +111,8 @@ public sealed class JournalCheck
     }
 
     /// <summary>
-    /// Validates and applies an event. State rules are skipped after a gap or unreadable event, as the state is
-    /// unreliable.
+    /// Validates and applies an event. Validation is skipped after a missing or unreadable event, as the replayed state
+    /// is unreliable.
     /// </summary>
     private void ValidateAndApply(JournalRow row, object @event)
     {

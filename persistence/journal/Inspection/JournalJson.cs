@@ -88,7 +88,8 @@ public static class JournalJson
     }
 
     /// <summary>
-    /// Writes the properties of an <see cref="EndpointSpec"/> into its owner, as the released format has them.
+    /// Writes the properties of an <see cref="EndpointSpec"/> directly into the enclosing JSON object, for
+    /// compatibility with the released format.
     /// </summary>
     private sealed class InlineSpecConverter<T> : JsonConverter<T>
     {

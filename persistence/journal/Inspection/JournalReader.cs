@@ -14,12 +14,12 @@ public sealed record JournalEntry(JournalRow Row, object? Event, string? DecodeE
             ? JournalEvents.GetStamp(e).At
             : new(Math.Clamp(Row.Timestamp, 0, DateTime.MaxValue.Ticks), TimeSpan.Zero);
 
-    /// <summary>See <see cref="Stamp.Asker"/>.</summary>
+    /// <summary>The caller that requested the change. See <see cref="Stamp.Asker"/>.</summary>
     public string Principal =>
         Event is { } e && JournalEvents.GetStamp(e).Asker is { Length: > 0 } principal ? principal : Stamp.Unknown;
 }
 
-/// <summary>The events of a journal's file in the order in which they were written, without an actor system.</summary>
+/// <summary>Reads a journal file's events in write order, without an actor system.</summary>
 public static class JournalReader
 {
     /// <summary>Reads all rows, including unreadable ones.</summary>
@@ -70,8 +70,8 @@ public static class JournalReader
     }
 
     /// <summary>
-    /// Finds IDs by name. Prefers a network's cluster-wide stream to its host stream, which is the only one present if
-    /// the registry runs elsewhere.
+    /// Finds persistence IDs by network or endpoint name. For a network, prefers the cluster-wide event stream to the
+    /// per-host one. Only the host that runs the registry has both.
     /// </summary>
     private static List<string> FindByName(string path, string name)
     {

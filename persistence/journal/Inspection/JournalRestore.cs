@@ -44,7 +44,9 @@ public sealed record JournalRestore(string Journal, string HostId, long Events, 
         }
     }
 
-    /// <summary>Returns the host's name if the current journal knows it as another machine, or null.</summary>
+    /// <summary>
+    /// Returns the given host's name if the current journal lists it as another cluster member, or null otherwise.
+    /// </summary>
     private static string? FindPeerName(string path, HostId host)
     {
         try

@@ -11,7 +11,7 @@ internal abstract class ReplayedEntity
 {
     public abstract object State { get; }
 
-    /// <summary>Creates the subject for a persistence ID, or returns null if its kind is unknown.</summary>
+    /// <summary>Creates an empty entity for a persistence ID, or returns null if its kind is unknown.</summary>
     public static ReplayedEntity? Create(string persistenceId) =>
         persistenceId switch
         {

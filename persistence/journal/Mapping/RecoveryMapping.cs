@@ -90,7 +90,9 @@ internal static class RecoveryMapping
             _ => new() { MergedCluster = ((MergedCluster)tombstone).Cluster.ToBytes() },
         };
 
-    /// <summary>Returns null for a kind that this version does not know.</summary>
+    /// <summary>
+    /// Converts a removal record (tombstone), or returns null if this version does not know its kind.
+    /// </summary>
     public static Tombstone? ToDomain(this Schema.Tombstone? p) =>
         p switch
         {

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Journal.Mapping;
 
 /// <summary>
-/// Maps addresses, IDs, stamps and enums. Parsing rejects any value that no version writes, because the result
+/// Maps addresses, IDs, event metadata and enums. Parsing rejects any value that no version writes, because the result
 /// determines the kernel's configuration.
 /// </summary>
 internal static class ValuesMapping

@@ -30,7 +30,9 @@ internal sealed class JournalSession : IAsyncDisposable
     public async Task<IReadOnlyList<ExportedEvent>> Read(string id) =>
         (ExportedEvent[])await Ask(id, new JournalCopyActor.Read());
 
-    /// <summary>Appends events atomically. The ID must have no events that the caller has not read.</summary>
+    /// <summary>
+    /// Appends events atomically. The caller must have read all existing events of this persistence ID.
+    /// </summary>
     /// <exception cref="IOException">The journal cannot be written.</exception>
     public Task Append(string id, IReadOnlyCollection<ExportedEvent> events) =>
         Ask(id, new JournalCopyActor.Append(events));

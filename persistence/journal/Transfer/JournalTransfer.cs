@@ -12,8 +12,8 @@ namespace IpvlanActors.Journal.Transfer;
 public sealed record TransferReport(string File, int Ids, int Events, int AlreadyThere);
 
 /// <summary>
-/// Copies events between journals, so that a cluster can change its storage profile. Transfers either the registry and
-/// its networks, or a host's whole journal.
+/// Copies events between journals, so that a cluster can switch between SQLite and PostgreSQL. Transfers either the
+/// registry and its networks, or a host's whole journal.
 /// </summary>
 public static class JournalTransfer
 {
@@ -57,7 +57,7 @@ public static class JournalTransfer
             events.AddRange(await journal.Read(PersistenceIds.Network(network)));
         return Write(destination, events);
 
-        // A network that is in conflict with another has a journal but no reserved name.
+        // A network that conflicts with another has its own events but no name reservation, so check conflicts too.
         static IEnumerable<NetworkId> GetNetworkIds(object @event) =>
             @event switch
             {
@@ -69,7 +69,7 @@ public static class JournalTransfer
 
     /// <summary>
     /// Imports events. For each ID, the journal must be empty or hold a prefix of the export, as left by a former
-    /// registry or an interrupted import. The registry is written last, so a partial import does not contain it.
+    /// registry or an interrupted import. The registry's events are written last, so a partial import has none of them.
     /// </summary>
     /// <exception cref="IOException">The journal has conflicting events. Nothing is written.</exception>
     public static async Task<TransferReport> Import(

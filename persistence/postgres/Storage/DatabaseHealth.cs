@@ -42,7 +42,10 @@ internal sealed class DatabaseHealth(string database, PostgresMonitor monitor, I
             Update(_status with { Failures = _status.Failures + 1 });
     }
 
-    /// <summary>Warns that the user cannot create or use the term table. Writes continue without terms.</summary>
+    /// <summary>
+    /// Warns that the database user cannot create or use the journal_term table, which locks out replaced writers.
+    /// Writes continue without this protection.
+    /// </summary>
     public void ReportTermTableDenied(string user, string reason)
     {
         var advice =

@@ -37,7 +37,10 @@ internal static class PostgresErrors
             error.Data[NotStoredKey] = true;
     }
 
-    /// <summary>Matches a failed term check, including a restore from before the term table existed.</summary>
+    /// <summary>
+    /// Returns whether the journal_term table rejected a write (another writer took over, or commits were lost), or is
+    /// missing after a restore of an older backup.
+    /// </summary>
     public static bool IsTermViolation(PostgresException error) =>
         error.ConstraintName == TermTable.OwnerConstraint || error.SqlState == PostgresErrorCodes.UndefinedTable;
 
@@ -54,5 +57,5 @@ internal static class PostgresErrors
         : error.Message;
 }
 
-/// <summary>Thrown when appends are blocked until a new term begins. The message gives the reason.</summary>
+/// <summary>Thrown when appends are blocked until a new leadership term begins. The message gives the reason.</summary>
 internal sealed class TermEndedException(string message) : Exception(message);

@@ -61,7 +61,7 @@ internal static class Schema
 
     /// <summary>
     /// Inserts the first event of a write. If its predecessor ($8) is missing, the sequence number is null and the
-    /// insert fails. This detects lost commits even for a writer without a term.
+    /// insert fails. This detects lost commits even for a writer that does not use the journal_term table.
     /// </summary>
     public const string InsertNextEvent = """
         INSERT INTO journal (persistence_id, sequence_number, created, deleted, message, manifest, identifier, writer_uuid)

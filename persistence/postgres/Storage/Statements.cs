@@ -7,7 +7,9 @@ namespace IpvlanActors.Postgres.Storage;
 /// <summary>Binds parameters to the statements of <see cref="Schema"/> and parses their result rows.</summary>
 internal static class Statements
 {
-    /// <summary>Builds one append transaction, starting with the term check if there is a term.</summary>
+    /// <summary>
+    /// Builds one append transaction, which first checks that the writer's leadership term, if any, is still current.
+    /// </summary>
     /// <param name="writer">The ID of the journal instance that writes.</param>
     public static IEnumerable<NpgsqlBatchCommand> Append(Term? term, string writer, IEnumerable<PendingAppend> appends)
     {

@@ -3,17 +3,17 @@ namespace IpvlanActors.Postgres.Storage;
 /// <summary>
 /// A single-row table that identifies the current writer. Every append transaction increments its counter, so the
 /// database rejects both a superseded writer and an append after lost commits, such as after a failover to a lagging
-/// replica. The counter detects a gap in any ID, through any pooler or proxy. Checking per-ID rows, the server's
-/// timeline (which a restored copy keeps) or each new connection would not.
+/// replica. The counter detects lost events of any persistence ID, through any pooler or proxy. Checking per-ID rows,
+/// the server's timeline (which a restored copy keeps) or each new connection would not.
 /// </summary>
 internal static class TermTable
 {
-    /// <summary>The name of the constraint that rejects an append.</summary>
+    /// <summary>The name of the constraint that rejects appends by a replaced writer or after lost commits.</summary>
     public const string OwnerConstraint = "journal_term_is_own";
 
     public const string Exists = "SELECT to_regclass('journal_term') IS NOT NULL";
 
-    /// <summary>Also shown to the administrator if the daemon's user cannot create tables.</summary>
+    /// <summary>Creates the table. The SQL is shown to the administrator if the daemon may not run it.</summary>
     public const string Create =
         "CREATE TABLE IF NOT EXISTS journal_term (only_row BOOLEAN PRIMARY KEY DEFAULT TRUE CHECK (only_row), term "
         + "BIGINT NOT NULL, "
@@ -26,7 +26,8 @@ internal static class TermTable
     public const string CreateWithLock = "SELECT pg_advisory_xact_lock(7206149358); " + Create;
 
     /// <summary>
-    /// Starts a term. It waits for any append in progress, so later reads see all writes of earlier terms.
+    /// Starts a leadership term, making the caller the only writer. It waits for any append in progress, so later reads
+    /// see all writes of earlier terms.
     /// </summary>
     public const string Begin = """
         INSERT INTO journal_term AS last (term, writer, host, writes) VALUES (1, $1, $2, 0)
@@ -35,8 +36,8 @@ internal static class TermTable
         """;
 
     /// <summary>
-    /// Increments the counter if the writer and count match. Otherwise violates the constraint to abort the
-    /// transaction.
+    /// Increments the commit counter if the stored writer ID and count are the expected ones. Otherwise violates the
+    /// constraint to abort the transaction.
     /// </summary>
     public const string Append =
         "UPDATE journal_term SET writes = CASE WHEN writer = $1 AND writes = $2 THEN writes + 1 ELSE -1 END";
@@ -44,7 +45,7 @@ internal static class TermTable
     public const string SelectCurrent = "SELECT term, writer, host, since, writes FROM journal_term";
 }
 
-/// <summary>The row of <see cref="TermTable"/>.</summary>
-/// <param name="Writer">A unique ID for this term, since term numbers can repeat after a failover.</param>
-/// <param name="Writes">The number of transactions committed in this term.</param>
+/// <summary>A leadership term, in which only one writer may append. Stored in <see cref="TermTable"/>.</summary>
+/// <param name="Writer">A unique writer ID, since leadership term numbers can repeat after a failover.</param>
+/// <param name="Writes">The number of transactions committed in this leadership term.</param>
 internal sealed record Term(long Number, string Writer, string Host, DateTime Since, long Writes);

@@ -7,8 +7,9 @@ using Npgsql;
 namespace IpvlanActors.Postgres.Storage;
 
 /// <summary>
-/// Appends events with group commit: writes that arrive during a transaction share the next one. Transactions in a term
-/// are numbered (<see cref="TermTable"/>), so one whose reply was lost can be retried and is stored exactly once.
+/// Appends events with group commit: writes that arrive during a transaction share the next one. Transactions in a
+/// leadership term are numbered (<see cref="TermTable"/>), so one whose reply was lost can be retried and is stored
+/// exactly once.
 /// </summary>
 /// <param name="host">This host's name, which is reported to the writer that it supersedes.</param>
 internal sealed class Writer(Database database, string host, PostgresMonitor monitor) : IDisposable
@@ -19,12 +20,14 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     private readonly ConcurrentQueue<PendingAppend> _pending = [];
     private readonly SemaphoreSlim _writeLock = new(1);
 
-    /// <summary>The current term, or null when writing without one, as earlier versions do.</summary>
+    /// <summary>
+    /// This writer's leadership term, or null if it writes without locking out other writers, as earlier versions do.
+    /// </summary>
     private Term? _term;
 
     private bool _termStarted;
 
-    /// <summary>Why writes are blocked for the rest of this term, or null.</summary>
+    /// <summary>Why writes are blocked until the next leadership term, or null if they are allowed.</summary>
     private string? _termEndReason;
 
     /// <returns>How many rows are stored.</returns>
@@ -48,7 +51,8 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     }
 
     /// <summary>
-    /// Starts a term, retrying briefly during an outage. Later reads see all writes of earlier terms.
+    /// Becomes the only writer by starting a leadership term, retrying briefly during an outage. Later reads see all
+    /// writes of earlier writers.
     /// </summary>
     public async Task BeginTerm(CancellationToken cancellationToken)
     {
@@ -66,7 +70,8 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     }
 
     /// <summary>
-    /// Checks that the database is available and the term is current. Called periodically, because writes may be rare.
+    /// Checks that the database is available and this writer still holds the leadership term. Called periodically,
+    /// because writes may be rare.
     /// </summary>
     public async Task CheckHealth()
     {
@@ -170,8 +175,8 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     }
 
     /// <summary>
-    /// Returns the final error. An unknown outcome ends the term, so the transaction cannot commit once the next
-    /// begins.
+    /// Returns the error for a write that will not be retried. If its outcome is unknown, writes stop until a new
+    /// leadership term begins, which prevents the transaction from committing late.
     /// </summary>
     /// <param name="outcomeUnknown">Whether the transaction's outcome is unknown.</param>
     private Exception CreateFinalError(bool outcomeUnknown, Exception cause)
@@ -223,14 +228,14 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         if (_termStarted)
         {
             database.Health.ReportLostCommits(details);
-            monitor.Term = null; // do not report the loss again in the next term
+            monitor.Term = null; // do not report the lost commits again in the next leadership term
             _termEndReason = reason;
         }
 
         return new(reason);
     }
 
-    /// <returns>The new term, or null if the user lacks privileges for the term table.</returns>
+    /// <returns>The new leadership term, or null if the database user may not use the journal_term table.</returns>
     private async Task<Term?> AcquireNextTerm(CancellationToken cancellationToken)
     {
         try
@@ -270,7 +275,7 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
         }
         catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.UndefinedTable)
         {
-            return null; // restored from before the term table existed
+            return null; // the database was restored from a backup that predates the journal_term table
         }
     }
 }

@@ -59,7 +59,8 @@ internal sealed class DatabaseFile
     }
 
     /// <summary>
-    /// Reads after the ID's pending writes, so that a restarted actor cannot reuse a sequence number being written.
+    /// Reads after the persistence ID's pending writes, so that a restarted actor cannot reuse a sequence number being
+    /// written.
     /// </summary>
     public async Task<T> ReadAfterPendingWrites<T>(string persistenceId, Func<ReadConnection, T> read)
     {

@@ -79,7 +79,7 @@ internal static class Schema
     public const string ReadAfter =
         SelectRow + " WHERE ordering > $after AND is_deleted = 0 ORDER BY ordering LIMIT $max";
 
-    /// <summary>Selects the events of one ID.</summary>
+    /// <summary>Selects the events of one persistence ID.</summary>
     public const string ReadStream =
         SelectRow
         + " WHERE persistence_id = $id AND sequence_nr >= $from AND is_deleted = 0 ORDER BY sequence_nr LIMIT $max";
@@ -95,7 +95,7 @@ internal static class Schema
         SELECT id FROM ids WHERE id IS NOT NULL
         """;
 
-    /// <summary>Selects the highest ordering ever assigned, including deleted events.</summary>
+    /// <summary>Selects the highest journal position ever assigned, including deleted events.</summary>
     public const string MaxOrdering = "SELECT IFNULL(MAX(ordering), 0) FROM event_journal";
 
     public const string SaveSnapshot = """

@@ -178,7 +178,7 @@ internal sealed class WriteConnection : IDisposable
             .Value.Bind(range.PersistenceId, range.FromNr, range.ToNr, range.FromAt, range.ToAt)
             .ExecuteNonQuery();
 
-    /// <summary>Writes more pages than a typical command does, to a table of its own.</summary>
+    /// <summary>Tests that the disk is writable by filling a scratch table with more than a typical write.</summary>
     public void WriteProbe()
     {
         RemoveProbe();

@@ -3,10 +3,11 @@ namespace IpvlanActors.Sqlite.Storage;
 /// <summary>
 /// An atomic unit of work for the writer. <see cref="Completion"/> completes when it is durable or has failed.
 /// </summary>
-/// <param name="persistenceId">The ID whose reads must wait for this job, or null.</param>
+/// <param name="persistenceId">The persistence ID whose reads must wait for this job, or null.</param>
 /// <param name="rows">The number of rows. A job with none only waits for earlier jobs.</param>
 /// <param name="run">
-/// Runs the statements and rolls them back if one fails. It is called again on its own if its group fails.
+/// Runs the statements and rolls them back if one fails. It is called again in its own transaction if the group commit
+/// fails.
 /// </param>
 internal sealed class WriteJob(
     string? persistenceId,
@@ -26,7 +27,7 @@ internal sealed class WriteJob(
 
     public Task Completion => _completion.Task;
 
-    /// <summary>This job's own error, held until its group completes.</summary>
+    /// <summary>This job's error, held until all jobs in the same group commit have finished.</summary>
     public Exception? Failure { get; set; }
 
     public void Run(WriteConnection connection)

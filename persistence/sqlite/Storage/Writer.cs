@@ -9,7 +9,7 @@ namespace IpvlanActors.Sqlite.Storage;
 /// </summary>
 internal sealed class Writer(string path, SqliteSettings settings)
 {
-    /// <summary>Caps a group's size, so that large payloads do not inflate the WAL.</summary>
+    /// <summary>Caps the size of a group commit, so that large payloads do not inflate the WAL.</summary>
     private const long MaxGroupBytes = 8 * 1024 * 1024;
 
     private readonly object _gate = new();
@@ -52,8 +52,8 @@ internal sealed class Writer(string path, SqliteSettings settings)
     }
 
     /// <summary>
-    /// Only a test write clears the failure. Other jobs prove nothing, because a transaction that changes no row
-    /// succeeds even on a full disk.
+    /// Clears the recorded write failure if a test write succeeds. Other jobs prove nothing, because a transaction that
+    /// changes no row succeeds even on a full disk.
     /// </summary>
     public async Task ProbeAfterFailure()
     {
@@ -235,7 +235,10 @@ internal sealed class Writer(string path, SqliteSettings settings)
         }
     }
 
-    /// <summary>SQLite checkpoints on close only if no other connection is open, in any process.</summary>
+    /// <summary>
+    /// Checkpoints the WAL explicitly, because SQLite does so on close only if no other connection is open, in any
+    /// process.
+    /// </summary>
     private void Checkpoint()
     {
         try
