@@ -165,7 +165,7 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
         var (newer, older) = (_lastChange, old._lastChange);
         while (!ReferenceEquals(newer, older))
         {
-            // If the chains share a root, both depths are measured from it.
+            // Step back along the longer change history. Depths are comparable if both histories share a root.
             ref var deeper = ref newer.Depth >= older.Depth ? ref newer : ref older;
             changed.Add(deeper.Key);
             if (deeper.Previous is not { } previous)

@@ -156,7 +156,7 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         return order < 0 ? (left, match, node.With(right, node.Right)) : (node.With(node.Left, left), match, right);
     }
 
-    /// <summary>Merges two trees. All keys of the left tree must precede those of the right.</summary>
+    /// <summary>Concatenates two trees. All keys of the left tree must precede those of the right.</summary>
     private static Node? Join(Node? left, Node? right)
     {
         if (left is null || right is null)

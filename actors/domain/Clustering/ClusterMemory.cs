@@ -4,23 +4,28 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Clustering;
 
-/// <summary>A cluster host and its last member address, which is empty if it was never seen.</summary>
+/// <summary>A host and its last known cluster address. The address is empty if the host was never seen.</summary>
 public sealed record KnownMember(HostId Host, string Name, string Address);
 
 /// <summary>
 /// The cluster state that a host persists, so that it rejoins after a restart instead of founding a new cluster.
 /// </summary>
-/// <param name="Id">The permanent cluster ID, or default if the registry's version assigns none.</param>
-/// <param name="Term">The registry term, incremented at each takeover. 0 if unknown.</param>
+/// <param name="Id">The permanent cluster ID, or default if the registry runs a release without IDs.</param>
+/// <param name="Term">The leadership term, incremented when another host takes over the registry. 0 if unknown.</param>
 /// <param name="Members">The hosts, sorted by ID.</param>
 public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMember> Members)
 {
     public static ClusterMemory Empty { get; } = new(default, 0, []);
 
-    /// <summary>The host name and machine ID of the registry's host in this term. Empty if unknown.</summary>
+    /// <summary>
+    /// The name and machine ID of the host running the registry in this leadership term. Empty if unknown.
+    /// </summary>
     public string RegistryMachine { get; init; } = "";
 
-    /// <summary>Advances to a term. An earlier term's registry machine is never carried over.</summary>
+    /// <summary>
+    /// Records a leadership term and the machine that runs the registry in it. Older terms are ignored, and a new term
+    /// never inherits the previous machine.
+    /// </summary>
     public ClusterMemory AdvanceToTerm(long term, string registryMachine = "") =>
         term > Term || (term == Term && registryMachine.Length > 0)
             ? this with

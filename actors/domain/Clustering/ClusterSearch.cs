@@ -3,13 +3,16 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Clustering;
 
-/// <summary>The local inputs to a cluster search.</summary>
-/// <param name="Own">This host's report.</param>
+/// <summary>The local information that a host uses to decide whether to join or form a cluster.</summary>
+/// <param name="Own">This host's own membership status.</param>
 /// <param name="Peers">Possible peer addresses. Empty for a standalone host.</param>
-/// <param name="MayForm">This host was a member before, or is the configured founder.</param>
+/// <param name="MayForm">This host may form the cluster: it was a member before, or is configured to create it.</param>
 public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Peers, bool MayForm)
 {
-    /// <summary>The host with the registry's journal, which decides an even split. Default if none.</summary>
+    /// <summary>
+    /// The host that stores the registry's journal. Its vote breaks a tie when exactly half of the hosts vote. Default
+    /// if there is none.
+    /// </summary>
     public HostId TieBreaker { get; init; }
 
     /// <summary>
@@ -24,7 +27,10 @@ public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Pe
     /// <summary>This host has never shared a cluster with another host. Standalone use does not count.</summary>
     public bool IsNew { get; init; }
 
-    /// <summary>An operator has just promoted this host, so it re-forms the cluster if it finds no member.</summary>
+    /// <summary>
+    /// An operator has just moved the registry to this host, so it re-forms the cluster without a majority if it finds
+    /// no member.
+    /// </summary>
     public bool IgnoresQuorum { get; init; }
 }
 
@@ -59,8 +65,8 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
     public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// How long a new host waits for silent seeds before it founds a cluster. A switch port that runs spanning tree can
-    /// take 50 s to start forwarding.
+    /// How long a new host waits for unresponsive seed hosts before it creates a cluster. A switch port that runs
+    /// spanning tree can take 50 s to start forwarding.
     /// </summary>
     public static readonly TimeSpan FoundingDelay = TimeSpan.FromSeconds(60);
 
@@ -68,18 +74,20 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
     public static readonly TimeSpan ReportLifetime = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long a promise can be used after it was requested. A host makes no promise for this long after starting,
-    /// because it may have made one before the restart.
+    /// How long another host's vote stays valid after it was requested. A host does not vote for this long after
+    /// starting, because it may have voted before the restart.
     /// </summary>
     public static readonly TimeSpan VoteWindow = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long to collect replies before choosing the best membership to join.</summary>
+    /// <summary>How long to collect replies before choosing which group of connected hosts to join.</summary>
     public static readonly TimeSpan ReplyCollectionDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Long enough to discover the host that has formed the cluster.</summary>
+    /// <summary>
+    /// How long a host is bound by its vote: long enough to notice that the winner has formed the cluster.
+    /// </summary>
     public static readonly TimeSpan PromiseLifetime = TimeSpan.FromSeconds(4);
 
-    /// <summary>The latest report from each address.</summary>
+    /// <summary>The latest membership status received from each peer address.</summary>
     public ImmutableDictionary<string, ReceivedReport> Reports { get; init; } = [];
 
     /// <summary>The host that has this host's vote, or default if none.</summary>
@@ -96,7 +104,10 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
             ),
         };
 
-    /// <summary>Votes for the most up-to-date host, or keeps the current promise. Call before each report.</summary>
+    /// <summary>
+    /// Votes for the most up-to-date host, unless an earlier vote is still binding. Call before sending this host's
+    /// status.
+    /// </summary>
     public ClusterSearch CastVote(SearchFacts facts, TimeSpan now)
     {
         var hasActiveVote = VotedFor != default && now < VoteExpiresAt;
@@ -131,7 +142,7 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
     public bool HasReportedMembership(HostId host, TimeSpan now) =>
         Reports.Values.Any(a => IsFresh(a, now) && a.Report is { IsMember: true } report && report.Host == host);
 
-    /// <summary>Returns the current reports from the hosts of a cluster.</summary>
+    /// <summary>Returns the unexpired status replies from the hosts of the given cluster.</summary>
     public ImmutableArray<MembershipReport> GetReports(Guid cluster, TimeSpan now) =>
         [.. Reports.Values.Where(a => IsFresh(a, now) && a.Report.Cluster == cluster).Select(a => a.Report)];
 
@@ -208,8 +219,8 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
     }
 
     /// <summary>
-    /// Returns whether a host may join the other's membership without a merge. If a cluster ID is missing, only a host
-    /// that has peers assumes that it has found its own cluster.
+    /// Returns whether a host may join another host's cluster without merging their data. If either cluster ID is
+    /// missing, a host that has peers assumes that it is the same cluster, and a standalone host does not.
     /// </summary>
     public static bool CanJoin(MembershipReport own, MembershipReport other) =>
         own.IsPristine

@@ -3,21 +3,22 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Clustering;
 
-/// <summary>The status that a host sends to hosts outside its membership view.</summary>
+/// <summary>The cluster status that a host sends to hosts that it does not currently see as members.</summary>
 /// <param name="Cluster">Default if the host was never in a cluster, or the cluster has no ID yet.</param>
-/// <param name="Term">The latest registry term known to the host.</param>
-/// <param name="Version">The latest catalogue version known to the host.</param>
+/// <param name="Term">The registry's latest leadership term known to the host.</param>
+/// <param name="Version">The latest version of the registry's published state known to the host.</param>
 public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long Version)
 {
     /// <summary>
-    /// The known hosts of the cluster, including the sender. Empty if it was never a member and is not the founder.
+    /// The known hosts of the cluster, including the sender. Empty if the sender was never a member and is not
+    /// configured to create the cluster.
     /// </summary>
     public ImmutableArray<HostId> KnownHosts { get; init; } = [];
 
-    /// <summary>The number of reachable members, including the sender. 0 while it is searching.</summary>
+    /// <summary>The number of reachable members, including the sender. 0 until it has joined a cluster.</summary>
     public int ReachableCount { get; init; }
 
-    /// <summary>The registry's host, or default unless the sender is a member and can reach it.</summary>
+    /// <summary>The host that runs the registry. Default if the sender is not a member or cannot reach it.</summary>
     public HostId Registry { get; init; }
 
     /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
@@ -43,15 +44,18 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// <summary>The sender has seen no networks or peers, so it can join another cluster without loss.</summary>
     public bool IsPristine { get; init; }
 
-    /// <summary>The host's cluster consists of that host only. False from version 0.9 and older.</summary>
+    /// <summary>The sender is the only host in its cluster. Senders on version 0.9 or older leave it false.</summary>
     public bool IsAlone { get; init; }
 
-    /// <summary>The roles that all members must agree on, space-separated. Empty from version 0.9 and older.</summary>
+    /// <summary>
+    /// The cluster roles that all members must agree on, space-separated. Senders on version 0.9 or older leave it
+    /// empty.
+    /// </summary>
     public string Roles { get; init; } = "";
 
     /// <summary>
-    /// Returns whether this searching host is more up to date than the other, or whether this membership takes
-    /// precedence. Both sides compute the same order.
+    /// Returns whether this sender ranks higher than the other. The order picks the most up-to-date host to re-form a
+    /// cluster, or the side of a split cluster that survives. Both sides compute the same order.
     /// </summary>
     public bool Outranks(MembershipReport other)
     {
@@ -75,12 +79,12 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
 
     public override int GetHashCode() => EqualityKey.GetHashCode();
 
-    /// <summary>Returns whether this host's membership should dissolve and join the other's.</summary>
+    /// <summary>Returns whether this host's group of members should dissolve and join the other host's group.</summary>
     public bool ShouldYieldTo(MembershipReport other) =>
         ClusterSearch.CanJoin(this, other)
         && (Cluster == other.Cluster || IsPristine == other.IsPristine ? other.Outranks(this) : IsPristine);
 
-    /// <summary>Excludes the array, which a record would compare by reference.</summary>
+    /// <summary>The fields to compare, without KnownHosts, because arrays would be compared by reference.</summary>
     private (
         HostId,
         Guid,

@@ -6,7 +6,7 @@ namespace IpvlanActors.Domain.Clustering;
 /// <summary>Decides whether the registry can be moved to this host.</summary>
 public sealed record PromotionCheck
 {
-    /// <summary>This host knows which hosts a new registry must recover from.</summary>
+    /// <summary>This host has the cluster's host list, which a new registry needs to collect their state.</summary>
     public bool KnowsCluster { get; init; }
 
     /// <summary>The registry's journal is in PostgreSQL.</summary>
@@ -21,7 +21,7 @@ public sealed record PromotionCheck
     /// <summary>Names of reachable registry hosts whose version cannot hand the registry over.</summary>
     public ImmutableArray<string> Outdated { get; init; } = [];
 
-    /// <summary>Names of hosts that are not reachable members.</summary>
+    /// <summary>Names of hosts that are unreachable or not currently joined to the cluster.</summary>
     public ImmutableArray<string> Missing { get; init; } = [];
 
     /// <summary>Returns the reason to refuse the promotion, or null if it may proceed.</summary>

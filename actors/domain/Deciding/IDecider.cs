@@ -12,7 +12,7 @@ public interface IDecider<TCommand, TEvent, TState>
 
     /// <summary>
     /// Handles a command. Repeating a command on the resulting state yields no events, except where documented (a host
-    /// start, or a claim whose reply was lost).
+    /// start, or a request for an address block whose reply was lost).
     /// </summary>
     static abstract Decision<TEvent> Decide(TCommand command, TState state);
 

@@ -19,8 +19,8 @@ public static class InputLimits
     public const int MaxNetworkListItems = 1000;
 
     /// <summary>
-    /// The maximum combined size of a network's lists. Every host stores them and receives them again with each block
-    /// claim.
+    /// The maximum combined size of a network's options, labels and addresses. Every host stores them and receives them
+    /// again whenever an address block is assigned.
     /// </summary>
     public const int MaxNetworkBytes = 16 * 1024;
 

@@ -8,7 +8,7 @@ public static class PersistenceIds
     public const string Host = "host";
     public const string Registry = "registry";
 
-    /// <summary>Stores only a snapshot of the latest catalogue that this host received, and no events.</summary>
+    /// <summary>This host's cached copy of the registry's published state: one snapshot and no events.</summary>
     public const string Catalogue = "catalogue";
 
     /// <summary>The ID prefix of per-host network journals.</summary>

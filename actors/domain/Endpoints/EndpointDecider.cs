@@ -47,7 +47,7 @@ public sealed record EndpointState(
     /// <inheritdoc cref="EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
 
-    /// <summary>Whether a handed-over endpoint provides the container's default route.</summary>
+    /// <summary>Whether an endpoint whose link the container runtime manages provides the default route.</summary>
     public bool HasDefault { get; init; }
 }
 

@@ -2,12 +2,14 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Domain.Feeds;
 
-/// <summary>Identifies a version of a feed. Marks are ordered by incarnation, then version.</summary>
+/// <summary>
+/// Identifies a version of a replicated data set (feed). Ordered by the writer's start count, then by version.
+/// </summary>
 /// <param name="Incarnation">The writer's start count, or 0 if its versions never reset.</param>
-/// <param name="Version">Counts changes in that incarnation. At version 0 every feed is empty.</param>
+/// <param name="Version">Counts changes since the writer started. At version 0 the data set is empty.</param>
 public readonly record struct FeedMark(long Incarnation, long Version) : IComparable<FeedMark>
 {
-    /// <summary>The mark of a reader that has received nothing.</summary>
+    /// <summary>The version of a reader that has received nothing yet.</summary>
     public static FeedMark None { get; } = new(-1, 0);
 
     public int CompareTo(FeedMark other) => (Incarnation, Version).CompareTo((other.Incarnation, other.Version));
@@ -16,8 +18,8 @@ public readonly record struct FeedMark(long Incarnation, long Version) : ICompar
 }
 
 /// <summary>
-/// A compact summary used to verify a feed's contents. If two digests have the same mark (the writer was cloned), the
-/// greater count and hash wins, so that all hosts choose the same one.
+/// A checksum of a replicated data set. If two digests have the same version (the writer was cloned), the greater count
+/// and hash wins, so that all hosts choose the same one.
 /// </summary>
 public sealed record FeedDigest(FeedMark Mark, int Count, Octets Hash) : IComparable<FeedDigest>
 {
@@ -27,7 +29,7 @@ public sealed record FeedDigest(FeedMark Mark, int Count, Octets Hash) : ICompar
         other is null ? 1 : (Mark, Count, Hash).CompareTo((other.Mark, other.Count, other.Hash));
 }
 
-/// <summary>The changes between two versions of one incarnation.</summary>
+/// <summary>The changes to a replicated data set between two versions from the same run of its writer.</summary>
 /// <param name="From">The base version, or 0 for a full snapshot.</param>
 public sealed record FeedDelta(long Incarnation, long From, long To, ImmutableArray<FeedChange> Changes)
 {
@@ -42,8 +44,10 @@ public sealed record FeedDelta(long Incarnation, long From, long To, ImmutableAr
 /// its version. Delivery is ordered, so a reader that is still behind after the announcement knows that data was lost
 /// and retries.
 /// </summary>
-/// <param name="LastSent">The latest mark sent.</param>
-/// <param name="LastRequested">The mark in the reader's last request, if the missing data has since been sent.</param>
+/// <param name="LastSent">The latest version sent to the reader.</param>
+/// <param name="LastRequested">
+/// The version in the reader's last request, if the missing data has since been sent.
+/// </param>
 public sealed record FeedSendState(FeedMark LastSent, FeedMark? LastRequested)
 {
     public static FeedSendState Empty { get; } = new(FeedMark.None, null);
@@ -99,7 +103,8 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
 
     /// <summary>Returns the reply to a reader's request, or null if the reader is up to date.</summary>
     /// <param name="seen">
-    /// The latest mark the reader received directly from the writer, or null if its version does not report that.
+    /// The latest version that the reader received directly from the writer, or null if it runs a release that does not
+    /// report this.
     /// </param>
     /// <param name="sendState">The record of what has been sent to the reader.</param>
     public FeedDelta? CreateReply(FeedMark readerMark, FeedMark? seen, FeedSendState sendState)
@@ -110,7 +115,7 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
     }
 
     /// <summary>
-    /// Returns the changes since a mark, or a full snapshot if that is smaller or the history is missing.
+    /// Returns the changes since the reader's version, or a full snapshot if that is smaller or the history is missing.
     /// </summary>
     public FeedDelta GetDeltaSince(FeedMark readerMark)
     {

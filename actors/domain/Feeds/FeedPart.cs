@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Domain.Feeds;
 
-/// <summary>Identifies a feed: <c>catalogue</c> or <c>routes/HOSTID</c>.</summary>
+/// <summary>Identifies a replicated data set (feed): <c>catalogue</c> or <c>routes/HOSTID</c>.</summary>
 public readonly record struct FeedId(string Name)
 {
     private const string RoutesPrefix = "routes/";
@@ -27,9 +27,10 @@ public readonly record struct FeedId(string Name)
 /// </summary>
 /// <param name="Digest">The feed's digest after the whole delta is applied.</param>
 /// <param name="From">
-/// The base version (see <see cref="FeedDelta"/>). An announcement has the digest's version here and no changes.
+/// The base version (see <see cref="FeedDelta"/>). In a part that only announces the current version, it equals the
+/// digest's version and there are no changes.
 /// </param>
-/// <param name="Number">From 0 to <paramref name="Count"/> - 1, sent in this order.</param>
+/// <param name="Number">The part's index, from 0 to <paramref name="Count"/> - 1. Parts are sent in order.</param>
 public sealed record FeedPart(
     FeedId Feed,
     FeedDigest Digest,

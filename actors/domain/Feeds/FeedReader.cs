@@ -39,15 +39,15 @@ public sealed record FeedReader(Feed Replica, FeedDigest LatestDigest, int MaxIt
     public static FeedReader Create(int maxItems) => new(Feed.Empty, FeedDigest.None, maxItems, NeedsSnapshot: false);
 
     /// <summary>
-    /// The latest mark received directly from the writer. Delivery is ordered, so earlier messages have arrived or are
-    /// lost. Digests travel separately and often arrive before their data.
+    /// The latest version received directly from the writer. Delivery is ordered, so earlier messages have arrived or
+    /// are lost. Digests travel separately and often arrive before their data.
     /// </summary>
     public FeedMark LastWriterMark { get; private init; } = FeedMark.None;
 
     /// <summary>Whether data from the writer is known to be lost, as opposed to possibly still in flight.</summary>
     public bool HasGap => LastWriterMark.CompareTo(Replica.Mark) > 0 || NeedsSnapshot;
 
-    /// <summary>The mark to request changes from, or null if the replica is up to date.</summary>
+    /// <summary>The version to request changes from, or null if the replica is up to date.</summary>
     public FeedMark? RequestFrom
     {
         get

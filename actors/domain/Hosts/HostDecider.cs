@@ -32,7 +32,7 @@ public sealed record HostState(
     /// </summary>
     public bool IsReplaced { get; init; }
 
-    /// <summary>The promotion that moved the registry to or from this host, or null if there is none.</summary>
+    /// <summary>The operator's decision that moved the registry to or from this host, or null if none.</summary>
     public Promotion? Promotion { get; init; }
 }
 
@@ -48,11 +48,14 @@ public abstract record HostCommand
 /// <param name="Journal">Identifies the journal's file and machine. Empty if unknown.</param>
 public sealed record StartHost(Stamp Stamp, string BootId, string Journal = "") : HostCommand(Stamp);
 
-/// <summary>The registry has accepted this host, and its catalogue has been compared with the journal.</summary>
-/// <param name="Incarnation">The lowest incarnation that is newer than any the registry has recorded.</param>
+/// <summary>
+/// Records that the registry has accepted this host, and that the local journal has been checked against the registry's
+/// state.
+/// </summary>
+/// <param name="Incarnation">The lowest start count above any that the registry has recorded for this host.</param>
 public sealed record ConfirmHost(Stamp Stamp, long Incarnation) : HostCommand(Stamp);
 
-/// <summary>Records the cluster's ID, registry term and members.</summary>
+/// <summary>Records the cluster's ID, its members and the registry's leadership term.</summary>
 /// <param name="Id">The cluster ID, or the default value to keep the current one.</param>
 public sealed record RememberCluster(Stamp Stamp, Guid Id, long Term, ImmutableArray<KnownMember> Members)
     : HostCommand(Stamp)
@@ -130,8 +133,8 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
         };
 
     /// <summary>
-    /// Raises the remembered term, so that a registry journal left here from an earlier term is recognized as stale.
-    /// The promoted host stays one term short, because its registry increments the term when it starts.
+    /// Raises the stored leadership term, so that a registry journal left here from an earlier term is seen as stale.
+    /// The new registry host stores one less, because its registry increments the term when it starts.
     /// </summary>
     private static HostState ApplyPromotion(HostState state, Promotion promotion)
     {

@@ -24,10 +24,10 @@ public sealed record HostBorn(Stamp Stamp, HostId Id) : HostEvent(Stamp);
 public sealed record HostStarted(Stamp Stamp, long Incarnation, string BootId, string Journal = "") : HostEvent(Stamp);
 
 /// <summary>The journal has been checked against the registry's record of what this host owns.</summary>
-/// <param name="Incarnation">The new incarnation, higher than any that other hosts have seen.</param>
+/// <param name="Incarnation">This host's new start count, higher than any that other hosts have seen.</param>
 public sealed record HostConfirmed(Stamp Stamp, long Incarnation) : HostEvent(Stamp);
 
-/// <summary>The cluster's ID, term or member list changed.</summary>
+/// <summary>The cluster's ID, leadership term or member list changed.</summary>
 public sealed record ClusterRemembered(Stamp Stamp, ClusterMemory Cluster) : HostEvent(Stamp);
 
 /// <summary>

@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>A block that must be claimed before an allocation can proceed.</summary>
+/// <summary>An address block that this host must obtain from the registry before it can allocate.</summary>
 /// <param name="RequestedAddress">An address that the block must contain, or null for any block in the subnet.</param>
 public readonly record struct BlockNeed(Prefix Subnet, Ip? RequestedAddress);
 
@@ -16,7 +16,10 @@ public readonly record struct BlockNeed(Prefix Subnet, Ip? RequestedAddress);
 /// </summary>
 public static class AddressSelector
 {
-    /// <summary>The block to claim before <paramref name="c"/> can be decided; null if it can be decided now.</summary>
+    /// <summary>
+    /// Returns the address block to request from the registry before <paramref name="c"/> can be handled, or null if
+    /// none is needed.
+    /// </summary>
     public static BlockNeed? FindBlockToClaim(AllocateAddresses c, HostNetworkState state)
     {
         if (
@@ -135,7 +138,10 @@ public static class AddressSelector
             : null;
     }
 
-    /// <summary>The registry avoids the conflicts that it knows, but not those with another cluster.</summary>
+    /// <summary>
+    /// Returns whether open conflicts allow requesting a block in the subnet. The registry skips conflicting ranges by
+    /// itself, except those shared with another cluster, which it does not know about.
+    /// </summary>
     private static bool MayClaim(Prefix subnet, AllocateAddresses c) =>
         !c.Conflicts.Any(x => x.Kind == ConflictKind.Cluster ? x.Prefixes.Any(subnet.Overlaps) : x.Covers(subnet));
 

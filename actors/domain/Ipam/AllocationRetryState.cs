@@ -5,11 +5,11 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>
-/// The retry state of an allocation after rejected claims. It tries the remaining subnets first and then borrows from
-/// other hosts.
+/// The retry state of an allocation after the registry rejected a block request. It tries the remaining subnets first
+/// and then borrows single addresses from other hosts.
 /// </summary>
 /// <param name="Exhausted">Subnets without a free block.</param>
-/// <param name="Lendable">Addresses in those subnets that the allocation has not yet tried to borrow.</param>
+/// <param name="Lendable">Other hosts' addresses in exhausted subnets that are still worth trying to borrow.</param>
 public sealed record AllocationRetryState(ImmutableArray<Prefix> Exhausted, ImmutableArray<Ip> Lendable)
 {
     public static AllocationRetryState None { get; } = new([], []);

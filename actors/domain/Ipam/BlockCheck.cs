@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>Computes the commands that align a network's local state with its catalogue entry.</summary>
+/// <summary>Computes the commands that align a network's local state with the registry's record of it.</summary>
 /// <param name="blocks">The blocks to check. All others are unchanged.</param>
 public delegate ImmutableArray<HostNetworkCommand> BlockEvaluator(
     Stamp now,
@@ -42,7 +42,7 @@ public sealed record ComparedBlocks(
         ImmutableSortedSet<Prefix> checkedBlocks
     ) => new(local.Blocks, entry.Blocks, [.. checkedBlocks.Where(b => BlockCheck.NeedsRecheck(self, local, entry, b))]);
 
-    /// <summary>A changed loan also affects the block that it is lent from.</summary>
+    /// <summary>Returns the prefix and, if it is a single lent address, the block that contains it.</summary>
     private static Prefix[] WithEnclosingBlock(Prefix prefix, CatalogueEntry entry) =>
         prefix.IsSingle && entry.Spec.FindSubnet(prefix.First) is { } subnet
             ? [prefix, BlockPlan.GetBlock(prefix.First, subnet, entry.Spec.Settings)]
@@ -50,14 +50,15 @@ public sealed record ComparedBlocks(
 }
 
 /// <summary>
-/// Derives this host's blocks and its loans, in both directions, from the catalogue. A catalogue can be older than a
-/// claim, so a missing claim has ended only if the catalogue knows it (<see cref="CatalogueEntry.CoversEpoch"/>).
+/// Updates this host's address blocks and its lent and borrowed addresses from the registry's published state. That
+/// state can lag, so an unlisted block counts as revoked only if the state already reflects its assignment
+/// (<see cref="CatalogueEntry.CoversEpoch"/>).
 /// </summary>
 public static class BlockCheck
 {
     /// <summary>
-    /// Returns the commands that align the journal with the catalogue. Claims are added before any is dropped, so an
-    /// endpoint whose address moves between a block and a loan never loses its link.
+    /// Returns the commands that align the local journal with the registry's state. Additions come before removals, so
+    /// an endpoint keeps its link when its address changes from owned to borrowed, or the reverse.
     /// </summary>
     /// <param name="unjournaled">Addresses of running containers that the journal does not know.</param>
     public static ImmutableArray<HostNetworkCommand> GetCommands(
@@ -97,7 +98,7 @@ public static class BlockCheck
 
             var lent = GetLoans(entry, block, now.Host).ToList();
             if (held is null && !needed.Exists(block.Contains) && !(lent.Count > 0 && owner.Epoch > local.LastEpoch))
-                continue; // unused, so it is released: see Unheld
+                continue; // An unused block is released instead: see FindOrphanedClaims.
             if (owner.Epoch != held?.Epoch)
                 claims.Add(new ReceiveBlock(now, block, owner.Epoch) { IsRecovered = held is null });
             loans.AddRange(
@@ -117,8 +118,8 @@ public static class BlockCheck
     ) => entry.Blocks.GetContained(block).Where(l => l.Value.Host != self && !l.Value.IsOffered);
 
     /// <summary>
-    /// Returns claims that the registry lists for this host but the host does not hold, because a release or a grant
-    /// was not delivered. Release them only when no claim is in flight, since one could be its result.
+    /// Returns blocks that the registry lists for this host but the host does not hold, because a release or a grant
+    /// was not delivered. Release them only when no block request is in flight, since one could be its result.
     /// </summary>
     public static ImmutableArray<Claim> FindOrphanedClaims(
         HostId self,
@@ -133,7 +134,7 @@ public static class BlockCheck
         ];
 
     /// <summary>
-    /// Whether a block must be rechecked against the next catalogue even if its entry does not change.
+    /// Whether a block must be rechecked at the next registry update even if its entry does not change.
     /// </summary>
     internal static bool NeedsRecheck(HostId self, HostNetworkState local, CatalogueEntry entry, Prefix block) =>
         IsOrphanedClaim(self, local, entry, block)

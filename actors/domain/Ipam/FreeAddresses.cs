@@ -8,7 +8,7 @@ public static class FreeAddresses
 {
     /// <summary>
     /// Returns the first request (see <see cref="RequestedAddresses"/>) that cannot be met, or null. A request cannot
-    /// be met if all local blocks are full and the catalogue shows no block to claim or borrow from.
+    /// be met if all local blocks are full and the registry lists no free block and none to borrow an address from.
     /// </summary>
     /// <param name="ownedBlocks">Blocks of the network that have owners.</param>
     public static Prefix? FindExhausted(

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>Checks a subnet's supply of unclaimed blocks against the latest catalogue.</summary>
+/// <summary>Checks how many address blocks of a subnet are unassigned, using the registry's latest state.</summary>
 public static class FreeBlocks
 {
     /// <summary>With single-address blocks, a subnet's first and last blocks cannot be claimed.</summary>

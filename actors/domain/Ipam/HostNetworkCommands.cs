@@ -25,11 +25,16 @@ public sealed record AttachNetwork(
 /// <summary>Records a block that the registry granted to this host.</summary>
 public sealed record ReceiveBlock(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkCommand(Stamp)
 {
-    /// <summary>The block is in use but missing from the journal, so an old epoch does not mean a late reply.</summary>
+    /// <summary>
+    /// The block is in use but missing from the journal. It is accepted even with an old assignment number (epoch),
+    /// which would normally indicate a stale reply.
+    /// </summary>
     public bool IsRecovered { get; init; }
 }
 
-/// <summary>The catalogue lists a loan from one of this host's blocks that the journal lacks.</summary>
+/// <summary>
+/// Records an address that the registry lists as lent to another host, but that the local journal does not.
+/// </summary>
 public sealed record RecordLoan(Stamp Stamp, Ip Address, HostId To, long Epoch) : HostNetworkCommand(Stamp);
 
 /// <summary>Allocates addresses for one endpoint.</summary>
@@ -70,7 +75,7 @@ public sealed record AllocateAddresses(
     /// <summary>Whether to fail if the endpoint already has addresses. Otherwise it keeps them.</summary>
     public bool MustBeNew { get; init; }
 
-    /// <summary>No address is allocated within the prefixes of these conflicts.</summary>
+    /// <summary>Unresolved ownership conflicts. No address is allocated within their prefixes.</summary>
     public ImmutableArray<Conflict> Conflicts { get; init; } = [];
 
     public Conflict? FindConflict(Prefix prefix) =>
@@ -110,7 +115,7 @@ public sealed record SurrenderIdle(
     ImmutableArray<Prefix> ExhaustedSubnets
 ) : HostNetworkCommand(Stamp);
 
-/// <summary>Drops a claim that the registry has ended, even if the block is in use.</summary>
+/// <summary>Gives up an address block that the registry has revoked, even if it is in use.</summary>
 public sealed record LoseBlock(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkCommand(Stamp);
 
 /// <summary>Lends an address to another host. It is not allocated locally until it is returned.</summary>
@@ -130,7 +135,7 @@ public sealed record LendOutAddress(
     public ImmutableDictionary<Ip, string> Held { get; init; } = [];
 }
 
-/// <summary>Records that the registry has ended a loan.</summary>
+/// <summary>Records that the registry has returned an address that was lent to another host.</summary>
 public sealed record TakeBackAddress(Stamp Stamp, Ip Address, long Epoch) : HostNetworkCommand(Stamp);
 
 /// <summary>Releases all blocks. Rejected while any endpoint holds an address.</summary>

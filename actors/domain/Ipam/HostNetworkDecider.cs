@@ -39,7 +39,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             (ReceiveBlock c, _) => c.Epoch
             > (state.Blocks.GetValueOrDefault(c.Block)?.Epoch ?? (c.IsRecovered ? 0 : state.LastEpoch))
                 ? Accept(new BlockReceived(c.Stamp, c.Block, c.Epoch))
-                : Accept(), // Stale reply. The next claim gets a higher epoch.
+                : Accept(), // Stale reply. A new request gets a higher assignment number (epoch).
             (LoseBlock c, _) => state.Blocks.GetValueOrDefault(c.Block)?.Epoch == c.Epoch
                 ? Accept(new BlockLost(c.Stamp, c.Block, c.Epoch))
                 : Accept(),
@@ -215,7 +215,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
     private static long? GetLoanEpoch(Ip address, HostNetworkState state) =>
         state.FindBlock(address)?.Value.Lent.GetValueOrDefault(address)?.Epoch;
 
-    /// <summary>The block goes to another host, and this host borrows an address that it uses in it.</summary>
+    /// <summary>Keeps an address in use here as a borrowed address when its block passes to another host.</summary>
     private static HostNetworkState ConvertToLoan(HostNetworkState state, BlockReceived e, Prefix from)
     {
         var (block, loan, address) = (state.Blocks[from], OwnBlock.Create(e.Epoch), e.Block.First);

@@ -30,7 +30,9 @@ public sealed record NetworkAttached(
 /// </summary>
 public sealed record ParentLinkCreated(Stamp Stamp, ParentLink Link) : HostNetworkEvent(Stamp);
 
-/// <summary>This host was granted the block. Repeated if the block is granted again with a new epoch.</summary>
+/// <summary>
+/// This host was granted an address block. Repeated if it is granted again with a new assignment number (epoch).
+/// </summary>
 public sealed record BlockReceived(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkEvent(Stamp);
 
 public sealed record AddressAllocated(
@@ -49,7 +51,7 @@ public sealed record BlockSurrendered(Stamp Stamp, Prefix Block, long Epoch) : H
 /// <summary>
 /// The registry revoked the block. Allocation from it stops, and endpoints with addresses in it lose their links.
 /// </summary>
-/// <param name="Epoch">The epoch of the claim that ended.</param>
+/// <param name="Epoch">The sequence number of the block assignment that was revoked.</param>
 public sealed record BlockLost(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkEvent(Stamp);
 
 /// <summary>

@@ -33,10 +33,12 @@ public sealed record HostNetworkState(
     /// <summary>The binding to a local container runtime's network, or null if there is none.</summary>
     public RuntimeBinding? Binding { get; init; }
 
-    /// <summary>The highest epoch this host has ever held. A grant at or below it is stale.</summary>
+    /// <summary>
+    /// The highest block assignment number (epoch) this host has ever held. A grant at or below it is stale.
+    /// </summary>
     public long LastEpoch { get; init; }
 
-    /// <summary>Revoked blocks in which endpoints still hold addresses, with the epochs of the ended claims.</summary>
+    /// <summary>Revoked blocks in which endpoints still hold addresses, with their last assignment numbers.</summary>
     public ImmutableSortedDictionary<Prefix, long> Lost { get; init; } = ImmutableSortedDictionary<Prefix, long>.Empty;
 
     /// <summary>
@@ -54,7 +56,7 @@ public sealed record HostNetworkState(
             yield return KeyValuePair.Create(AvailableBlocks[next], Blocks[AvailableBlocks[next]]);
     }
 
-    /// <summary>Whether this host owns a block in the subnet, not counting loans.</summary>
+    /// <summary>Whether this host owns a block in the subnet, not counting single borrowed addresses.</summary>
     public bool HasBlockIn(SubnetSpec subnet) =>
         Blocks.ContainsKey(subnet.Prefix)
         || Blocks.GetContained(subnet.Prefix).Any(b => !BlockPlan.IsLoan(b.Key, Spec!));
@@ -84,7 +86,7 @@ public sealed record HostNetworkState(
 
     public EndpointId? FindHolderByName(string name) => Names.TryGetValue(name, out var endpoint) ? endpoint : null;
 
-    /// <summary>Adds blocks and holders when restoring from a snapshot.</summary>
+    /// <summary>Adds address blocks and the endpoints that use them when restoring from a snapshot.</summary>
     public HostNetworkState With(
         IEnumerable<KeyValuePair<Prefix, OwnBlock>> blocks,
         IEnumerable<KeyValuePair<EndpointId, AddressHolder>> holders
@@ -139,7 +141,7 @@ public sealed record HostNetworkState(
             };
 
     /// <summary>
-    /// Returns the smallest block containing the address, so a loan takes precedence over its enclosing block.
+    /// Returns the smallest block containing the address, so a borrowed /32 or /128 wins over its enclosing block.
     /// </summary>
     public KeyValuePair<Prefix, OwnBlock>? FindBlock(Ip address) => Blocks.FindLongestMatch(Prefix.Single(address));
 
@@ -158,7 +160,7 @@ public sealed record HostNetworkState(
 }
 
 /// <summary>A block owned by this host, or a single address borrowed from another.</summary>
-/// <param name="Used">The holder of each allocated address.</param>
+/// <param name="Used">The endpoint that holds each allocated address.</param>
 /// <param name="CoolingDown">
 /// Released addresses and their release times. During cooldown they are allocated only as a last resort.
 /// </param>
@@ -222,12 +224,12 @@ public sealed record OwnBlock(
     }
 }
 
-/// <param name="Epoch">The loan's epoch.</param>
+/// <param name="Epoch">The sequence number that the registry assigned when the address was lent.</param>
 public sealed record LentAddress(HostId To, long Epoch)
 {
     /// <summary>
-    /// A sentinel epoch for an address that was not lent but responds to probes, probably from a container on the
-    /// block's previous owner. It is cleared when the address stops responding, never by a catalogue update.
+    /// A sentinel that blocks an address because it responds to probes, probably from a container on the block's
+    /// previous owner. It is cleared when the address stops responding, never by a registry update.
     /// </summary>
     public const long InUseEpoch = long.MaxValue;
 
@@ -237,7 +239,7 @@ public sealed record LentAddress(HostId To, long Epoch)
 /// <summary>An endpoint that holds addresses of a network on this host.</summary>
 public sealed record AddressHolder(string Name, ImmutableArray<Ip> Addresses)
 {
-    /// <summary>Whether the holder is a placeholder whose address a real endpoint will take over.</summary>
+    /// <summary>Whether this entry only reserves an address for an endpoint that does not exist yet.</summary>
     public bool IsReservation { get; init; }
 }
 

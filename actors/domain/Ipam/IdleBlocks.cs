@@ -16,8 +16,8 @@ public static class IdleBlocks
 
     /// <summary>
     /// Returns the blocks that can be released. A block qualifies if no address is allocated, lent or in cooldown, it
-    /// is not the host's last in the subnet, and enough addresses remain to avoid an immediate new claim. Unused loans
-    /// always qualify.
+    /// is not the host's last in the subnet, and enough addresses remain to avoid requesting another immediately.
+    /// Unused addresses borrowed from other hosts always qualify.
     /// </summary>
     /// <param name="exhaustedSubnets">
     /// Subnets without a free block. No spare is kept in these, because other hosts need it.

@@ -15,7 +15,7 @@ public interface IKernel : IDisposable
     ImmutableArray<KernelFault?> Apply(IReadOnlyList<KernelOp> ops);
 
     /// <summary>
-    /// Reads all links and addresses of the host, all routes of our protocol, and the given sandboxes.
+    /// Reads the host's links and addresses, the routes that ipvland installed, and the given container namespaces.
     /// </summary>
     ObservedKernel Observe(IReadOnlyCollection<Sandbox> sandboxes);
 

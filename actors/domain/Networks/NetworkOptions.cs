@@ -16,7 +16,7 @@ public static class NetworkOptions
 
     public const int BlockLength6 = 122;
 
-    /// <summary>This constant and the next are the values of <see cref="Gateway"/>.</summary>
+    /// <summary>The value of <see cref="Gateway"/> for a network without a gateway.</summary>
     public const string None = "none";
 
     public const string OnLink = "onlink";

@@ -8,7 +8,7 @@ namespace IpvlanActors.Domain.Networks;
 /// registry may add a default subnet, after which it never changes.
 /// </summary>
 /// <param name="Parents">Which link is the parent, per host.</param>
-/// <param name="Subnets">In the order given, a default subnet first.</param>
+/// <param name="Subnets">The subnets in request order, preceded by any that was allocated from a default pool.</param>
 /// <param name="WantsDefaultSubnet">
 /// No IPv4 subnet was given and IPv4 is on: the registry adds one from its pools.
 /// </param>
@@ -41,7 +41,7 @@ public sealed record NetworkSpec(
     /// <summary>Whether each host gets its own endpoint while it has containers on the network.</summary>
     public bool HasHostAccess => NetworkOptions.HostAccess.IsEnabled(Options);
 
-    /// <summary>The cross-segment mode, or null to use each host's setting.</summary>
+    /// <summary>How traffic reaches hosts behind a router, or null to use each host's setting.</summary>
     public BetweenRacks? BetweenRacks =>
         Enum.TryParse<BetweenRacks>(NetworkOptions.BetweenRacks.GetValue(Options), ignoreCase: true, out var mode)
             ? mode

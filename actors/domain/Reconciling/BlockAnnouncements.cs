@@ -10,8 +10,8 @@ namespace IpvlanActors.Domain.Reconciling;
 /// </summary>
 /// <param name="Table">The additional table, or 0 for none.</param>
 /// <param name="MayAnnounce">
-/// False while the host is fenced. Its blocks may have been reassigned, so their routes are removed from both tables.
-/// The subnet-wide unreachable routes still cover unused addresses.
+/// False until the registry confirms which blocks this host owns. They may have been reassigned, so their routes are
+/// removed from both tables. The subnet-wide unreachable routes still cover unused addresses.
 /// </param>
 public sealed record BlockAnnouncements(uint Table, bool MayAnnounce)
 {
@@ -29,7 +29,7 @@ public sealed record BlockAnnouncements(uint Table, bool MayAnnounce)
             ),
         ];
 
-    /// <summary>Applies the same table placement to incremental route operations.</summary>
+    /// <summary>Expands each addition or deletion of a local block's route to the main and additional tables.</summary>
     public ImmutableArray<KernelOp> Apply(IEnumerable<KernelOp> ops) =>
         [
             .. ops.SelectMany(op =>

@@ -85,7 +85,7 @@ public sealed record DesiredKernel(
             : null;
 
     /// <summary>
-    /// Returns a handed-over endpoint's link, or null if it has none or this host no longer owns its address.
+    /// Returns an endpoint's runtime-managed link, or null if it has none or this host no longer owns its address.
     /// </summary>
     public static RuntimeLink? GetRuntimeLink(EndpointState endpoint, HostView view) =>
         endpoint is { IsJoined: true, IsHandedOver: true }

@@ -287,8 +287,8 @@ public sealed record KernelDelta(
         && slave.Spec.Bandwidth?.IsEnforcedBy(actual.Bandwidth) != false;
 
     /// <summary>
-    /// Deletes unused parents and leftover slaves. A slave belongs in the host namespace only if it is the host's own
-    /// or is being handed over.
+    /// Deletes unused parent links and leftover ipvlan links. An ipvlan link belongs in the host namespace only if it
+    /// is the host's own or a container runtime is about to move it.
     /// </summary>
     private static IEnumerable<KernelOp> DeleteUnusedLinks(DesiredKernel desired, ObservedKernel observed)
     {

@@ -9,8 +9,9 @@ namespace IpvlanActors.Domain.Recovery;
 public static class CatalogueCheck
 {
     /// <summary>
-    /// Returns whether replacing the host's catalogue loses nothing: both belong to one cluster, and everything that is
-    /// missing from the new one has a recorded removal. Otherwise the host must report first.
+    /// Returns whether the host can replace its copy of the registry's state without losing data: both copies belong to
+    /// one cluster, and everything missing from the new one has a recorded removal. Otherwise the host must first send
+    /// its own state to the registry.
     /// </summary>
     public static bool CanReplace(Catalogue current, Catalogue next, HostView view)
     {
@@ -35,7 +36,8 @@ public static class CatalogueCheck
     }
 
     /// <summary>
-    /// Lists each unified network under the ID that this host already uses in its journal and in its link marks.
+    /// Re-keys each network that has several IDs (after a merge or recovery) to the ID that this host already uses in
+    /// its journal and link aliases.
     /// </summary>
     public static Catalogue Localize(Catalogue catalogue, HostView view, ILookup<NetworkId, Ip> unjournaled)
     {
@@ -53,14 +55,16 @@ public static class CatalogueCheck
         return ReferenceEquals(networks, catalogue.Networks) ? catalogue : catalogue with { Networks = networks };
     }
 
-    /// <summary>Returns the unjournaled addresses in a network, whichever of its IDs their links carry.</summary>
+    /// <summary>
+    /// Returns a network's container addresses that are missing from the journal, under any of its IDs.
+    /// </summary>
     public static IEnumerable<Ip> GetUnjournaled(
         Catalogue catalogue,
         NetworkId network,
         ILookup<NetworkId, Ip> unjournaled
     ) => unjournaled.Count == 0 ? [] : catalogue.GetIds(network).SelectMany(id => unjournaled[id]);
 
-    /// <summary>Returns the networks in which the host has something that the catalogue does not explain.</summary>
+    /// <summary>Returns the networks whose local state is missing from, or contradicts, the registry's state.</summary>
     public static IEnumerable<NetworkId> FindInconsistentNetworks(
         Catalogue catalogue,
         HostView view,
@@ -96,8 +100,8 @@ public static class CatalogueCheck
     }
 
     /// <summary>
-    /// Returns whether the host is a later identity of this machine: it was wiped and then restored. The catalogue
-    /// lists this machine's blocks under that identity until the next merge.
+    /// Returns whether the host ID is one that this machine used after its data was wiped and before it was restored.
+    /// The registry lists this machine's blocks under that ID until the next recovery.
     /// </summary>
     private static bool IsSuccessor(HostId host, Catalogue current, Catalogue next, HostView view) =>
         !current.Hosts.ContainsKey(host)

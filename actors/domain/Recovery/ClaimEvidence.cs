@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>Determines which claims in one network are still valid.</summary>
+/// <summary>Determines during recovery which assignments of a network's blocks and addresses still apply.</summary>
 /// <param name="registered">The network in the registry's journal before the merge.</param>
 internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered, List<NetworkEvidence> sources)
 {
@@ -28,7 +28,9 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
         return held.Concat(listed.Where(l => IsValid(l.Claim, l.Cluster)).Select(l => l.Claim));
     }
 
-    /// <summary>Returns the highest epoch that any source knows for each host.</summary>
+    /// <summary>
+    /// Returns each host's highest block assignment number (epoch) known to any host or the registry.
+    /// </summary>
     public IEnumerable<(HostId Host, long Epoch)> GetHighestEpochs() =>
         sources.SelectMany(GetEpochs).GroupBy(e => e.Host, e => e.Epoch).Select(g => (g.Key, g.Max())).Order();
 
@@ -54,13 +56,15 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
             );
         }
 
-        // A host that takes a block from the catalogue records the loans in it at the same time.
+        // A host that restores a block from the registry's state also records which of its addresses are lent.
         return Holds(owner)
             ? _holdings[owner.Host].Any(h => h.Lent.ContainsKey(loan.Block))
             : !IsRegistryTrusted || !Lists(registered, owner);
     }
 
-    /// <summary>Returns whether the host has seen the contest, and therefore stopped allocating in the block.</summary>
+    /// <summary>
+    /// Returns whether the host knows that the block is disputed, and so has stopped allocating in it.
+    /// </summary>
     public bool HasAcknowledged(HostId host, Prefix block, Contest contest) =>
         sources.Exists(s =>
             s.Report?.Host == host
@@ -74,13 +78,14 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
         if (
             registered.Blocks.GetValueOrDefault(claim.Block) == new BlockOwner(claim.Host, claim.Epoch, IsOffered: true)
         )
-            return false; // an offer in progress, not yet a claim
+            return false; // The block's owner has not yet agreed to lend this address.
         if (report is { IsLegacy: true } && registered.Contested.FindLongestMatch(claim.Block) is not null)
-            return Holds(claim); // an older host cannot acknowledge a contest, only release its claim
+            return Holds(claim); // An older release cannot acknowledge a dispute, only give up the block.
         if (IsRegistryTrusted && registered.CoversEpoch(claim.Host, claim.Epoch))
             return Lists(registered, claim);
 
-        // An older catalogue has no record of removals, so it counts only if the owner has reported too.
+        // State from an older release records no removals, so it ends an assignment only if the owner has sent its own
+        // state too.
         return !sources.Exists(s =>
             s.Entry is { } entry
             && GetCluster(s) == cluster
@@ -101,7 +106,7 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
         if (source is not { Report: { } report, Holding: { } holding })
             return epochs;
 
-        // An older host does not report the epochs of blocks that it has released.
+        // A host on an older release does not report the assignment numbers of blocks that it has released.
         return epochs.Append((report.Host, Math.Max(holding.LastEpoch, report.IsLegacy ? source.Entry!.LastEpoch : 0)));
     }
 

@@ -10,7 +10,7 @@ internal static class ConflictTexts
 {
     private const int MaxListed = 5;
 
-    /// <summary>Returns why the network cannot be listed next to the registry's networks, or null if it can.</summary>
+    /// <summary>Returns the network's name, subnet or parent conflict with a registered network, or null.</summary>
     public static Conflict? FindNetworkConflict(RegistryState state, NetworkId id, NetworkSpec spec)
     {
         var overlap = spec

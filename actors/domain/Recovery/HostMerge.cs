@@ -7,7 +7,9 @@ namespace IpvlanActors.Domain.Recovery;
 /// <summary>Merges the lists of hosts, and finds machines that returned under a new identity.</summary>
 internal static class HostMerge
 {
-    /// <summary>A host stays if it is listed by a source that knows of all its removals.</summary>
+    /// <summary>
+    /// Merges the host lists. A host is kept if it appears in a list that is newer than its last recorded removal.
+    /// </summary>
     public static void MergeHosts(MergeDraft draft, MergeContext context)
     {
         var sources = draft
@@ -43,7 +45,10 @@ internal static class HostMerge
         }
     }
 
-    /// <summary>Returns the hosts that have not reported. A machine's new identity reports for its old one.</summary>
+    /// <summary>
+    /// Returns the hosts that have not sent their state. A machine's old ID is excused once it has replied under its
+    /// new ID.
+    /// </summary>
     public static ImmutableArray<HostId> GetMissingHosts(MergeDraft draft, MergeContext context) =>
         [
             .. draft
@@ -53,8 +58,9 @@ internal static class HostMerge
         ];
 
     /// <summary>
-    /// The same name and machine ID prove that two hosts are one machine. Without a recorded machine ID, the name needs
-    /// support from an operator, or from containers that run in the lost host's blocks.
+    /// Finds machines that lost their data and returned with a new host ID, by matching name and machine ID. If no
+    /// machine ID is recorded, an operator must have declared the old host lost, or the new one must run containers in
+    /// its address blocks.
     /// </summary>
     public static void FindSuccessors(MergeDraft draft, MergeContext context)
     {

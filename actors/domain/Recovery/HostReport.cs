@@ -9,11 +9,11 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Domain.Recovery;
 
 /// <summary>A host's blocks and addresses in one network, according to its journal and its kernel.</summary>
-/// <param name="Spec">Null if the network is known only from the marks on container links.</param>
-/// <param name="LastEpoch">The highest epoch that the host has seen in a grant.</param>
+/// <param name="Spec">Null if the network is known only from the aliases of container links.</param>
+/// <param name="LastEpoch">The highest block assignment number (epoch) that the host has received.</param>
 public sealed record Holding(NetworkSpec? Spec, DateTimeOffset Created, long LastEpoch)
 {
-    /// <summary>Blocks and borrowed addresses, with their epochs.</summary>
+    /// <summary>Owned blocks and borrowed addresses, with their assignment numbers (epochs).</summary>
     public PrefixMap<long> Claims { get; init; } = PrefixMap<long>.Empty;
 
     /// <summary>Addresses of endpoints in the journal.</summary>
@@ -22,11 +22,14 @@ public sealed record Holding(NetworkSpec? Spec, DateTimeOffset Created, long Las
     /// <summary>Addresses of running containers that the journal does not know.</summary>
     public ImmutableArray<Ip> Unjournaled { get; init; } = [];
 
-    /// <summary>Addresses lent to other hosts, with the epochs of the loans.</summary>
+    /// <summary>Addresses lent to other hosts, with their assignment numbers (epochs).</summary>
     public PrefixMap<long> Lent { get; init; } = PrefixMap<long>.Empty;
 }
 
-/// <summary>A host's evidence for recovery: the last catalogue that it accepted, and what it holds itself.</summary>
+/// <summary>
+/// The state that a host sends to rebuild the registry: its last copy of the registry's state, and its own blocks and
+/// addresses.
+/// </summary>
 public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<NetworkId, Holding> Holdings)
 {
     /// <summary>The host runs version 0.9 or older, which reports its blocks but not the addresses in use.</summary>

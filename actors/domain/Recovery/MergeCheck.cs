@@ -6,11 +6,11 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Domain.Recovery;
 
 /// <summary>Decides whether this host's cluster may join another one, and whether it does so automatically.</summary>
-/// <param name="Address">The contact: the host through which the other cluster was reached.</param>
-/// <param name="Own">This host's membership.</param>
-/// <param name="Other">The contact's membership.</param>
-/// <param name="Joining">Reports from this host's cluster, starting with its own.</param>
-/// <param name="Target">Reports from the other cluster, starting with the contact's.</param>
+/// <param name="Address">The address of the host through which the other cluster was reached.</param>
+/// <param name="Own">This host's cluster status.</param>
+/// <param name="Other">The cluster status of the contacted host.</param>
+/// <param name="Joining">The state of each host in this cluster, starting with this host.</param>
+/// <param name="Target">The state of each host in the other cluster, starting with the contacted host.</param>
 public sealed record MergeCheck(
     string Address,
     MembershipReport Own,
@@ -33,8 +33,8 @@ public sealed record MergeCheck(
     public bool IsSameCluster => Own.Cluster != default && Own.Cluster == Other.Cluster;
 
     /// <summary>
-    /// The other cluster has already absorbed this one, so this host must join it. If each has absorbed the other, the
-    /// lower ID stays. Data without a cluster ID belongs to the cluster that lists its host.
+    /// The other cluster has already merged in this cluster's data, so this host must join it. If each has merged in
+    /// the other, the lower cluster ID survives. A host without a cluster ID joins the cluster that lists it.
     /// </summary>
     public bool MustFollow =>
         Own.Cluster == default
@@ -42,8 +42,8 @@ public sealed record MergeCheck(
             : HasAbsorbed(Target, Own.Cluster) && (!HasAbsorbed(Joining, Other.Cluster) || Other.Cluster < Own.Cluster);
 
     /// <summary>
-    /// This host may merge without a command. A founder gives way only to an established cluster that it belongs to by
-    /// address, so two single hosts never join each other.
+    /// This host may merge without an operator's command. The first seed host joins only a multi-host cluster that
+    /// contains one of its seeds or lists its address, so two single hosts never both join each other.
     /// </summary>
     public bool IsAutomatic =>
         Own.IsAlone
@@ -54,7 +54,9 @@ public sealed record MergeCheck(
                 : IsEstablished || !Own.IsMember || Seeds[0] == Address
         );
 
-    /// <summary>The contact's reports do not describe its cluster yet, so a preview would be wrong.</summary>
+    /// <summary>
+    /// The contacted host has not yet received its registry's state, so a merge preview would be wrong.
+    /// </summary>
     public bool IsUnsettled =>
         Target[0] is { IsLegacy: false, Catalogue: var catalogue }
         && Other.Registry != default
@@ -78,7 +80,7 @@ public sealed record MergeCheck(
         if (IsUnsettled || (hasRegistry && Target.All(r => r.Host != Other.Registry)))
             return Refuse(RefusalCodes.NotReady, "its registry is not ready. Run 'ipvlanctl status' there.");
 
-        // Only a recorded handover of the registry makes a host without seeds look for its peers.
+        // A host without seed addresses searches for peers only after it has handed its registry to another host.
         if (Seeds.IsEmpty && !(OwnsRegistry && hasRegistry))
         {
             return Refuse(

@@ -34,7 +34,9 @@ internal sealed class MergeDraft
 
     public List<Conflict> Conflicts { get; } = [];
 
-    /// <summary>Returns whether the report's version and epochs belong to another cluster.</summary>
+    /// <summary>
+    /// Returns whether the report is from another cluster, whose sequence numbers are not comparable.
+    /// </summary>
     public bool IsForeign(HostReport report) => _foreign.Contains(report.Host);
 
     public NetworkId Resolve(NetworkId network) => State.Tombstones.Resolve(network);
@@ -63,7 +65,10 @@ internal sealed class MergeDraft
     public MergeResult ToResult(ImmutableArray<HostId> missing) =>
         new(_networkEvents.ToLookup(e => e.Network, e => e.Event), [.. _registryEvents], missing, Registry);
 
-    /// <summary>A report without a cluster ID belongs here if it shares a network or another host.</summary>
+    /// <summary>
+    /// Returns whether the report is from this cluster. Without a cluster ID, it must have a network or another host in
+    /// common with the registry.
+    /// </summary>
     private static bool BelongsTo(HostReport report, RegistryState state) =>
         report.Catalogue.Cluster != default
             ? report.Catalogue.Cluster == state.Cluster

@@ -7,7 +7,7 @@ namespace IpvlanActors.Domain.Recovery;
 
 /// <summary>The predicted result of joining another cluster, computed by running the merge in memory.</summary>
 /// <param name="Imported">Names of the networks that the other cluster gains.</param>
-/// <param name="Unified">Names of the networks that both have, and that become one.</param>
+/// <param name="Unified">Names of the networks that exist in both clusters and are combined.</param>
 /// <param name="Hosts">Names of the hosts that join.</param>
 /// <param name="Conflicts">The merge must be refused unless this is empty.</param>
 /// <param name="Shared">Subnets that both clusters allocate from for as long as they stay apart.</param>
@@ -55,7 +55,10 @@ public sealed record MergePreview(
         );
     }
 
-    /// <summary>The registry in memory belongs to no real cluster, so it treats every report as foreign.</summary>
+    /// <summary>
+    /// Merges the hosts' state into an in-memory registry. That registry belongs to no real cluster, so it treats every
+    /// host as coming from another one.
+    /// </summary>
     private static RegistrySnapshot Rebuild(
         Stamp now,
         RegistrySnapshot registry,
@@ -66,7 +69,7 @@ public sealed record MergePreview(
             r.Catalogue.Cluster != default ? r : r with { Catalogue = r.Catalogue with { Cluster = r.Host.Value } }
         );
 
-        // A host that stopped before it stored its first catalogue is named only in its member list.
+        // If a host stopped before it first stored the registry's state, its name is only in its own member list.
         var unlisted = reports
             .Where(r => r.Catalogue.Hosts.IsEmpty)
             .SelectMany(r => r.Members.Where(m => m.Host == r.Host));
@@ -75,7 +78,7 @@ public sealed record MergePreview(
         return RegistryMerge.Run(now, registry, identified, new([.. reports.Select(r => r.Host)])).After;
     }
 
-    /// <summary>A contested block is divided automatically if its hosts all use different addresses.</summary>
+    /// <summary>A block with several owners needs no operator action if they all use different addresses.</summary>
     private static bool ResolvesAutomatically(Conflict conflict, RegistryState state, List<HostReport> reports)
     {
         var parties = reports.FindAll(r => conflict.Hosts.Contains(r.Host) && !r.IsLegacy);

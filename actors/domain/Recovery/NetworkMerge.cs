@@ -3,7 +3,10 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>Decides which networks exist: applies recorded removals, then imports or unifies all others.</summary>
+/// <summary>
+/// Decides which networks exist after recovery: applies recorded removals, then imports each remaining network or
+/// combines it with an identical one.
+/// </summary>
 internal static class NetworkMerge
 {
     public static void Run(MergeDraft draft)
@@ -12,7 +15,7 @@ internal static class NetworkMerge
         ApplyTombstones(draft);
         CreateRecovered(draft);
 
-        // If two networks clash, the first one is listed in the catalogue. Prefer one that is in use.
+        // Of two conflicting networks, only the first is published to hosts. Prefer one that is in use.
         var unlisted = evidence
             .Where(e => e.Spec is not null)
             .GroupBy(e => draft.Resolve(e.Network))
@@ -120,9 +123,9 @@ internal static class NetworkMerge
     }
 
     /// <summary>
-    /// Each host keeps its own ID for a unified network, so no host may have both. Only networks from different
-    /// clusters guarantee that, and only until they have coexisted in a conflict. Hosts of version 0.9 or older do not
-    /// understand aliases.
+    /// Returns whether two same-named networks can be combined. Each host keeps using its own ID for the result, so no
+    /// host may have both. Only networks from different clusters guarantee that, and only until they have coexisted in
+    /// a conflict. Hosts on version 0.9 or older do not support several IDs for one network.
     /// </summary>
     private static bool CanUnify(
         MergeDraft draft,
@@ -159,7 +162,7 @@ internal static class NetworkMerge
         foreach (var source in evidence.Where(e => e.Report is not null && !Exists(draft, draft.Resolve(e.Network))))
         {
             var (id, host) = (draft.Resolve(source.Network), source.Report!.Host);
-            if (source.Spec is { } spec) // publishes the removal again if it has aged out of the catalogue
+            if (source.Spec is { } spec) // Publish the network's removal again, in case its record has expired.
                 draft.Record(RemovedNetwork.Create(id, spec, draft.Now.At));
             if (source.InUse.Any() && !draft.Successors.ContainsKey(host))
                 orphans.Add(ConflictTexts.Orphan(draft, source.Network, host, [.. source.InUse.Order()]));

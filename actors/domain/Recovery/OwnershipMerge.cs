@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>Merges the ownership of one network's blocks and loans.</summary>
+/// <summary>Decides during recovery which host owns each address block and borrowed address of a network.</summary>
 /// <remarks>
 /// Hosts keep allocating after they report, so competing claims are settled in two steps. First the block is published
 /// as contested, which stops allocation in it. Once every party reports that it has seen this, the addresses in use are
@@ -13,7 +13,7 @@ namespace IpvlanActors.Domain.Recovery;
 /// </remarks>
 internal sealed class OwnershipMerge
 {
-    /// <summary>Marks a claim that still needs an epoch.</summary>
+    /// <summary>A placeholder for a block assignment that has no sequence number (epoch) yet.</summary>
     private const long NewEpoch = long.MaxValue;
 
     private readonly MergeDraft _draft;
@@ -97,7 +97,8 @@ internal sealed class OwnershipMerge
             if (!contest.Equals(previous))
                 _draft.Emit(_id, new BlockContested(_draft.Now, block, contest));
 
-            // Hosts cannot see a contest in an unlisted network. That network's own conflict covers the block.
+            // A conflicting network is not published, so hosts cannot see this dispute. The network's own conflict
+            // already stops allocation in the block.
             if (!_draft.State.Networks.ContainsKey(_id))
                 return;
             _draft.Conflicts.Add(
@@ -118,14 +119,18 @@ internal sealed class OwnershipMerge
                 .All(owner => loans.TrueForAll(l => IsInheritedLoan(owner, l) || _evidence.OwnerKnowsLoan(owner, l)));
     }
 
-    /// <summary>Returns whether only the borrower's identity changes, which does not affect the lender.</summary>
+    /// <summary>
+    /// Returns whether a lent address merely passes to the borrower's new host ID, which does not affect the lender.
+    /// </summary>
     private bool IsInheritedLoan(HostClaim owner, HostClaim loan) =>
         _before.Blocks.TryGetValue(loan.Block, out var before)
         && !before.IsOffered
         && _draft.Successors.GetValueOrDefault(before.Host) == loan.Host
         && _evidence.OwnerKnowsLoan(owner, loan with { Host = before.Host });
 
-    /// <summary>Gives the block to the claimant that uses most of it, and lends the others their addresses.</summary>
+    /// <summary>
+    /// Gives a disputed block to the competing host that uses most of it. The others borrow the addresses they use.
+    /// </summary>
     private List<HostClaim> Divide(Prefix block, List<HostClaim> claims, List<Use> uses)
     {
         var owner = claims
@@ -143,7 +148,9 @@ internal sealed class OwnershipMerge
             _draft.Emit(_id, new ContestResolved(_draft.Now, block));
     }
 
-    /// <summary>Lists one owner per prefix. Among rivals the current owner stays, so that its routes do too.</summary>
+    /// <summary>
+    /// Records one owner per prefix. If hosts compete, the current owner wins, so that its routes stay in place.
+    /// </summary>
     private void SetOwners(Prefix block, List<HostClaim> claims, bool keepOffers)
     {
         var owners = claims
@@ -173,7 +180,10 @@ internal sealed class OwnershipMerge
         }
     }
 
-    /// <summary>Keeps one claim per prefix and host, drops loans to the block's owner, and assigns epochs.</summary>
+    /// <summary>
+    /// Keeps one assignment per prefix and host, and numbers the new ones. Discards a borrowed address if the borrower
+    /// owns the whole block.
+    /// </summary>
     private List<HostClaim> Normalize(Prefix block, List<HostClaim> claims) =>
         [
             .. claims
@@ -184,7 +194,7 @@ internal sealed class OwnershipMerge
                 .Select(c => c.Epoch == NewEpoch ? c with { Epoch = ++_lastEpoch } : c),
         ];
 
-    /// <summary>A removed host never competes with a member.</summary>
+    /// <summary>Discards a removed host's assignments where a current member owns or uses the same addresses.</summary>
     private List<HostClaim> DropRemovedHostClaims(List<HostClaim> claims, bool hasContainers) =>
         claims.FindAll(c =>
             IsMember(c.Host) || (!hasContainers && !claims.Exists(o => IsMember(o.Host) && o.Block.Contains(c.Block)))

@@ -22,7 +22,7 @@ public static class RegistryMerge
         var draft = new MergeDraft(now, registry, reports);
         if (!draft.State.IsDoubted && draft.Reports.Values.FirstOrDefault(r => IsAhead(r, draft)) is { } ahead)
         {
-            // Reports that were taken while the registry was still granting are incomplete, so collect new ones.
+            // Host state collected while the registry was still assigning blocks is incomplete, so collect it again.
             draft.Emit(
                 new RegistryDoubted(
                     now,
@@ -53,7 +53,7 @@ public static class RegistryMerge
         return draft.ToResult([]);
     }
 
-    /// <summary>Returns whether a report of this cluster proves that the registry has lost history.</summary>
+    /// <summary>Returns whether a host of this cluster knows of changes that the registry's journal has lost.</summary>
     private static bool IsAhead(HostReport report, MergeDraft draft)
     {
         var (catalogue, state) = (report.Catalogue, draft.State);
@@ -106,8 +106,8 @@ public static class RegistryMerge
     }
 
     /// <summary>
-    /// Hosts ignore catalogues older than their own. A host of version 0.9 or older does so even if its catalogue is
-    /// from another cluster.
+    /// Raises the registry's state version to the highest that any host has seen, because hosts ignore older versions.
+    /// A host on release 0.9 or older does so even if its copy is from another cluster.
     /// </summary>
     private static void RaiseVersion(MergeDraft draft)
     {

@@ -14,7 +14,7 @@ public sealed record NetworkJournal(NetworkState State, long Events)
 
 /// <summary>The state of the registry's journal and of all its networks' journals at one moment.</summary>
 /// <param name="Events">The length of the registry's own journal.</param>
-/// <param name="Networks">Includes networks that are left out of the catalogue because of a conflict.</param>
+/// <param name="Networks">Includes networks that are not published to hosts because of a conflict.</param>
 public sealed record RegistrySnapshot(RegistryState State, long Events, SortedMap<NetworkId, NetworkJournal> Networks)
 {
     public static RegistrySnapshot Empty { get; } =
@@ -24,7 +24,9 @@ public sealed record RegistrySnapshot(RegistryState State, long Events, SortedMa
 
     public NetworkJournal Journal(NetworkId network) => Networks.GetValueOrDefault(network) ?? NetworkJournal.Empty;
 
-    /// <summary>Returns the network whose journal no longer counts towards the version after the event.</summary>
+    /// <summary>
+    /// Returns the network that the event removes, or null. Its journal's length is then no longer part of the version.
+    /// </summary>
     public static NetworkId? GetRetiredNetwork(RegistryEvent @event) =>
         @event switch
         {
@@ -48,10 +50,12 @@ public sealed record RegistrySnapshot(RegistryState State, long Events, SortedMa
 }
 
 /// <summary>Membership information that a merge needs in addition to the host reports.</summary>
-/// <param name="Reachable">Current members. None of them can be replaced, and a full recovery waits for all.</param>
+/// <param name="Reachable">
+/// Current members. Their blocks never pass to a new host ID, and a full recovery waits for all of them.
+/// </param>
 public sealed record MergeContext(ImmutableHashSet<HostId> Reachable)
 {
-    /// <summary>Hosts that an operator has declared lost. A host of the same name may inherit from them.</summary>
+    /// <summary>Hosts that an operator has declared lost. A host of the same name may inherit their blocks.</summary>
     public ImmutableHashSet<HostId> DeclaredLost { get; init; } = [];
 }
 

@@ -19,10 +19,10 @@ public sealed record Catalogue(
     /// <summary>Revoked credentials and when they were revoked. See <see cref="AccessRevoked"/>.</summary>
     public ImmutableDictionary<string, Stamp> Revoked { get; init; } = [];
 
-    /// <summary>The cluster that the version and all epochs belong to, or default if it is unknown.</summary>
+    /// <summary>The cluster that issued this state and its sequence numbers, or default if it is unknown.</summary>
     public Guid Cluster { get; init; }
 
-    /// <summary>False if a registry of version 0.9 or older published it: those have no tombstones.</summary>
+    /// <summary>Whether removals are recorded as tombstones. False if the registry runs version 0.9 or older.</summary>
     public bool RecordsRemovals { get; init; }
 
     public Tombstones Tombstones { get; init; } = Tombstones.Empty;
@@ -32,11 +32,13 @@ public sealed record Catalogue(
     /// <summary>Compares versions. Catalogues of different clusters have no order.</summary>
     public bool IsOlderThan(Catalogue other) => Cluster == other.Cluster && Version < other.Version;
 
-    /// <summary>Returns whether a host may detach the network.</summary>
+    /// <summary>Returns whether the network was removed from the cluster, so that a host may tear it down.</summary>
     public bool HasRemoved(NetworkId network) =>
         !Networks.ContainsKey(network) && (!RecordsRemovals || Tombstones.IsRemoved(network));
 
-    /// <summary>Returns the key in <see cref="Networks"/> for any ID of a unified network.</summary>
+    /// <summary>
+    /// Returns the key in <see cref="Networks"/> for a network that may have several IDs after a merge.
+    /// </summary>
     public NetworkId GetKey(NetworkId network) =>
         Tombstones.Aliases.IsEmpty ? network : GetIds(network).FirstOrDefault(Networks.ContainsKey, network);
 
@@ -63,15 +65,17 @@ public sealed record Catalogue(
 }
 
 /// <summary>A host as the registry knows it.</summary>
-/// <param name="Incarnation">The latest incarnation reported to the registry, or 0 if none was.</param>
+/// <param name="Incarnation">The host's latest start count reported to the registry, or 0 if none was.</param>
 public sealed record KnownHost(string Name, long Incarnation)
 {
     /// <inheritdoc cref="HostRegistered.Machine"/>
     public string Machine { get; init; } = "";
 }
 
-/// <param name="Blocks">Blocks and loans. A loan is a longer prefix inside the lender's block.</param>
-/// <param name="LastEpoch">The latest claim epoch that this entry reflects, or 0 if unknown.</param>
+/// <param name="Blocks">
+/// The owner of each block. An address lent to another host appears as a /32 or /128 inside the lender's block.
+/// </param>
+/// <param name="LastEpoch">The latest block assignment number that this entry reflects, or 0 if unknown.</param>
 public sealed record CatalogueEntry(
     NetworkSpec Spec,
     DateTimeOffset Created,
@@ -84,7 +88,10 @@ public sealed record CatalogueEntry(
 
     public PrefixMap<Contest> Contested { get; init; } = PrefixMap<Contest>.Empty;
 
-    /// <summary>Returns whether the registry knew the claim. If so, and it is not listed, it has ended.</summary>
+    /// <summary>
+    /// Returns whether this entry already reflects the host's block assignment with this number (epoch). If so, and the
+    /// block is not listed, the assignment has ended.
+    /// </summary>
     public bool CoversEpoch(HostId host, long epoch) => epoch <= (Granted?.GetValueOrDefault(host) ?? LastEpoch);
 
     /// <summary>The owner of the smallest block that holds this prefix.</summary>

@@ -21,9 +21,9 @@ public enum ConflictKind : byte
 
 /// <summary>A contradiction that recovery cannot resolve. Running containers keep their links.</summary>
 /// <param name="Network">The affected network, or default if the conflict is not about a network.</param>
-/// <param name="Prefixes">No host allocates addresses in these while the conflict lasts.</param>
-/// <param name="Hosts">The hosts whose reports show when the conflict is over.</param>
-/// <param name="Text">Names both parties.</param>
+/// <param name="Prefixes">The prefixes in which no host allocates addresses while the conflict lasts.</param>
+/// <param name="Hosts">The hosts whose state determines when the conflict is over.</param>
+/// <param name="Text">A description that names both sides of the conflict.</param>
 /// <param name="Advice">Names the command that resolves the conflict.</param>
 public sealed record Conflict(
     ConflictKind Kind,
@@ -50,7 +50,7 @@ public sealed record Conflict(
 /// <summary>One host's claim on a block or on a single borrowed address.</summary>
 public readonly record struct HostClaim(Prefix Block, HostId Host, long Epoch);
 
-/// <summary>Competing claims within one block. All of them stay valid until the contest is resolved.</summary>
+/// <summary>A dispute between hosts over one address block. Each keeps its assignment until it is resolved.</summary>
 /// <param name="Claims">Sorted by prefix, then by host.</param>
 public sealed record Contest(ImmutableArray<HostClaim> Claims)
 {

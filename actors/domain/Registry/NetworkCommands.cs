@@ -22,8 +22,9 @@ public sealed record CreateNetwork(Stamp Stamp, NetworkId Network, NetworkSpec S
 /// </param>
 /// <param name="Cooldown">The delay before a block released by another host can be claimed.</param>
 /// <param name="LastSeenEpoch">
-/// The highest epoch the host has ever held. A later grant to the host means that a reply was lost. A registry that has
-/// not reached this epoch was restored from an older journal, so its ownership data is unreliable.
+/// The highest block assignment number (epoch) the host has ever held. A later grant to the host means that a reply was
+/// lost. A registry that has not reached this number was restored from an older journal, so its ownership data is
+/// unreliable.
 /// </param>
 public sealed record ClaimBlock(
     Stamp Stamp,
@@ -33,15 +34,15 @@ public sealed record ClaimBlock(
     long LastSeenEpoch = 0
 ) : NetworkCommand(Stamp)
 {
-    /// <summary>Nothing is granted within the prefixes of these conflicts.</summary>
+    /// <summary>Unresolved ownership conflicts. Nothing is granted within their prefixes.</summary>
     public ImmutableArray<Conflict> Conflicts { get; init; } = [];
 
     public Conflict? FindConflict(Prefix prefix) => Conflicts.FirstOrDefault(c => c.Covers(prefix));
 }
 
 /// <summary>
-/// Releases claims that the calling host has already surrendered in its journal. A block that has since been claimed
-/// again has a new epoch and is unaffected.
+/// Frees blocks that the calling host has already given up in its journal. A block that has since been assigned again
+/// has a new assignment number (epoch) and is unaffected.
 /// </summary>
 public sealed record ReleaseBlocks(Stamp Stamp, ImmutableArray<Claim> Claims) : NetworkCommand(Stamp);
 
@@ -51,16 +52,16 @@ public sealed record TakeBlocks(Stamp Stamp, HostId Host) : NetworkCommand(Stamp
 /// <summary>Reserves an address in another host's block for the caller, pending the owner's consent.</summary>
 public sealed record OfferAddress(Stamp Stamp, ClaimBlock Claim) : NetworkCommand(Stamp);
 
-/// <summary>Confirms a loan after the owner has persisted it.</summary>
+/// <summary>Confirms lending an address to another host, after the block's owner has persisted its consent.</summary>
 public sealed record LendAddress(Stamp Stamp, Ip Address, long Epoch) : NetworkCommand(Stamp);
 
-/// <summary>Ends a loan or cancels a pending offer.</summary>
+/// <summary>Returns a borrowed address to its block's owner, or cancels a pending request to borrow it.</summary>
 public sealed record ReturnAddress(Stamp Stamp, Ip Address, long Epoch) : NetworkCommand(Stamp);
 
-/// <summary>Cancels all unconfirmed loan offers after a restart.</summary>
+/// <summary>Cancels all unconfirmed requests to borrow an address. Sent after a restart.</summary>
 public sealed record CloseOffers(Stamp Stamp) : NetworkCommand(Stamp);
 
-/// <summary>Journals a network's part of a recovery merge. Refused if the network has changed since.</summary>
+/// <summary>Persists the events that recovery computed for a network. Rejected if it has changed since.</summary>
 /// <param name="Basis">The state that the events were computed from.</param>
 public sealed record ApplyNetworkMerge(Stamp Stamp, NetworkState Basis, ImmutableArray<NetworkEvent> Events)
     : NetworkCommand(Stamp);

@@ -24,8 +24,8 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         );
 
     /// <summary>
-    /// Handles a command. Claims are not idempotent: a repeated claim implies a lost reply, so the block is granted
-    /// with a new epoch.
+    /// Handles a command. Block requests are not idempotent: a repeat implies a lost reply, so the block is granted
+    /// with a new assignment number (epoch).
     /// </summary>
     public static Decision<NetworkEvent> Decide(NetworkCommand command, NetworkState state) =>
         (command, state) switch
@@ -120,7 +120,7 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
     }
 
     /// <summary>
-    /// Renews a loan that the caller already has, since a repeated request means that the reply was lost.
+    /// Lends an address again to the host that already borrows it, since a repeated request implies a lost reply.
     /// </summary>
     private static Decision<NetworkEvent> ClaimLoan(Loan loan, ClaimBlock claim, long nextEpoch)
     {
@@ -230,8 +230,8 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
     }
 
     /// <summary>
-    /// Releases a host's blocks if it is the caller, and fences them otherwise. Addresses that it lent stay with the
-    /// borrowers, whose containers use them. Their blocks cannot be claimed until they are returned.
+    /// Releases a host's blocks if it is the caller, and revokes them otherwise. Addresses that it lent stay with the
+    /// borrowers, whose containers use them. Their blocks cannot be reassigned until they are returned.
     /// </summary>
     private static IEnumerable<NetworkEvent> ReclaimBlocks(TakeBlocks c, NetworkState state)
     {

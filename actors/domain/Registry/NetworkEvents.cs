@@ -14,18 +14,18 @@ public abstract record NetworkEvent
 
 public sealed record NetworkCreated(Stamp Stamp, NetworkId Network, NetworkSpec Spec) : NetworkEvent(Stamp);
 
-/// <param name="Epoch">Counts claims in this network; a block claimed again has a higher one.</param>
+/// <param name="Epoch">Counts block assignments in this network. A reassigned block gets a higher number.</param>
 public sealed record BlockClaimed(Stamp Stamp, Prefix Block, HostId Owner, long Epoch) : NetworkEvent(Stamp);
 
 public sealed record BlockReleased(Stamp Stamp, Prefix Block, long Epoch) : NetworkEvent(Stamp);
 
-/// <summary>Epochs up to this value were used in lost history and must not be reused.</summary>
+/// <summary>Block assignment numbers up to this value were used by lost events and must not be reused.</summary>
 public sealed record EpochsSkipped(Stamp Stamp, long To) : NetworkEvent(Stamp);
 
 /// <summary>The block was revoked from a host that was declared dead.</summary>
 /// <param name="Host">The previous owner.</param>
 /// <param name="Epoch">
-/// An epoch above the revoked claim's, so that any host that sees it knows the claim has ended.
+/// A sequence number above the revoked assignment's, so that any host that sees it knows the assignment has ended.
 /// </param>
 public sealed record BlockFenced(Stamp Stamp, Prefix Block, HostId Host, long Epoch) : NetworkEvent(Stamp);
 
@@ -36,20 +36,23 @@ public sealed record BlockFenced(Stamp Stamp, Prefix Block, HostId Host, long Ep
 public sealed record LoanOffered(Stamp Stamp, Ip Address, HostId From, HostId To, long Epoch) : NetworkEvent(Stamp);
 
 /// <summary>
-/// The owner agreed to the loan. Persisted before notifying the borrower, and repeated with a new epoch if the reply
-/// may have been lost.
+/// A block's owner agreed to lend an address to another host. Persisted before notifying the borrower, and repeated
+/// with a new sequence number if the reply may have been lost.
 /// </summary>
 public sealed record AddressLent(Stamp Stamp, Ip Address, HostId From, HostId To, long Epoch) : NetworkEvent(Stamp);
 
-/// <summary>A loan ended or an offer was cancelled.</summary>
+/// <summary>A borrowed address was returned, or a pending request to borrow it was cancelled.</summary>
 public sealed record AddressReturned(Stamp Stamp, Ip Address, long Epoch) : NetworkEvent(Stamp);
 
 public sealed record NetworkRemoved(Stamp Stamp) : NetworkEvent(Stamp);
 
-/// <summary>Recovery restored or reassigned a block or a loan. The epoch may be lower than the last one.</summary>
+/// <summary>
+/// Recovery restored or reassigned a block or a borrowed address. Its assignment number (epoch) may be lower than the
+/// network's latest.
+/// </summary>
 public sealed record ClaimRecovered(Stamp Stamp, Prefix Block, HostId Owner, long Epoch) : NetworkEvent(Stamp);
 
-/// <summary>Recovery has accounted for all of the host's claims up to this epoch.</summary>
+/// <summary>Recovery has processed all of the host's block assignments up to this sequence number.</summary>
 public sealed record ClaimsMerged(Stamp Stamp, HostId Host, long Epoch) : NetworkEvent(Stamp);
 
 public sealed record BlockContested(Stamp Stamp, Prefix Block, Contest Contest) : NetworkEvent(Stamp);

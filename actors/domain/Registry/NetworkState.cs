@@ -6,11 +6,15 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>A block's owner and the epoch of its claim.</summary>
-/// <param name="IsOffered">Whether this is a loan awaiting the lender's consent. It must not be routed yet.</param>
+/// <summary>An address block's owner and the sequence number (epoch) of the assignment.</summary>
+/// <param name="IsOffered">
+/// Whether this is an address that its owner has not yet agreed to lend. It must not be routed yet.
+/// </param>
 public readonly record struct BlockOwner(HostId Host, long Epoch, bool IsOffered = false);
 
-/// <summary>Uniquely identifies a claim. The epoch increases with every claim in a network.</summary>
+/// <summary>
+/// Identifies one assignment of a block to a host. The epoch increases with every assignment in a network.
+/// </summary>
 public readonly record struct Claim(Prefix Block, long Epoch);
 
 /// <summary>A single address lent from one host's block to another host.</summary>
@@ -26,8 +30,8 @@ public sealed record Loan(Ip Address, HostId From, HostId To, long Epoch, bool A
 public sealed record BlockCooldown(HostId Last, DateTimeOffset Since, bool ByForce)
 {
     /// <summary>
-    /// How long a reply to a claim stays valid. Also the minimum cooldown of a revoked block, because a grant to its
-    /// previous owner may still be in flight.
+    /// How long a reply to a block request stays valid. Also the minimum cooldown of a revoked block, because a grant
+    /// to its previous owner may still be in flight.
     /// </summary>
     public static TimeSpan ReplyLifetime { get; } = TimeSpan.FromSeconds(30);
 
@@ -37,10 +41,10 @@ public sealed record BlockCooldown(HostId Last, DateTimeOffset Since, bool ByFor
 
 /// <summary>A network's cluster-wide state: its specification and block ownership.</summary>
 /// <param name="Spec">The specification, or null if the network was never created.</param>
-/// <param name="Loans">Loans by address. A block with an outstanding loan cannot be claimed by any host.</param>
+/// <param name="Loans">Addresses lent between hosts. A block that contains one cannot be assigned to any host.</param>
 /// <param name="CoolingDown">Previously owned blocks that are now free.</param>
 /// <param name="LastEpoch">
-/// The latest epoch. It never decreases, so a block and an epoch uniquely identify a claim.
+/// The latest block assignment number. It never decreases, so a block and a number identify one assignment.
 /// </param>
 public sealed record NetworkState(
     NetworkSpec? Spec,
@@ -63,8 +67,8 @@ public sealed record NetworkState(
     private ImmutableDictionary<Prefix, HostId> PreviousOwners { get; init; } = [];
 
     /// <summary>
-    /// The highest epoch ever granted to each host: a version vector. A claim at or below it that is no longer listed
-    /// was ended by an event. A claim above it comes from history that this journal has lost.
+    /// The highest block assignment number (epoch) ever granted to each host: a version vector. An unlisted assignment
+    /// at or below it has ended. One above it comes from events that this journal has lost.
     /// </summary>
     [JsonIgnore]
     public SortedMap<HostId, long> Granted { get; private init; } = SortedMap<HostId, long>.Empty;
@@ -78,9 +82,9 @@ public sealed record NetworkState(
     public HostId? GetPreviousOwner(Prefix block) => PreviousOwners.TryGetValue(block, out var host) ? host : null;
 
     /// <summary>
-    /// Blocks and loans as published in the catalogue, where a loan is a longer prefix. Includes pending offers,
-    /// because a lender treats an address as returned if a catalogue covers its epoch but omits it. Maintained
-    /// incrementally, because it is read for every network on every change.
+    /// The owners of blocks and of lent addresses (/32 or /128), as published to hosts. Includes pending requests to
+    /// borrow, because a lender takes an address back if an up-to-date list omits it. Maintained incrementally, because
+    /// it is read for every network on every change.
     /// </summary>
     public PrefixMap<BlockOwner> Owners { get; private init; } =
         Blocks.SetItems(Loans.Values.Select(l => KeyValuePair.Create(l.Prefix, ToBlockOwner(l))));
@@ -95,8 +99,8 @@ public sealed record NetworkState(
             : null;
 
     /// <summary>
-    /// Returns the result of an accepted claim. If later commands were persisted in the same batch, this is the host's
-    /// newest block in the subnet, or null if that was released.
+    /// Returns the block granted for an accepted request. If later commands were persisted in the same batch, this is
+    /// the host's newest block in the subnet, or null if that was released.
     /// </summary>
     public Claim? FindGrant(ClaimBlock claim)
     {

@@ -21,10 +21,10 @@ public sealed record RegisterHost(Stamp Stamp, string Name, long Incarnation = 0
     public string Machine { get; init; } = "";
 }
 
-/// <param name="Version">The catalogue version according to this journal.</param>
+/// <param name="Version">The version of the registry's published state according to this journal.</param>
 public sealed record BeginRegistryRecovery(Stamp Stamp, string Reason, long Version) : RegistryCommand(Stamp);
 
-/// <summary>Journals the registry's part of a recovery merge. Refused if the registry has changed since.</summary>
+/// <summary>Persists the events that recovery computed for the registry. Rejected if it has changed since.</summary>
 /// <param name="Basis">The state that the events were computed from.</param>
 public sealed record ApplyRegistryMerge(Stamp Stamp, RegistryState Basis, ImmutableArray<RegistryEvent> Events)
     : RegistryCommand(Stamp);
@@ -33,11 +33,11 @@ public sealed record ApplyRegistryMerge(Stamp Stamp, RegistryState Basis, Immuta
 /// Restores a removed network under a new ID, with the old ID as an alias. The registry then collects reports, because
 /// only the hosts know which of its addresses are still in use.
 /// </summary>
-/// <param name="Version">The current catalogue version.</param>
+/// <param name="Version">The current version of the registry's published state.</param>
 public sealed record RecoverNetwork(Stamp Stamp, NetworkId Removed, NetworkId Network, long Version)
     : RegistryCommand(Stamp);
 
-/// <summary>Establishes the cluster ID and term at registry startup, based on those stored by its host.</summary>
+/// <summary>Sets the cluster ID and leadership term at registry startup, from those stored by its host.</summary>
 /// <param name="NewId">The id of a new cluster, if there is none yet.</param>
 public sealed record InitializeCluster(Stamp Stamp, Guid StoredId, long Term, Guid NewId) : RegistryCommand(Stamp);
 

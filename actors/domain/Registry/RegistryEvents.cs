@@ -22,7 +22,7 @@ public sealed record HostRegistered(Stamp Stamp, HostId Id, string Name, long In
 }
 
 /// <summary>
-/// Sets the permanent cluster ID and the term, which lasts until another host takes over the registry.
+/// Sets the permanent cluster ID and the leadership term, which lasts until another host takes over the registry.
 /// </summary>
 public sealed record ClusterFounded(Stamp Stamp, Guid Id, long Term) : RegistryEvent(Stamp);
 
@@ -42,14 +42,14 @@ public sealed record AccessAllowed(Stamp Stamp, string Holder) : RegistryEvent(S
 /// The registry's journal may be stale, for example after a restore. Grants are suspended until every known host has
 /// reported its state.
 /// </summary>
-/// <param name="Version">The catalogue version according to this journal.</param>
+/// <param name="Version">The version of the registry's published state according to this journal.</param>
 public sealed record RegistryDoubted(Stamp Stamp, string Why, long Version) : RegistryEvent(Stamp);
 
-/// <summary>A host report was adopted. Only version 0.9 and older write this event.</summary>
-/// <param name="Version">The catalogue version that the host had seen.</param>
+/// <summary>The registry imported a host's state during recovery. Written only by version 0.9 and older.</summary>
+/// <param name="Version">The latest version of the registry's state that the host had seen.</param>
 public sealed record TestimonyAdopted(Stamp Stamp, HostId From, long Version) : RegistryEvent(Stamp);
 
-/// <summary>All hosts have reported, and the registry resumes granting claims.</summary>
+/// <summary>Recovery is complete: all hosts have sent their state, and the registry assigns blocks again.</summary>
 /// <param name="Lost">
 /// The number of lost events, added to keep the catalogue version above any that hosts have seen.
 /// </param>
@@ -63,7 +63,7 @@ public sealed record NetworkNameReserved(Stamp Stamp, NetworkId Network, Network
 /// </param>
 public sealed record NetworkNameFreed(Stamp Stamp, NetworkId Network, long Events) : RegistryEvent(Stamp);
 
-/// <summary>Records a removal that recovery found in a report, or that no other event describes.</summary>
+/// <summary>Records a removal that recovery learned from a host, or that no other event describes.</summary>
 public sealed record TombstoneRecorded(Stamp Stamp, Tombstone Tombstone) : RegistryEvent(Stamp);
 
 /// <summary>Raises the catalogue version by this count, so that it never decreases for any host.</summary>

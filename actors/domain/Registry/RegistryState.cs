@@ -13,7 +13,10 @@ namespace IpvlanActors.Domain.Registry;
 /// <param name="Adopted">The catalogue version recovered so far, or null if the registry is not recovering.</param>
 public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long RetiredEvents, long? Adopted = null)
 {
-    /// <summary>Bounds the catalogue's size. An older removal is published again if a host needs it.</summary>
+    /// <summary>
+    /// Limits the removed networks listed in the published state. An older removal is published again if a host needs
+    /// it.
+    /// </summary>
     public const int MaxPublishedRemovals = 1_024;
 
     public SortedMap<NetworkId, NetworkSpec> Networks { get; private init; } = SortedMap<NetworkId, NetworkSpec>.Empty;
@@ -65,13 +68,13 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
             Conflicts = Conflicts,
         };
 
-    /// <summary>Whether this state is at least as recent as a host's stored cluster ID and term.</summary>
+    /// <summary>Whether this state is at least as recent as a host's stored cluster ID and leadership term.</summary>
     public bool IsCurrentFor(Guid cluster, long term) =>
         Cluster != default && (cluster == default || (cluster == Cluster && term <= Term));
 
     public bool IsDoubted => Adopted is not null;
 
-    /// <summary>Returns a host's latest recorded incarnation, or 0 if there is none.</summary>
+    /// <summary>Returns a host's latest recorded start count, or 0 if there is none.</summary>
     public long GetIncarnation(HostId host) => Hosts.GetValueOrDefault(host)?.Incarnation ?? 0;
 
     /// <summary>

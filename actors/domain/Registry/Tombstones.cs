@@ -32,7 +32,7 @@ public sealed record RemovedHost(HostId Host, long Count) : Tombstone;
 /// <param name="RevokedAt">Identifies the revocation, so that a later one for the same holder stays in force.</param>
 public sealed record LiftedRevocation(string Holder, DateTimeOffset RevokedAt) : Tombstone;
 
-/// <summary>That cluster was merged into this one. Its remaining hosts follow automatically.</summary>
+/// <summary>Records another cluster that was merged into this one. Its remaining hosts join automatically.</summary>
 public sealed record MergedCluster(Guid Cluster) : Tombstone;
 
 /// <summary>An indexed set of tombstones.</summary>

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Routes;
 
-/// <summary>The inputs for validating peer routes: the catalogue, the local state and the kernel's links.</summary>
+/// <summary>The inputs for validating peer routes: the registry's state, local state and the kernel's links.</summary>
 public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKernel Kernel)
 {
     public Fabric Fabric { get; init; } = Fabric.None;
@@ -114,5 +114,7 @@ public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKern
     }
 }
 
-/// <param name="Block">The block to revalidate along with its loans, or null for the whole network.</param>
+/// <param name="Block">
+/// The block to revalidate, including addresses lent from it, or null for the whole network.
+/// </param>
 public readonly record struct RouteInvalidation(NetworkId Network, Prefix? Block);

@@ -33,7 +33,7 @@ public sealed class RouteTable(RouteBasis basis)
     /// <summary>The advertisements received from each host.</summary>
     private readonly Dictionary<HostId, Dictionary<HopKey, HopAdvertisement>> _hops = [];
 
-    /// <summary>Cached validation results for the advertisements under the current basis.</summary>
+    /// <summary>Cached validation results for advertised next hops, valid for the current inputs.</summary>
     private readonly Dictionary<(HostId, HopKey), HopVerdict> _hopVerdicts = [];
     private readonly Dictionary<Prefix, Route> _retained = [];
     private readonly Dictionary<Prefix, Route> _desired = [];
@@ -64,7 +64,7 @@ public sealed class RouteTable(RouteBasis basis)
     /// <summary>The validation result for each peer-owned block of a routed network, by peer.</summary>
     public ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> Verdicts { get; private set; } = NoVerdicts;
 
-    /// <summary>Replaces the basis and revalidates the affected routes.</summary>
+    /// <summary>Takes new registry, host and kernel state, and revalidates the affected routes.</summary>
     public RouteChanges Rebase(RouteBasis next)
     {
         var old = Basis;
@@ -172,7 +172,9 @@ public sealed class RouteTable(RouteBasis basis)
         Invalidate(_desired.Keys, update);
     }
 
-    /// <param name="block">The block to revalidate along with its loans, or null for the whole network.</param>
+    /// <param name="block">
+    /// The block to revalidate, including addresses lent from it, or null for the whole network.
+    /// </param>
     private void Revalidate(NetworkId network, Prefix? block, Catalogue old, TableUpdate update)
     {
         var (oldEntry, newEntry) = (
@@ -204,7 +206,7 @@ public sealed class RouteTable(RouteBasis basis)
     }
 
     /// <summary>
-    /// Whether a peer owns the routed block. An address that is only offered still belongs to its lender.
+    /// Whether a peer owns the routed block. An address that a host has only asked to borrow is not yet that host's.
     /// </summary>
     private bool IsOwnedByPeer(CatalogueEntry entry, BlockOwner owner) =>
         entry.Spec.IsRouted && !owner.IsOffered && owner.Host != Basis.View.Host.Id;
@@ -234,7 +236,7 @@ public sealed class RouteTable(RouteBasis basis)
         return RouteVerifier.Validate(block, ad, hopVerdict, Basis);
     }
 
-    /// <summary>Finds a peer's next hop. A peer advertises a unified network under the ID that it uses.</summary>
+    /// <summary>Finds a peer's next hop. A merged network has several IDs, and the peer may use any of them.</summary>
     private HopAdvertisement? FindHop(HostId owner, HopKey key)
     {
         if (!_hops.TryGetValue(owner, out var hops))
