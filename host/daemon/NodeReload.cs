@@ -30,34 +30,16 @@ internal sealed record ConfigReloadResult(
 /// <param name="data">The --data option given at startup.</param>
 /// <param name="socket">The --socket option given at startup.</param>
 internal sealed class NodeReload(
-    DaemonContext facts,
-    Akka.Configuration.Config activeConfig,
+    DaemonContext daemon,
+    SettingValues activeConfig,
     string? file,
     string? data,
     string? socket
 )
 {
-    private const string LogLevel = "ipvland.log.level";
-
-    /// <summary>
-    /// The reloadable credential settings. TLS is enabled or disabled at startup, so a change to or from an empty value
-    /// requires a restart.
-    /// </summary>
-    private static readonly string[] CredentialSettings =
-    [
-        "ipvland.security.tls.ca",
-        "ipvland.security.tls.certificate",
-        "ipvland.security.tls.key",
-        "ipvland.security.tls.require-role",
-        "ipvland.api.tcp.certificate",
-        "ipvland.api.tcp.key",
-        "ipvland.api.tcp.tokens",
-        "ipvland.api.tcp.client-ca",
-    ];
-
     private readonly Lock _lock = new();
-    private readonly bool _mayDebug = facts.Settings.LogsDebug;
-    private Akka.Configuration.Config _activeConfig = activeConfig;
+    private readonly bool _mayDebug = daemon.Settings.LogsDebug;
+    private SettingValues _activeConfig = activeConfig;
 
     public ConfigReloadResult Run()
     {
@@ -79,15 +61,11 @@ internal sealed class NodeReload(
         try
         {
             var next = HoconFiles.Load(path, environment);
-            var changed = HoconFiles
-                .Settings.Where(s => GetValue(s, next) != GetValue(s, _activeConfig))
-                .Order(StringComparer.Ordinal)
+            var changed = SettingCatalog
+                .All.Where(s => next.GetRaw(s).RawText != _activeConfig.GetRaw(s).RawText)
                 .ToList();
-            var reloadable = changed.Where(s => IsReloadable(s, next)).ToList();
-            var config = HoconFiles.ApplyOverrides(
-                _activeConfig,
-                reloadable.Select(s => new FileSetting(s, next.GetString(s), [], 0))
-            );
+            var reloadable = changed.Where(s => CanApply(s, next)).ToList();
+            var config = reloadable.Aggregate(_activeConfig, (values, s) => values.With(next.GetRaw(s)));
             var settings = DaemonSettings.Read(config, data, socket);
             var credentials = settings.Tls is { } files ? HostCredentials.Load(files) : null;
 
@@ -95,14 +73,14 @@ internal sealed class NodeReload(
             var renewed = DescribeRenewals(settings, credentials).ToList();
             _activeConfig = config;
             StderrLogger.MinLevel = LogLine.ParseLevel(settings.LogLevel);
-            var credentialsChanged = credentials is not null && !credentials.IsSameAs(facts.Credentials);
-            (facts.Settings, facts.Credentials) = (settings, credentials);
+            var credentialsChanged = credentials is not null && !credentials.IsSameAs(daemon.Credentials);
+            (daemon.Settings, daemon.Credentials) = (settings, credentials);
             if (credentialsChanged)
-                facts.Node.System.EventStream.Publish(CredentialsRenewed.Instance);
+                daemon.Node.System.EventStream.Publish(CredentialsRenewed.Instance);
             return new(
                 [],
-                [.. reloadable.Select(s => $"{s} = {GetValue(s, next)}"), .. renewed],
-                [.. changed.Except(reloadable)]
+                [.. reloadable.Select(s => next.GetRaw(s).ToString()), .. renewed],
+                [.. changed.Except(reloadable).Select(s => s.Name)]
             );
         }
         catch (Exception e) when (e is ConfigException or CredentialsException)
@@ -112,33 +90,33 @@ internal sealed class NodeReload(
     }
 
     /// <summary>
-    /// Returns whether a change applies without a restart. DEBUG only adds Akka.NET's own messages, whose loggers check
-    /// the level once on creation, so it must have been enabled at startup.
+    /// Returns whether a change applies without a restart. TLS and authentication methods are enabled at startup, so a
+    /// change to or from an empty value does not. Akka.NET's loggers check for DEBUG only on creation, so that level
+    /// must have been enabled at startup.
     /// </summary>
-    private bool IsReloadable(string setting, Akka.Configuration.Config next) =>
-        setting == LogLevel
-            ? LogLine.ParseLevel(next.GetString(setting)) != Akka.Event.LogLevel.DebugLevel || _mayDebug
-            : CredentialSettings.Contains(setting)
-                && GetValue(setting, next).Length > 0
-                && GetValue(setting, _activeConfig).Length > 0;
+    private bool CanApply(Setting setting, SettingValues next) =>
+        setting.IsReloadable
+        && next.IsSet(setting)
+        && _activeConfig.IsSet(setting)
+        && (setting != HostKeys.LogLevel || _mayDebug || next.Get(HostKeys.LogLevel) != "DEBUG");
 
     /// <summary>Describes the certificates that changed, which can happen without a change of path.</summary>
     private IEnumerable<string> DescribeRenewals(DaemonSettings next, HostCredentials? credentials)
     {
-        if (credentials is not null && !credentials.IsSameAs(facts.Credentials))
+        if (credentials is not null && !credentials.IsSameAs(daemon.Credentials))
         {
             yield return $"{next.Tls!.Certificate}, valid until {FormatExpiry(credentials.Certificate)} (this host "
                 + "rejoins the cluster with the new certificate)";
         }
 
-        if (next.ApiTcp is { } api && api.Certificate.Thumbprint != facts.Settings.ApiTcp?.Certificate.Thumbprint)
+        if (next.ApiTcp is { } api && api.Certificate.Thumbprint != daemon.Settings.ApiTcp?.Certificate.Thumbprint)
             yield return $"the certificate of ipvland.api.tcp, valid until {FormatExpiry(api.Certificate)}";
     }
 
     /// <summary>Logs the result and returns the text for <c>systemctl status</c>.</summary>
     private string LogResult(ConfigReloadResult result)
     {
-        var log = facts.Node.System.Log;
+        var log = daemon.Node.System.Log;
         foreach (var problem in result.Problems)
             log.Error("configuration reload failed: {Problem}", problem);
         foreach (var applied in result.Applied)
@@ -151,9 +129,6 @@ internal sealed class NodeReload(
         log.Warning("restart ipvland to apply these changed settings: {Settings}", waiting);
         return $"Restart required to apply {waiting}";
     }
-
-    private static string GetValue(string setting, Akka.Configuration.Config config) =>
-        config.GetString(setting) ?? string.Join(", ", config.GetStringList(setting));
 
     private static string FormatExpiry(X509Certificate2 certificate) =>
         certificate.NotAfter.ToUniversalTime().ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);

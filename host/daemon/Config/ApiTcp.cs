@@ -17,57 +17,58 @@ public sealed record ApiTcp(
     ClientAuthorities? Clients
 )
 {
-    private const string Key = "ipvland.api.tcp";
-
-    private static readonly string[] DependentKeys = ["certificate", "key", "tokens", "client-ca"];
-
     /// <summary>All certificates in the certificate file. The intermediates are sent in the handshake.</summary>
     public X509Certificate2Collection Chain { get; init; } = [];
 
     /// <returns>The settings, or null if the TCP API is not configured.</returns>
     /// <exception cref="ConfigException">The settings would leave the API unprotected or unusable.</exception>
-    public static ApiTcp? Read(SettingReader tcp)
+    public static ApiTcp? Read(SettingValues config)
     {
-        if (!tcp.IsSet("bind"))
+        if (config.Get(ApiKeys.TcpBind) is not { } bind)
         {
-            return DependentKeys.FirstOrDefault(tcp.IsSet) is { } dependentKey
+            Setting[] dependents = [ApiKeys.Certificate, ApiKeys.Key, ApiKeys.Tokens, ApiKeys.ClientCa];
+            return dependents.FirstOrDefault(config.IsSet) is { } dependent
                 ? throw new ConfigException(
-                    $"{Key}.{dependentKey} is set, but {Key}.bind is not. Set bind to enable the TCP API, or remove "
-                        + $"{dependentKey}."
+                    $"{dependent} is set, but {ApiKeys.TcpBind} is not. Set bind to enable the TCP API, or remove "
+                        + $"{dependent.Key}.",
+                    dependent,
+                    ApiKeys.TcpBind
                 )
                 : null;
         }
 
-        var bind = tcp.GetAddress("bind");
-        if (!tcp.IsSet("certificate") || !tcp.IsSet("key"))
+        if (!config.IsSet(ApiKeys.Certificate) || !config.IsSet(ApiKeys.Key))
         {
             throw new ConfigException(
-                $"{Key}.bind = {bind} requires {Key}.certificate and {Key}.key, because the TCP API always uses TLS. "
-                    + "Create them with 'ipvland certs'."
+                $"{ApiKeys.TcpBind} = {bind} requires {ApiKeys.Certificate} and {ApiKeys.Key}, because the TCP API "
+                    + "always uses TLS. Create them with 'ipvland certs'.",
+                ApiKeys.TcpBind,
+                ApiKeys.Certificate,
+                ApiKeys.Key
             );
         }
 
-        if (!tcp.IsSet("tokens") && !tcp.IsSet("client-ca"))
+        if (!config.IsSet(ApiKeys.Tokens) && !config.IsSet(ApiKeys.ClientCa))
         {
             throw new ConfigException(
-                $"{Key}.bind = {bind} requires {Key}.tokens or {Key}.client-ca to authenticate clients. Create a token "
-                    + "with 'ipvland token'."
+                $"{ApiKeys.TcpBind} = {bind} requires {ApiKeys.Tokens} or {ApiKeys.ClientCa} to authenticate clients. "
+                    + "Create a token with 'ipvland token'.",
+                ApiKeys.TcpBind,
+                ApiKeys.Tokens,
+                ApiKeys.ClientCa
             );
         }
 
+        var key = config.Get(ApiKeys.Key);
         return new(
             bind,
-            tcp.GetPort("port"),
-            Load($"{Key}.certificate", () =>
-                X509Certificate2.CreateFromPemFile(tcp.GetString("certificate"), tcp.GetString("key"))
-            ),
-            !tcp.IsSet("tokens") ? null : Load($"{Key}.tokens", () => TokenFile.Open(tcp.GetString("tokens"))),
-            !tcp.IsSet("client-ca")
-                ? null
-                : Load($"{Key}.client-ca", () => ClientAuthorities.Load(tcp.GetString("client-ca")))
+            config.Get(ApiKeys.TcpPort),
+            Load(config, ApiKeys.Certificate, file => X509Certificate2.CreateFromPemFile(file, key)),
+            config.IsSet(ApiKeys.Tokens) ? Load(config, ApiKeys.Tokens, TokenFile.Open) : null,
+            config.IsSet(ApiKeys.ClientCa) ? Load(config, ApiKeys.ClientCa, ClientAuthorities.Load) : null
         )
         {
-            Chain = Load($"{Key}.certificate", () => LoadChain(tcp.GetString("certificate"))),
+            Chain = Load(config, ApiKeys.Certificate, LoadChain),
         };
     }
 
@@ -78,11 +79,11 @@ public sealed record ApiTcp(
         return certificates;
     }
 
-    private static T Load<T>(string key, Func<T> load)
+    private static T Load<T>(SettingValues config, Setting<string> file, Func<string, T> load)
     {
         try
         {
-            return load();
+            return load(config.Get(file));
         }
         catch (Exception e)
             when (e
@@ -93,7 +94,7 @@ public sealed record ApiTcp(
                         or CredentialsException
             )
         {
-            throw new ConfigException($"{key} cannot be loaded: {e.Message}");
+            throw new ConfigException($"{file} cannot be loaded: {e.Message}", file);
         }
     }
 }

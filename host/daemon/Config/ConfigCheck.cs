@@ -1,13 +1,12 @@
 using System.Collections;
 using System.CommandLine;
-using System.Text.RegularExpressions;
 
 namespace IpvlanActors.Daemon.Config;
 
 /// <summary>
 /// <c>ipvland check-config [FILE]</c>: lists all configuration errors, or the effective settings and their sources.
 /// </summary>
-internal static partial class ConfigCheck
+internal static class ConfigCheck
 {
     private const int InvalidConfigExitCode = 2;
 
@@ -48,64 +47,47 @@ internal static partial class ConfigCheck
             return InvalidConfigExitCode;
         }
 
-        var (config, lines) = (HoconFiles.Load(file, environment), GetLineNumbers(file));
-        foreach (var setting in HoconFiles.Settings.Order(StringComparer.Ordinal))
-        {
-            var origin = GetOrigin(setting, file, lines, environment) ?? "default";
-            output.WriteLine($"{setting} = {FormatValue(config, setting), -32} # {origin}");
-        }
-
+        var config = HoconFiles.Load(file, environment);
+        foreach (var value in SettingCatalog.All.Select(config.GetRaw))
+            output.WriteLine($"{value.Setting} = {value.ToQuotedString(), -32} # {value.Origin ?? "default"}");
         return 0;
     }
 
     /// <summary>Finds all errors by resetting each invalid setting to its default and validating again.</summary>
     public static IReadOnlyList<string> FindProblems(string? file, IDictionary environment)
     {
-        var (problems, resetSettings) = (new List<string>(), new HashSet<string>(StringComparer.Ordinal));
+        var problems = new List<string>();
+        SettingValues config;
         try
         {
-            var settings = file is null ? [] : HoconFiles.Read(file);
-            problems.AddRange(settings.Select(s => HoconFiles.GetUnknownSettingError(s, file!)).OfType<string>());
-            var lines = settings.ToDictionary(s => s.Path, s => s.Line, StringComparer.Ordinal);
-            while (true)
-            {
-                var error = FindNextError(
-                    settings.Where(s => HoconFiles.Settings.Contains(s.Path)),
-                    environment,
-                    resetSettings
-                );
-                if (error is null)
-                    return problems;
-                var origin = error.Setting is { } settingName ? GetOrigin(settingName, file, lines, environment) : file;
-                // Skip follow-on errors.
-                if (!resetSettings.Any(c => error.Message.Contains(c, StringComparison.Ordinal)))
-                    problems.Add(origin is null ? error.Message : $"{origin}: {error.Message}");
-                if (error.Setting is not { } setting || !resetSettings.Add(setting))
-                    return problems;
-            }
+            config = HoconFiles.Load(file, environment, onUnknown: problems.Add);
         }
-        catch (ConfigException e) // no setting can be read
+        catch (ConfigException e)
         {
-            return [.. problems, e.Message];
+            return [e.Message];
         }
+
+        var resetSettings = new HashSet<Setting>();
+        while (FindFirstError(config) is { } error)
+        {
+            var cause = error.Settings.Select(config.GetRaw).FirstOrDefault(v => v.Origin is not null);
+            // An error that involves a reset setting may be caused by the reset itself.
+            if (!resetSettings.Overlaps(error.Settings))
+                problems.Add(cause is null ? error.Message : $"{cause.Origin}: {error.Message}");
+            if (cause is null)
+                break;
+            resetSettings.Add(cause.Setting);
+            config = config.With(cause.Setting.Default);
+        }
+
+        return problems;
     }
 
-    private static ConfigException? FindNextError(
-        IEnumerable<FileSetting> settings,
-        IDictionary environment,
-        HashSet<string> resetSettings
-    )
+    private static ConfigException? FindFirstError(SettingValues config)
     {
-        var variables = new Hashtable(environment);
-        foreach (var setting in resetSettings)
-            variables.Remove(HoconFiles.GetVariableName(setting));
-        var config = HoconFiles.ApplyOverrides(
-            HoconFiles.Reference,
-            settings.Where(s => !resetSettings.Contains(s.Path))
-        );
         try
         {
-            DaemonSettings.Read(HoconFiles.FromEnvironment(variables, config), null, null);
+            DaemonSettings.Read(config, null, null);
             return null;
         }
         catch (ConfigException e)
@@ -113,27 +95,4 @@ internal static partial class ConfigCheck
             return e;
         }
     }
-
-    private static Dictionary<string, int> GetLineNumbers(string? file) =>
-        file is null ? [] : HoconFiles.Read(file).ToDictionary(s => s.Path, s => s.Line, StringComparer.Ordinal);
-
-    /// <returns>The variable or file position that sets the value, or null if the default applies.</returns>
-    private static string? GetOrigin(
-        string setting,
-        string? file,
-        Dictionary<string, int> lines,
-        IDictionary environment
-    ) =>
-        environment[HoconFiles.GetVariableName(setting)] is string ? HoconFiles.GetVariableName(setting)
-        : lines.TryGetValue(setting, out var line) ? $"{file}:{line}"
-        : null;
-
-    private static string FormatValue(Akka.Configuration.Config config, string setting) =>
-        config.GetString(setting) is { } text
-            ? PasswordRegex().Replace($"\"{text}\"", "$1=...")
-            : $"[{string.Join(", ", config.GetStringList(setting).Select(i => $"\"{i}\""))}]";
-
-    /// <summary>Matches the password in a database connection string.</summary>
-    [GeneratedRegex("(password|pwd)\\s*=\\s*[^;\"]*", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
-    private static partial Regex PasswordRegex();
 }

@@ -1,34 +1,45 @@
+using System.Text.RegularExpressions;
 using IpvlanActors.Postgres;
 
 namespace IpvlanActors.Daemon.Config;
 
-/// <summary>Supplies the registry database password when it is stored outside the connection string.</summary>
-internal static class DatabasePassword
+/// <summary>Adds the registry database password to a connection string, and hides it for display.</summary>
+internal static partial class DatabasePassword
 {
-    private const string Key = "password-file";
-    private const string Setting = $"ipvland.registry.{Key}";
-    private const string Connection = "ipvland.registry.connection-string";
     private const string Credential = "ipvland-database-password";
 
     /// <exception cref="ConfigException">The file cannot be read, or a password is already set.</exception>
-    public static string AddTo(string connection, SettingReader registry)
+    public static string AddTo(string connection, string? passwordFile)
     {
-        if (!registry.IsSet(Key))
+        if (passwordFile is null)
+        {
             return FindSystemdCredential() is { } file
                 ? WithPassword(connection, Read(file)) ?? connection
                 : connection;
-        if (connection.Length == 0)
-        {
-            throw new ConfigException($"{Setting} is set, but {Connection} is not. Set both or neither.");
         }
 
+        if (connection.Length == 0)
+            throw Conflict("is not. Set both or neither.");
         if (PostgresPersistence.Validate(connection) is not null)
             return connection; // Validation rejects the connection string later.
-        return WithPassword(connection, Read(registry.GetString(Key)))
-            ?? throw new ConfigException(
-                $"{Setting} is set, but {Connection} also contains a password. Remove one of them."
-            );
+        return WithPassword(connection, Read(passwordFile))
+            ?? throw Conflict("also contains a password. Remove one of them.");
     }
+
+    public static string Redact(string connection) => PasswordRegex().Replace(connection, "$1=...");
+
+    [GeneratedRegex("(password|pwd)\\s*=\\s*[^;\"]*", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex PasswordRegex();
+
+    private static ConfigException Conflict(string reason) =>
+        new(
+            $"{ClusterKeys.PasswordFile} is set, but {ClusterKeys.ConnectionString} {reason}",
+            ClusterKeys.PasswordFile,
+            ClusterKeys.ConnectionString
+        );
+
+    private static ConfigException FileError(string reason) =>
+        new($"{ClusterKeys.PasswordFile}: {reason}", ClusterKeys.PasswordFile);
 
     private static string? WithPassword(string connection, string password) =>
         connection.Length == 0 ? null : PostgresPersistence.WithPassword(connection, password);
@@ -46,11 +57,11 @@ internal static class DatabasePassword
         {
             return File.ReadAllText(file).TrimEnd('\r', '\n') is { Length: > 0 } password
                 ? password
-                : throw new ConfigException($"{Setting}: {file} is empty. It must contain the database password.");
+                : throw FileError($"{file} is empty. It must contain the database password.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new ConfigException($"{Setting}: failed to read the database password: {e.Message}");
+            throw FileError($"failed to read the database password: {e.Message}");
         }
     }
 }

@@ -25,26 +25,26 @@ public sealed record DockerSettings(string Enabled, string Socket, string Api, b
         );
 
     /// <exception cref="ConfigException">A value is invalid.</exception>
-    public static DockerSettings Read(SettingReader docker)
+    public static DockerSettings Read(SettingValues config)
     {
-        var enabled =
-            docker.GetString("enabled") == AutoValue
-                ? AutoValue
-                : docker.GetBooleanOrNull("enabled") switch
-                {
-                    true => OnValue,
-                    false => OffValue,
-                    null => throw docker.InvalidValue(
-                        "enabled",
-                        $"must be {OnValue}, {OffValue} or {AutoValue} (in lower case)."
-                    ),
-                };
-        var api = docker.IsSet("api") ? docker.GetSocketPath("api") : "";
-        var settings = new DockerSettings(enabled, docker.GetSocketPath("socket"), api, docker.IsOn("auto-create"));
+        var enabled = config.Get(ApiKeys.DockerEnabled) switch
+        {
+            true => OnValue,
+            false => OffValue,
+            null => AutoValue,
+        };
+        var settings = new DockerSettings(
+            enabled,
+            config.Get(ApiKeys.DockerSocket),
+            config.Get(ApiKeys.DockerApi) ?? "",
+            config.Get(ApiKeys.DockerAutoCreate)
+        );
         return settings.AutoCreate && settings.Api.Length == 0
             ? throw new ConfigException(
                 "ipvland.docker.auto-create = on requires ipvland.docker.api. Set it to Docker's API socket, usually "
-                    + "/run/docker.sock."
+                    + "/run/docker.sock.",
+                ApiKeys.DockerAutoCreate,
+                ApiKeys.DockerApi
             )
             : settings;
     }

@@ -21,11 +21,11 @@ public sealed record RegistryJournal(string Kind, string Connection)
     public bool IsShared => Kind == MemberRoles.PostgresRegistry;
 
     /// <exception cref="ConfigException">The journal kind is unknown, or the password cannot be read.</exception>
-    public static RegistryJournal Read(SettingReader registry)
-    {
-        var kind = registry.GetChoice("journal", MemberRoles.SqliteRegistry, MemberRoles.PostgresRegistry);
-        return new(kind, DatabasePassword.AddTo(registry.GetString("connection-string"), registry));
-    }
+    public static RegistryJournal Read(SettingValues config) =>
+        new(
+            config.Get(ClusterKeys.Journal),
+            DatabasePassword.AddTo(config.Get(ClusterKeys.ConnectionString), config.Get(ClusterKeys.PasswordFile))
+        );
 
     /// <summary>
     /// Returns the persistence configuration for the cluster actor system. A host that never runs the registry needs no
@@ -64,7 +64,9 @@ public sealed record RegistryJournal(string Kind, string Connection)
             {
                 throw new ConfigException(
                     "ipvland.registry.connection-string is set, but ipvland.registry.journal is sqlite, which uses a "
-                        + "local file. Set journal = postgresql, or remove the connection string."
+                        + "local file. Set journal = postgresql, or remove the connection string.",
+                    ClusterKeys.ConnectionString,
+                    ClusterKeys.Journal
                 );
             }
         }
@@ -72,7 +74,10 @@ public sealed record RegistryJournal(string Kind, string Connection)
         {
             throw new ConfigException(
                 $"ipvland.registry.connection-string is invalid: {problem}. Example: "
-                    + "Host=db1;Database=ipvland;Username=ipvland;Password=..."
+                    + "Host=db1;Database=ipvland;Username=ipvland;Password=...",
+                ClusterKeys.ConnectionString,
+                ClusterKeys.Journal,
+                ClusterKeys.Registry
             );
         }
     }

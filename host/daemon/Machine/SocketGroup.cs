@@ -18,14 +18,15 @@ public sealed record SocketGroup(uint? Gid)
     public static SocketGroup None { get; } = new(Gid: null);
 
     /// <exception cref="ConfigException">There is no such group.</exception>
-    public static SocketGroup Read(SettingReader section, string key)
+    public static SocketGroup Parse(SettingValue value)
     {
-        if (!section.IsSet(key))
+        var name = value.AsText();
+        if (name.Length == 0)
             return None;
-        var (name, found) = (section.GetString(key), Find(section.GetString(key)));
+        var found = Find(name);
         return found != 0
             ? new((uint)Marshal.ReadInt32(found, GidOffset))
-            : throw section.InvalidValue(key, $"is not an existing group. Create it with 'groupadd --system {name}'.");
+            : throw value.Invalid($"is not an existing group. Create it with 'groupadd --system {name}'.");
     }
 
     /// <exception cref="IOException">The socket's group cannot be changed.</exception>

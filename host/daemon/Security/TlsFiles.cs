@@ -14,11 +14,11 @@ public sealed record TlsFiles(string Authorities, string Certificate, string Key
     /// <param name="host">This host's name.</param>
     /// <returns>The paths, or null if none is set and cluster traffic is unencrypted.</returns>
     /// <exception cref="ConfigException">Only some paths are set, or a file is missing.</exception>
-    public static TlsFiles? Read(SettingReader tls, string host)
+    public static TlsFiles? Read(SettingValues config, string host)
     {
-        var requiresRole = tls.IsOn("require-role");
-        string[] keys = ["ca", "certificate", "key"];
-        var paths = keys.Select(k => tls.GetString(k)).ToArray();
+        var requiresRole = config.Get(SecurityKeys.RequireRole);
+        Setting<string>[] keys = [SecurityKeys.Ca, SecurityKeys.Certificate, SecurityKeys.Key];
+        var paths = keys.Select(config.Get).ToArray();
         if (paths.All(p => p.Length == 0))
             return null;
         foreach (var (key, path) in keys.Zip(paths))
@@ -26,16 +26,15 @@ public sealed record TlsFiles(string Authorities, string Certificate, string Key
             if (path.Length == 0)
             {
                 throw new ConfigException(
-                    $"ipvland.security.tls.{key} is not set, but other TLS files are. Set all of ca, certificate and "
-                        + "key, or none of them."
+                    $"{key} is not set, but other TLS files are. Set all of ca, certificate and "
+                        + "key, or none of them.",
+                    keys
                 );
             }
 
             if (!File.Exists(path))
             {
-                throw new ConfigException(
-                    $"ipvland.security.tls.{key} = {path}: file not found. Create it with 'ipvland certs'."
-                );
+                throw new ConfigException($"{key} = {path}: file not found. Create it with 'ipvland certs'.", key);
             }
         }
 

@@ -1,6 +1,5 @@
 extern alias cni;
 extern alias ctl;
-using Akka.Configuration.Hocon;
 using IpvlanActors.Daemon.Config;
 using Xunit;
 
@@ -24,6 +23,9 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("ipvland.addresses.rest = 5 bananas", "ipvland.addresses.rest = 5 bananas must be a duration")]
     [InlineData("ipvland.cluster.registry = maybe", "ipvland.cluster.registry = maybe must be auto, true or false")]
     [InlineData("ipvland.docker.auto-create = maybe", "ipvland.docker.auto-create = maybe must be true or false")]
+    [InlineData("ipvland.host.name = [h1]", "ipvland.host.name must be a single value")]
+    [InlineData("ipvland.data = null", "ipvland.data must be a single value")]
+    [InlineData("ipvland.data = \"\"", "is empty. Specify a directory")]
     public void Invalid_or_ineffective_configuration_is_rejected(string text, string expectedMessage)
     {
         File.WriteAllText(_file, text);
@@ -51,14 +53,15 @@ public sealed class ConfigurationTests : IDisposable
     ];
 
     public static TheoryData<string> ValidatedSettings =>
-        [.. Paths("ipvland", HoconFiles.Reference.GetConfig("ipvland").Root).Except(UnvalidatedSettings)];
+        [.. SettingCatalog.All.Select(s => s.Name).Except(UnvalidatedSettings)];
 
     [Theory]
     [MemberData(nameof(ValidatedSettings))]
-    public void Invalid_value_error_includes_the_full_setting_name(string setting)
+    public void Invalid_value_error_includes_the_location_and_full_setting_name(string setting)
     {
         File.WriteAllText(_file, $"{setting} = \"?\"");
-        Assert.Contains(setting, Assert.Throws<ConfigException>(() => Read([])).Message, StringComparison.Ordinal);
+        var problem = Assert.Single(ConfigCheck.FindProblems(_file, new Dictionary<string, string>()));
+        Assert.StartsWith($"{_file}:1: {setting}", problem, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -91,7 +94,7 @@ public sealed class ConfigurationTests : IDisposable
     [Fact]
     public void CLI_and_CNI_plugin_use_the_default_socket_of_the_daemon()
     {
-        var socket = HoconFiles.Reference.GetString("ipvland.api.socket");
+        var socket = SettingValues.Defaults.Get(ApiKeys.Socket);
         Assert.Equal(ctl::IpvlanActors.Ctl.Line.GlobalOptions.DefaultSocket, socket);
         Assert.Equal(cni::IpvlanActors.Cni.Configuration.DefaultSocket, socket);
     }
@@ -171,6 +174,53 @@ public sealed class ConfigurationTests : IDisposable
             ],
             problems.Order(StringComparer.Ordinal)
         );
+    }
+
+    [Fact]
+    public void Missing_TLS_file_neither_causes_nor_hides_other_errors()
+    {
+        File.WriteAllText(
+            _file,
+            $$"""
+            ipvland.security.tls { ca = /none, certificate = "{{_file}}", key = "{{_file}}" }
+            ipvland.cluster.bind = 10.0.0.1
+            ipvland.log.format = xml
+            """
+        );
+        Assert.Equal(
+            [
+                $"{_file}:1: ipvland.security.tls.ca = /none: file not found. Create it with 'ipvland certs'.",
+                $"{_file}:3: ipvland.log.format = xml must be one of text, json.",
+            ],
+            ConfigCheck.FindProblems(_file, new Dictionary<string, string>())
+        );
+        Assert.Equal(2, ConfigCheck.Run(_file, new Dictionary<string, string>(), TextWriter.Null, TextWriter.Null));
+    }
+
+    [Fact]
+    public void Options_override_the_environment_which_overrides_the_file()
+    {
+        File.WriteAllText(_file, "ipvland { data = /file, api.socket = /file.sock }");
+        var environment = new Dictionary<string, string> { ["IPVLAND_DATA"] = "/variable" };
+        Assert.Equal("/file", Read([]).Data);
+        Assert.Equal("/variable", Read(environment).Data);
+        var settings = DaemonSettings.Read(HoconFiles.Load(_file, environment), "/option", "/option.sock");
+        Assert.Equal(("/option", "/option.sock"), (settings.Data, settings.Socket));
+    }
+
+    [Fact]
+    public void Whitespace_around_values_is_ignored()
+    {
+        File.WriteAllText(_file, """ipvland.cluster { port = " 5", seeds = [" 10.0.0.1:4053 "] }""");
+        var settings = Read(new() { ["IPVLAND_HOST_NAME"] = "h1\n" });
+        Assert.Equal((5, "10.0.0.1:4053", "h1"), (settings.Port, Assert.Single(settings.Seeds), settings.HostName));
+    }
+
+    [Fact]
+    public void Substitution_falls_back_to_the_environment()
+    {
+        File.WriteAllText(_file, "ipvland.host.name = ${PATH}");
+        Assert.Equal(Environment.GetEnvironmentVariable("PATH"), Read([]).HostName);
     }
 
     [Fact]
@@ -256,9 +306,6 @@ public sealed class ConfigurationTests : IDisposable
         File.WriteAllText(_file, "ipvland.cluster.registry = auto");
         Assert.True(Read([]).Registry);
     }
-
-    private static IEnumerable<string> Paths(string path, HoconValue value) =>
-        value.IsObject() ? value.GetObject().Items.SelectMany(i => Paths($"{path}.{i.Key}", i.Value)) : [path];
 
     private DaemonSettings Read(Dictionary<string, string> environment) =>
         DaemonSettings.Read(HoconFiles.Load(_file, environment), null, null);

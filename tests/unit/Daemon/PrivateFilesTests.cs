@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Akka.Configuration;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Machine;
 using Xunit;
@@ -56,8 +55,7 @@ public sealed class PrivateFilesTests : IDisposable
         var message = Assert.Throws<ConfigException>(() => Read("no-such-group")).Message;
         Assert.Contains("groupadd --system no-such-group", message, StringComparison.Ordinal);
 
-        static SocketGroup Read(string group) =>
-            SocketGroup.Read(new(ConfigurationFactory.ParseString($"group = \"{group}\""), "ipvland.api"), "group");
+        static SocketGroup Read(string group) => SocketGroup.Parse(ApiKeys.AccessGroup.Default with { Text = group });
     }
 
     [Fact]
@@ -66,23 +64,17 @@ public sealed class PrivateFilesTests : IDisposable
         var file = Path.Combine(_folder, "password");
         File.WriteAllText(file, "se;cret\n");
         const string Server = "Host=db1;Database=ipvland;Username=ipvland";
-        Assert.Contains("'se;cret'", AddPassword(Server, file).Replace('"', '\''), StringComparison.Ordinal);
+        Assert.Contains("'se;cret'", DatabasePassword.AddTo(Server, file).Replace('"', '\''), StringComparison.Ordinal);
         Assert.Contains(
             "also contains a password",
-            Assert.Throws<ConfigException>(() => AddPassword(Server + ";Password=other", file)).Message,
+            Assert.Throws<ConfigException>(() => DatabasePassword.AddTo(Server + ";Password=other", file)).Message,
             StringComparison.Ordinal
         );
         Assert.Contains(
             "/nowhere",
-            Assert.Throws<ConfigException>(() => AddPassword(Server, "/nowhere")).Message,
+            Assert.Throws<ConfigException>(() => DatabasePassword.AddTo(Server, "/nowhere")).Message,
             StringComparison.Ordinal
         );
-
-        static string AddPassword(string connection, string file) =>
-            DatabasePassword.AddTo(
-                connection,
-                new(ConfigurationFactory.ParseString($"password-file = \"{file}\""), "ipvland.registry")
-            );
     }
 
     [Fact]

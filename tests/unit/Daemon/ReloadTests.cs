@@ -70,6 +70,17 @@ public sealed class ReloadTests : IAsyncLifetime
     }
 
     [Fact]
+    public void Disabling_TLS_requires_a_restart()
+    {
+        var reload = Reload("""ipvland.security.tls { ca = "", certificate = "", key = "" }""");
+        Assert.Equal(
+            ["ipvland.security.tls.ca", "ipvland.security.tls.certificate", "ipvland.security.tls.key"],
+            reload.PendingRestart
+        );
+        Assert.NotNull(_daemon.Settings.Tls);
+    }
+
+    [Fact]
     public void Invalid_configuration_applies_nothing_and_reports_every_error()
     {
         var before = _daemon.Settings;

@@ -1,0 +1,169 @@
+using System.Globalization;
+using System.Net;
+using IpvlanActors.Runtime.Protocol;
+
+namespace IpvlanActors.Daemon.Config;
+
+/// <summary>Declares the settings for cluster membership, probes and the registry.</summary>
+internal static class ClusterKeys
+{
+    private const int MaxSeeds = 1000;
+
+    public static SettingGroup Group { get; } = new("Cluster and registry");
+
+    public static Setting<IPAddress> Bind { get; } =
+        Group.Add(
+            "cluster.bind",
+            SettingTypes.Address,
+            defaultText: "127.0.0.1",
+            """
+            Address to listen on for other hosts. A non-loopback address requires `security.tls` or
+            `security.insecure-remoting`.
+            """
+        );
+
+    public static Setting<int> Port { get; } =
+        Group.Add(
+            "cluster.port",
+            SettingTypes.Port,
+            defaultText: "4053",
+            "TCP port for cluster traffic. 0 selects a free port and is valid only for a standalone host."
+        );
+
+    public static Setting<IReadOnlyList<string>> Seeds { get; } =
+        Group.Add(
+            "cluster.seeds",
+            new SettingType<IReadOnlyList<string>>($"list of up to {MaxSeeds} ADDRESS:PORT entries", ParseSeeds),
+            defaultText: null,
+            """
+            Hosts to contact when joining the cluster, such as "10.0.0.1:4053". Use the same list in the same order
+            on every host. The first seed forms the cluster on its first start. On later starts, each host also
+            contacts previously known members. Leave empty for a standalone host.
+            """
+        );
+
+    public static Setting<bool?> Registry { get; } =
+        Group.Add(
+            "cluster.registry",
+            SettingTypes.BooleanOrAuto(),
+            defaultText: "true",
+            """
+            Whether this host can run the registry, the service that stores network definitions and assigns address
+            blocks to hosts. With SQLite, set `true` on exactly one host. With PostgreSQL, set `true` on three or
+            more; one is active at a time. `auto` selects the first seed (SQLite) or all seeds (PostgreSQL), so all
+            hosts can share one file. With SQLite, `ipvlanctl cluster promote` overrides this setting.
+            """
+        );
+
+    public static Setting<bool> AutoMerge { get; } =
+        Group.Add(
+            "cluster.auto-merge",
+            SettingTypes.Boolean,
+            defaultText: "on",
+            """
+            Whether a previously standalone host that has networks joins its seeds' cluster automatically if nothing
+            conflicts. If off, it waits for `ipvlanctl cluster merge`, which you can preview with `--dry-run`.
+            """
+        );
+
+    public static Setting<int> ProbePort { get; } =
+        Group.Add(
+            "cluster.probe.port",
+            SettingTypes.Port,
+            defaultText: "4054",
+            """
+            UDP port for next-hop probes. Routes to a host are withdrawn when neither its daemon (UDP) nor its
+            kernel (ARP or neighbour discovery) responds, and restored when either responds again. Must be the same
+            on every host. Not opened if `cluster.bind` is a loopback address. 0 disables probes and the withdrawal
+            of routes to failed hosts.
+            """
+        );
+
+    // With an interval below the minimum, a busy host would appear to be down.
+    public static Setting<TimeSpan> ProbeInterval { get; } =
+        Group.Add(
+            "cluster.probe.interval",
+            SettingTypes.DurationBetween(TimeSpan.FromMilliseconds(50), TimeSpan.FromMinutes(1)),
+            defaultText: "200ms",
+            """
+            Interval between probes to each host. With 16 or more hosts, healthy hosts are probed less often, at up
+            to four times this interval.
+            """
+        );
+
+    public static Setting<int> ProbeCount { get; } =
+        Group.Add(
+            "cluster.probe.count",
+            SettingTypes.Number(1, 100),
+            defaultText: "3",
+            "Number of consecutive failed probes before a host can be considered down."
+        );
+
+    public static Setting<string> Journal { get; } =
+        Group.Add(
+            "registry.journal",
+            SettingTypes.Choice(MemberRoles.SqliteRegistry, MemberRoles.PostgresRegistry),
+            defaultText: "sqlite",
+            """
+            Storage for the registry: sqlite (this host's journal) or postgresql (allows automatic failover). Must
+            be the same on every host. Migrate with `ipvland journal export` and `ipvland journal import`.
+            """
+        );
+
+    public static Setting<string> ConnectionString { get; } =
+        Group.Add(
+            "registry.connection-string",
+            SettingTypes.Text,
+            defaultText: "",
+            """
+            Connection string for PostgreSQL 15 or later, required on hosts that can run the registry. For example:
+            "Host=db1;Database=ipvland;Username=ipvland;Password=...". Missing tables are created automatically. A
+            file that contains the password must be readable only by root. With several servers ("Host=db1,db2"),
+            the current primary is used unless Target Session Attributes is set. If a failover loses recent commits,
+            the registry recovers the missing state from the hosts. A host that uses a different database than its
+            peers leaves the cluster and reports an error.
+            """,
+            redact: DatabasePassword.Redact
+        );
+
+    public static Setting<string?> PasswordFile { get; } =
+        Group.Add(
+            "registry.password-file",
+            SettingTypes.Optional(SettingTypes.FilePath),
+            defaultText: "",
+            """
+            File that contains only the database password, to keep it out of the connection string. If neither sets
+            a password, the systemd credential ipvland-database-password is used (LoadCredential= in the unit).
+            """
+        );
+
+    private static IReadOnlyList<string> ParseSeeds(SettingValue value)
+    {
+        var seeds = value.AsList();
+        if (seeds.Count > MaxSeeds)
+        {
+            throw new ConfigException(
+                $"{Seeds} has {seeds.Count} hosts, but the limit is {MaxSeeds}. List only a few permanent hosts. The "
+                    + "others are discovered through them.",
+                Seeds
+            );
+        }
+
+        return seeds.FirstOrDefault(s => !IsSeed(s)) is { } invalid
+            ? throw new ConfigException(
+                $"{Seeds}: invalid seed '{invalid}'. Use ADDRESS:PORT, such as 10.0.0.1:4053 or [fd00::1]:4053.",
+                Seeds
+            )
+            : seeds;
+    }
+
+    private static bool IsSeed(string seed)
+    {
+        var colon = seed.LastIndexOf(':');
+        return colon > 0
+            && (seed.StartsWith('[') || !seed.AsSpan(0, colon).Contains(':'))
+            && IPAddress.TryParse(seed[..colon].Trim('[', ']'), out _)
+            && int.TryParse(seed.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            && port is > 0 and <= 65535;
+    }
+}

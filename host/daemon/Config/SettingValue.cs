@@ -1,0 +1,36 @@
+namespace IpvlanActors.Daemon.Config;
+
+/// <summary>The unparsed value of a setting.</summary>
+/// <param name="Text">The value, or null for a list.</param>
+/// <param name="Origin">The file position, variable or option that sets the value, or null for the default.</param>
+public sealed record SettingValue(Setting Setting, string? Text, IReadOnlyList<string> Items, string? Origin)
+{
+    private const string HoconNull = "null";
+
+    /// <summary>The text, or the items separated by commas. Includes any secrets.</summary>
+    public string RawText => Text ?? string.Join(", ", Items);
+
+    /// <exception cref="ConfigException">The value is a list or null.</exception>
+    public string AsText() =>
+        Text is null or HoconNull
+            ? throw new ConfigException($"{Setting} must be a single value, not a list or null.", Setting)
+            : Text;
+
+    /// <summary>Reads a list, or a comma-separated string because environment variables cannot hold lists.</summary>
+    public IReadOnlyList<string> AsList() =>
+        Text is null or HoconNull
+            ? Items
+            : Text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
+    /// <param name="reason">The error text that follows the setting's name and value.</param>
+    public ConfigException Invalid(string reason) => new($"{this} {reason}", Setting);
+
+    /// <summary>Formats the value in quotes or brackets, without secrets.</summary>
+    public string ToQuotedString() =>
+        Text is null ? $"[{string.Join(", ", Items.Select(i => $"\"{Redact(i)}\""))}]" : $"\"{Redact(Text)}\"";
+
+    /// <summary>Formats the name and value, without secrets.</summary>
+    public override string ToString() => $"{Setting} = {Redact(RawText)}";
+
+    private string Redact(string text) => Setting.Redact?.Invoke(text) ?? text;
+}
