@@ -26,9 +26,17 @@ internal static partial class DatabasePassword
             ?? throw Conflict("also contains a password. Remove one of them.");
     }
 
-    public static string Redact(string connection) => PasswordRegex().Replace(connection, "$1=...");
+    /// <summary>Hides passwords. An invalid string is hidden entirely, because any part of it could be one.</summary>
+    public static string Redact(string connection) =>
+        connection.Length == 0 || PostgresPersistence.Validate(connection) is null
+            ? PasswordRegex().Replace(connection, "$1=...")
+            : "...";
 
-    [GeneratedRegex("(password|pwd)\\s*=\\s*[^;\"]*", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    /// <summary>Matches Npgsql's password keywords. A quoted value can contain semicolons and doubled quotes.</summary>
+    [GeneratedRegex(
+        """(password|pwd|psw)\s*=\s*(?:(?:"[^"]*")+|(?:'[^']*')+)?[^;]*""",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
+    )]
     private static partial Regex PasswordRegex();
 
     private static ConfigException Conflict(string reason) =>

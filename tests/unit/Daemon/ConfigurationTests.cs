@@ -307,6 +307,27 @@ public sealed class ConfigurationTests : IDisposable
         Assert.True(Read([]).Registry);
     }
 
+    [Theory]
+    [InlineData("Password=\"secret\"", "Host=db1;Password=...;Database=x")]
+    [InlineData("Password='a;secret'", "Host=db1;Password=...;Database=x")]
+    [InlineData("pwd = \"a\"\";secret\"", "Host=db1;pwd=...;Database=x")]
+    [InlineData("PSW=secret", "Host=db1;PSW=...;Database=x")]
+    [InlineData("SSL Password='a'';secret'", "Host=db1;SSL Password=...;Database=x")]
+    [InlineData("Password=a;secret", "...")]
+    [InlineData("Password='a;secret", "...")]
+    public void Check_config_hides_quoted_and_malformed_passwords(string password, string expected)
+    {
+        File.WriteAllText(_file, "ipvland { registry.journal = postgresql, cluster.registry = false }");
+        var environment = new Dictionary<string, string>
+        {
+            ["IPVLAND_REGISTRY_CONNECTION_STRING"] = $"Host=db1;{password};Database=x",
+        };
+        using var output = new StringWriter();
+        Assert.Equal(0, ConfigCheck.Run(_file, environment, output, output));
+        Assert.DoesNotContain("secret", output.ToString(), StringComparison.Ordinal);
+        Assert.Contains($"connection-string = \"{expected}\"", output.ToString(), StringComparison.Ordinal);
+    }
+
     private DaemonSettings Read(Dictionary<string, string> environment) =>
         DaemonSettings.Read(HoconFiles.Load(_file, environment), null, null);
 }
