@@ -191,6 +191,8 @@ internal sealed class HoconReader
         if (end < 0)
             throw UnterminatedError(_line);
         var name = _text[(_position + 2)..end].Trim();
+        if (name.Length == 0)
+            throw SyntaxError("empty substitution. Use ${NAME} with a setting or an environment variable");
         _position = end + 1;
         return SubstitutionStart + name + SubstitutionEnd;
     }

@@ -26,6 +26,8 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("ipvland.host.name = [h1]", "ipvland.host.name must be a single value")]
     [InlineData("ipvland.data = null", "ipvland.data must be a single value")]
     [InlineData("ipvland.data = \"\"", "is empty. Specify a directory")]
+    [InlineData("ipvland.host.name = ${}", ":1: empty substitution")]
+    [InlineData("\nipvland.host.name = ${ }", ":2: empty substitution")]
     public void Invalid_or_ineffective_configuration_is_rejected(string text, string expectedMessage)
     {
         File.WriteAllText(_file, text);
