@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Text;
 using Akka.Configuration.Hocon;
 
 namespace IpvlanActors.Daemon.Config;
@@ -104,7 +105,7 @@ internal static class SettingTypes
         if (value.AsText().Length == 0)
             throw value.Invalid("is empty. Specify a socket path.");
         var path = Path.GetFullPath(value.AsText());
-        return path.Length <= MaxSocketPathBytes
+        return Encoding.UTF8.GetByteCount(path) <= MaxSocketPathBytes
             ? path
             : throw (value with { Text = path }).Invalid(
                 $"exceeds the socket path limit of {MaxSocketPathBytes} bytes. Use a shorter path."

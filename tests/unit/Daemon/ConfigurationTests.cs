@@ -330,6 +330,15 @@ public sealed class ConfigurationTests : IDisposable
         Assert.Contains($"connection-string = \"{expected}\"", output.ToString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Socket_path_limit_counts_UTF8_bytes()
+    {
+        var longest = "/" + new string('é', 53);
+        Assert.Equal(longest, Read(new() { ["IPVLAND_API_SOCKET"] = longest }).Socket);
+        var error = Assert.Throws<ConfigException>(() => Read(new() { ["IPVLAND_API_SOCKET"] = longest + "x" }));
+        Assert.Contains("limit of 107 bytes", error.Message, StringComparison.Ordinal);
+    }
+
     private DaemonSettings Read(Dictionary<string, string> environment) =>
         DaemonSettings.Read(HoconFiles.Load(_file, environment), null, null);
 }
