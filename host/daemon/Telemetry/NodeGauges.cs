@@ -160,11 +160,11 @@ internal sealed class NodeGauges : IDisposable
             "s",
             "Offset of the registry host's clock from this host's. Positive if the registry host is ahead."
         );
-        if (_facts.Settings.Tls is { } files)
+        if (_facts.Settings.Tls is not null)
         {
             _meter.CreateObservableGauge(
                 "ipvland.certificate.left",
-                () => GetSecondsUntilExpiry(files),
+                () => GetSecondsUntilExpiry(_facts.Settings.Tls!), // A reload cannot disable TLS.
                 "s",
                 "Time until this host's certificate expires. Negative if it has expired."
             );

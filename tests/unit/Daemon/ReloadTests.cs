@@ -1,8 +1,10 @@
+using System.Diagnostics.Metrics;
 using IpvlanActors.Daemon;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 using LogLevel = Akka.Event.LogLevel;
@@ -117,6 +119,32 @@ public sealed class ReloadTests : IAsyncLifetime
         Assert.NotEqual(before, await GetServerThumbprint(uri));
         Assert.Equal(_daemon.Credentials!.Certificate.Thumbprint, await GetServerThumbprint(uri));
         Assert.Empty(Reload("").Applied);
+    }
+
+    [Fact]
+    public void Certificate_gauge_follows_a_reloaded_path()
+    {
+        var secondsLeft = new List<double>();
+        using var listener = new MeterListener();
+        listener.SetMeasurementEventCallback<double>((_, value, _, _) => secondsLeft.Add(value));
+        listener.Start();
+        // Parallel tests publish gauges with the same name from other threads.
+        var thread = Environment.CurrentManagedThreadId;
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Name == "ipvland.certificate.left" && Environment.CurrentManagedThreadId == thread)
+                listener.EnableMeasurementEvents(instrument);
+        };
+        using var gauges = new NodeGauges(_daemon);
+
+        var moved = GetPath("moved.pem");
+        File.Move(GetPath("h1.pem"), moved);
+        var reload = Reload($"ipvland {{ security.tls.certificate = \"{moved}\", api.tcp.certificate = \"{moved}\" }}");
+        listener.RecordObservableInstruments();
+
+        Assert.Empty(reload.Problems);
+        var expected = _daemon.Credentials!.Certificate.NotAfter - DateTime.Now;
+        Assert.Equal(expected.TotalSeconds, Assert.Single(secondsLeft), tolerance: 3600);
     }
 
     private ConfigReloadResult Reload(string extraConfig)
