@@ -126,8 +126,21 @@ public sealed class TokenFile
     private static string Hash(string token) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)));
 
-    private static (DateTime, long) Version(string path) =>
-        new FileInfo(path) is { Exists: true } file ? (file.LastWriteTimeUtc, file.Length) : default;
+    /// <returns>The version of the file after following symbolic links, or null if it is inaccessible.</returns>
+    private static FileVersion? Version(string path)
+    {
+        try
+        {
+            var file = File.ResolveLinkTarget(path, returnFinalTarget: true) as FileInfo ?? new FileInfo(path);
+            return new(file.LastWriteTimeUtc, file.Length, file.UnixFileMode);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
 
-    private sealed record State((DateTime, long) Version, ImmutableDictionary<string, Token> Tokens, string Problem);
+    private sealed record FileVersion(DateTime Modified, long Length, UnixFileMode Mode);
+
+    private sealed record State(FileVersion? Version, ImmutableDictionary<string, Token> Tokens, string Problem);
 }

@@ -277,6 +277,23 @@ public sealed class TcpTests : IAsyncLifetime
         );
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Token_file_is_reloaded_when_its_mode_or_content_changes(bool isSymlink)
+    {
+        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        var token = CreateToken("rotated", TokenRole.Read);
+        var file = TokenFile.Open(isSymlink ? File.CreateSymbolicLink(GetPath("link"), Tokens).FullName : Tokens);
+
+        File.SetUnixFileMode(Tokens, OwnerOnly | UnixFileMode.OtherWrite);
+        Assert.Null(file.Find(token));
+        File.SetUnixFileMode(Tokens, OwnerOnly);
+        Assert.NotNull(file.Find(token));
+        File.WriteAllText(Tokens, "");
+        Assert.Null(file.Find(token));
+    }
+
     private string GetPath(string name) => Path.Combine(_folder, name);
 
     private ApiTcp Read(string tcp)
