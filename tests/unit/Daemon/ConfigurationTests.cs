@@ -1,6 +1,7 @@
 extern alias cni;
 extern alias ctl;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
@@ -337,6 +338,23 @@ public sealed class ConfigurationTests : IDisposable
         Assert.Equal(longest, Read(new() { ["IPVLAND_API_SOCKET"] = longest }).Socket);
         var error = Assert.Throws<ConfigException>(() => Read(new() { ["IPVLAND_API_SOCKET"] = longest + "x" }));
         Assert.Contains("limit of 107 bytes", error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("10.0.0.1", true)]
+    [InlineData("10.0.0.2", false)]
+    [InlineData("10.0.0.4", false)]
+    public void Cluster_profile_runs_the_registry_only_on_the_first_seed(string bind, bool runsHere)
+    {
+        File.WriteAllText(_file, File.ReadAllText(Path.Combine(Repository.Root, "hocon/profiles/cluster.conf")));
+        var environment = new Dictionary<string, string>
+        {
+            ["IPVLAND_CLUSTER_BIND"] = bind,
+            ["IPVLAND_SECURITY_TLS_CA"] = _file,
+            ["IPVLAND_SECURITY_TLS_CERTIFICATE"] = _file,
+            ["IPVLAND_SECURITY_TLS_KEY"] = _file,
+        };
+        Assert.Equal(runsHere, Read(environment).Registry);
     }
 
     private DaemonSettings Read(Dictionary<string, string> environment) =>
