@@ -1,6 +1,8 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
 using Xunit;
 
@@ -57,10 +59,45 @@ public sealed class RequestErrorsTests : IAsyncLifetime
         Assert.Equal($"parameter '{name}' has an invalid value '{value}'. {SchemaHint}", await ReadError(response));
     }
 
-    private async Task<string> PostInvalid(string body)
+    [Fact]
+    public async Task Merge_with_a_misspelled_dry_run_field_is_rejected() =>
+        Assert.StartsWith(
+            "unknown field 'dry_run'",
+            await PostInvalid("""{"dry_run":true}""", "v1/cluster/merge"),
+            StringComparison.Ordinal
+        );
+
+    [Fact]
+    public void Every_request_type_rejects_unknown_fields()
+    {
+        var types = ApiDocument
+            .Routes(_node.App)
+            .Select(r => r.Metadata.GetMetadata<Operation>()?.RequestType)
+            .SelectMany(GetObjectTypes)
+            .ToList();
+        Assert.Contains(types, t => t.Type == typeof(EndpointBandwidth));
+        Assert.All(types, type =>
+        {
+            var error = Assert.Throws<JsonException>(() => JsonSerializer.Deserialize("""{"typo":1}""", type));
+            Assert.Contains("'typo'", error.Message, StringComparison.Ordinal);
+        });
+    }
+
+    /// <summary>Returns the JSON object types in a request, including nested ones.</summary>
+    private static IEnumerable<JsonTypeInfo> GetObjectTypes(Type? type)
+    {
+        if (type is null)
+            return [];
+        var info = ContractJson.Default.GetTypeInfo(type)!;
+        return info.Kind == JsonTypeInfoKind.Object
+            ? info.Properties.SelectMany(p => GetObjectTypes(p.PropertyType)).Append(info)
+            : GetObjectTypes(info.ElementType);
+    }
+
+    private async Task<string> PostInvalid(string body, string path = "v1/networks")
     {
         using var content = new StringContent(body, Encoding.UTF8, "application/json");
-        using var response = await _node.Http.PostAsync("v1/networks", content);
+        using var response = await _node.Http.PostAsync(path, content);
         return await ReadError(response);
     }
 

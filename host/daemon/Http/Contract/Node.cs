@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace IpvlanActors.Daemon.Http.Contract;
 
 /// <summary>A route that this host advertises or has received from a peer.</summary>
@@ -117,6 +119,7 @@ public sealed record PromoteReply(string Host, IReadOnlyList<string> WaitingFor)
 /// <summary>A request to merge this host's cluster into another one.</summary>
 /// <param name="Address">A host of the cluster to join. Defaults to the other cluster that this host sees.</param>
 /// <param name="DryRun">Only preview the merge.</param>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 public sealed record MergeRequest(string? Address = null, bool DryRun = false);
 
 /// <summary>The result of POST /v1/cluster/merge.</summary>
