@@ -153,7 +153,7 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILoggingAdapter lo
         {
             StatusCodes.Status413PayloadTooLarge => TooLarge(),
             StatusCodes.Status415UnsupportedMediaType => UnsupportedMediaType(request),
-            _ => Problems.From(RefusalCodes.RequestInvalid, $"invalid request: {RequestErrors.Describe(e)}"),
+            _ => Problems.From(RefusalCodes.RequestInvalid, $"invalid request: {RequestErrors.Describe(request, e)}"),
         };
 
     private static IResult UnsupportedMediaType(HttpRequest request) =>

@@ -1,5 +1,7 @@
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
+using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Daemon.Http;
 
@@ -11,10 +13,13 @@ internal static partial class RequestErrors
 {
     private const string SchemaHint = "See 'GET /v1/openapi.json' for the schema.";
 
-    public static string Describe(Exception error)
+    public static string Describe(HttpRequest request, Exception error)
     {
         if ((error as JsonException ?? error.InnerException) is JsonException json)
-            return DescribeJson(json);
+            return DescribeJson(
+                json,
+                request.HttpContext.GetEndpoint()?.Metadata.GetMetadata<Operation>()?.RequestType
+            );
         if (InvalidParameter().Match(error.Message) is { Success: true } match)
             return $"parameter '{match.Groups[1].Value}' has an invalid value '{match.Groups[2].Value}'. {SchemaHint}";
         if (MissingBody().IsMatch(error.Message))
@@ -24,7 +29,7 @@ internal static partial class RequestErrors
             : "the HTTP message is incomplete or malformed.";
     }
 
-    private static string DescribeJson(JsonException error)
+    private static string DescribeJson(JsonException error, Type? bodyType)
     {
         // Errors without a position come from the handlers' own validation and already name the field.
         if (error.LineNumber is not { } line)
@@ -43,25 +48,45 @@ internal static partial class RequestErrors
             return $"unknown field '{unknown.Groups[1].Value}' ({position}). {SchemaHint}";
         return path.Length == 0
             ? $"the body must be a JSON object ({position}). {SchemaHint}"
-            : $"field '{path}' {DescribeMismatch(error)} ({position}). {SchemaHint}";
+            : $"field '{path}' {DescribeMismatch(FindFieldType(bodyType, path))} ({position}). {SchemaHint}";
     }
 
-    private static string DescribeMismatch(JsonException error) =>
-        TargetType().Match(error.Message).Groups[1].Value switch
+    private static string DescribeMismatch(JsonTypeInfo? expected) =>
+        expected switch
         {
-            "String" => "must be a string",
-            "Boolean" => "must be true or false",
-            "Int64" => "must be a 64-bit integer",
-            "IReadOnlyList" => "must be an array",
-            "IReadOnlyDictionary" => "must be an object",
+            JsonTypeInfo<string> => "must be a string",
+            JsonTypeInfo<bool> or JsonTypeInfo<bool?> => "must be true or false",
+            JsonTypeInfo<long> or JsonTypeInfo<long?> => "must be a 64-bit integer",
+            { Kind: JsonTypeInfoKind.Enumerable } => "must be an array",
+            { Kind: JsonTypeInfoKind.Object or JsonTypeInfoKind.Dictionary } => "must be an object",
             _ => "has the wrong type",
         };
 
+    /// <summary>
+    /// Follows a JSON path through the contract. The exception is no help, because for a constructor parameter it
+    /// names the enclosing type.
+    /// </summary>
+    private static JsonTypeInfo? FindFieldType(Type? bodyType, string path)
+    {
+        var current = GetTypeInfo(bodyType);
+        foreach (var segment in path.Split('.', '['))
+        {
+            if (current is null or { Kind: JsonTypeInfoKind.None })
+                break;
+            var field = current.Properties.FirstOrDefault(p =>
+                p.Name.Equals(segment, StringComparison.OrdinalIgnoreCase)
+            );
+            current = GetTypeInfo(field?.PropertyType ?? current.ElementType);
+        }
+
+        return current;
+    }
+
+    private static JsonTypeInfo? GetTypeInfo(Type? type) =>
+        type is null ? null : ContractJson.Default.GetTypeInfo(type);
+
     [GeneratedRegex("^The JSON property '(.*)' could not be mapped", RegexOptions.Singleline)]
     private static partial Regex UnknownField();
-
-    [GeneratedRegex(@"^The JSON value could not be converted to (?:System\.Nullable`1\[)?(?:\w+\.)+(\w+)")]
-    private static partial Regex TargetType();
 
     [GeneratedRegex("^Failed to bind parameter \"[^\"]* (\\w+)\" from \"(.*)\"", RegexOptions.Singleline)]
     private static partial Regex InvalidParameter();

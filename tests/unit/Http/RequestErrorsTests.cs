@@ -34,6 +34,9 @@ public sealed class RequestErrorsTests : IAsyncLifetime
     [InlineData("""{"subnets":"x"}""", "field 'subnets' must be an array (line 1, column 15)")]
     [InlineData("""{"subnets":[7]}""", "field 'subnets[0]' must be a string (line 1, column 14)")]
     [InlineData("{\n\"options\":7}", "field 'options' must be an object (line 2, column 12)")]
+    [InlineData("""{"name":7}""", "field 'name' must be a string (line 1, column 10)")]
+    [InlineData("""{"Internal":7}""", "field 'Internal' must be true or false (line 1, column 14)")]
+    [InlineData("""{"labels":{"a.b":7}}""", "field 'labels['a.b']' must be a string (line 1, column 19)")]
     public async Task Wrong_type_error_names_the_field_expected_type_and_position(string body, string expected) =>
         Assert.Equal($"{expected}. {SchemaHint}", await PostInvalid(body));
 
@@ -42,6 +45,14 @@ public sealed class RequestErrorsTests : IAsyncLifetime
     [InlineData("{\n\"name\":?}", "the body is not valid JSON near field 'name' (line 2, column 8).")]
     public async Task Syntax_error_reports_its_position(string body, string expected) =>
         Assert.Equal(expected, await PostInvalid(body));
+
+    [Theory]
+    [InlineData("""{"wish":7}""", "field 'wish' must be an object")]
+    [InlineData("""{"wish":{"like":{"name":7}}}""", "field 'wish.like.name' must be a string")]
+    [InlineData("""{"defaultRoute":7}""", "field 'defaultRoute' must be true or false")]
+    [InlineData("""{"bandwidth":{"egressRate":1.5}}""", "field 'bandwidth.egressRate' must be a 64-bit integer")]
+    public async Task Wrong_type_error_describes_nested_and_optional_fields(string body, string expected) =>
+        Assert.StartsWith(expected, await PostInvalid(body, "v1/endpoints"), StringComparison.Ordinal);
 
     [Fact]
     public async Task Unknown_field_error_names_the_field_and_position() =>
