@@ -133,6 +133,8 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILoggingAdapter lo
                 $"API route {request.Method} {request.Path} not found. Run 'ipvlanctl version' to check "
                     + "whether the daemon is older than the client. 'GET /v1/openapi.json' lists all routes."
             ),
+            StatusCodes.Status400BadRequest when RequestErrors.DescribeInvalidParameter(request) is { } reason =>
+                Problems.From(RefusalCodes.RequestInvalid, $"invalid request: {reason}"),
             StatusCodes.Status405MethodNotAllowed => Problems.From(
                 RefusalCodes.RequestUnknown,
                 $"{request.Path} does not support {request.Method}. Allowed methods: {context.Response.Headers.Allow}.",

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
@@ -16,18 +17,38 @@ internal static partial class RequestErrors
     public static string Describe(HttpRequest request, Exception error)
     {
         if ((error as JsonException ?? error.InnerException) is JsonException json)
-            return DescribeJson(
-                json,
-                request.HttpContext.GetEndpoint()?.Metadata.GetMetadata<Operation>()?.RequestType
-            );
-        if (InvalidParameter().Match(error.Message) is { Success: true } match)
-            return $"parameter '{match.Groups[1].Value}' has an invalid value '{match.Groups[2].Value}'. {SchemaHint}";
+            return DescribeJson(json, GetOperation(request)?.RequestType);
         if (MissingBody().IsMatch(error.Message))
             return $"the body is empty or null, but must be a JSON object. {SchemaHint}";
         return error is BadHttpRequestException { StatusCode: StatusCodes.Status408RequestTimeout }
             ? "timed out reading the body."
             : "the HTTP message is incomplete or malformed.";
     }
+
+    /// <summary>
+    /// Describes the first query parameter that does not match its documented type, or returns null if all match. The
+    /// generated request binder responds to such a parameter with status 400 and no exception.
+    /// </summary>
+    public static string? DescribeInvalidParameter(HttpRequest request)
+    {
+        foreach (var parameter in GetOperation(request)?.Parameters ?? [])
+        {
+            var value = request.Query[parameter.Name].ToString();
+            var isValid = parameter.Type switch
+            {
+                "integer" => long.TryParse(value, CultureInfo.InvariantCulture, out _),
+                "boolean" => bool.TryParse(value, out _),
+                _ => true,
+            };
+            if (!isValid && value.Length > 0)
+                return $"parameter '{parameter.Name}' has an invalid value '{value}'. {SchemaHint}";
+        }
+
+        return null;
+    }
+
+    private static Operation? GetOperation(HttpRequest request) =>
+        request.HttpContext.GetEndpoint()?.Metadata.GetMetadata<Operation>();
 
     private static string DescribeJson(JsonException error, Type? bodyType)
     {
@@ -87,9 +108,6 @@ internal static partial class RequestErrors
 
     [GeneratedRegex("^The JSON property '(.*)' could not be mapped", RegexOptions.Singleline)]
     private static partial Regex UnknownField();
-
-    [GeneratedRegex("^Failed to bind parameter \"[^\"]* (\\w+)\" from \"(.*)\"", RegexOptions.Singleline)]
-    private static partial Regex InvalidParameter();
 
     [GeneratedRegex("no body was provided|was not provided from body")]
     private static partial Regex MissingBody();
